@@ -185,6 +185,19 @@ def test_arguments_may_have_any_name() -> None:
     assert named(self=1) == 1
 
 
+def test_a_signature_is_worked_out_once_for_all_jobs_and_options(monkeypatch: pytest.MonkeyPatch) -> None:
+    @tasks.task(name="doubles")
+    def doubles(number: int) -> None: ...
+
+    asked, signature_of = [], tasks.signature_of
+    monkeypatch.setattr(tasks, "signature_of", lambda function: asked.append(1) or signature_of(function))
+    for number in range(3):
+        doubles.options(priority=number).spec(number)
+    with pytest.raises(BadArgument, match="too many"):
+        doubles.options(priority=1).spec(1, 2)
+    assert len(asked) == 1
+
+
 def test_who_names_arguments_as_for_a_text_is_told() -> None:
     @tasks.task(name="greets")
     def greets(address: str) -> None: ...

@@ -58,6 +58,7 @@ class Submittable(Generic[P, R]):
         self.name = name
         self.function = function
         self.job_options = job_options
+        self._known_signature: inspect.Signature | None = None
 
     def submit(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         """Submit a call to the queue that glassraft.configure named. Raises BadArgument, NoQueue, and what
@@ -73,12 +74,21 @@ class Submittable(Generic[P, R]):
         """The same task with these options instead of its own, for one call or more."""
         merged = {**self.job_options, **options}
         check_options(self.name, merged)
-        return Submittable(self.name, self.function, merged)
+        other = Submittable(self.name, self.function, merged)
+        other._known_signature = self._signature
+        return other
+
+    @property
+    def _signature(self) -> inspect.Signature:
+        """Worked out once, and not for each job."""
+        if self._known_signature is None:
+            self._known_signature = signature_of(self.function)
+        return self._known_signature
 
     @property
     def call(self) -> str:
         """How it is called, for people: name(parameters)."""
-        return f"{self.name}{signature_of(self.function)}"
+        return f"{self.name}{self._signature}"
 
     @property
     def summary(self) -> str:
@@ -92,7 +102,7 @@ class Submittable(Generic[P, R]):
     def arguments(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Mapping[str, Any]:
         """What each parameter gets, defaults included, however a call is spelt. Raises BadArgument as check_call."""
         try:
-            bound = signature_of(self.function).bind(*args, **kwargs)
+            bound = self._signature.bind(*args, **kwargs)
             bound.apply_defaults()
             return bound.arguments
         except TypeError as error:
