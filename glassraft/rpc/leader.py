@@ -40,8 +40,6 @@ LOOK_TIMEOUT_S = 0.25
 LEARN_EVERY_S = 10.0
 """So often a client that calls asks who belongs to the cluster."""
 
-CHANCE = random.SystemRandom()  # another one in each process, forked ones too
-
 
 class LeaderCalls:
     """Calls to one cluster. Thread-safe: each thread has connections of its own, all know one leader."""
@@ -68,6 +66,7 @@ class LeaderCalls:
     def begin(self) -> None:
         """In each process: what another one held when this one was forked off is not there."""
         self.known.begin()
+        self._chance = random.Random()
         self._local = threading.local()
         self._all: weakref.WeakSet[_Connections] = weakref.WeakSet()
         self._lock = threading.Lock()
@@ -92,7 +91,7 @@ class LeaderCalls:
         began = time.monotonic()
         deadline = began + patience_s + wait_s
         search = LeaderSearch(
-            self.known, method, changes=changes, now=began, deadline=deadline, chance=CHANCE
+            self.known, method, changes=changes, now=began, deadline=deadline, chance=self._chance
         )
         while not search.is_over(now := time.monotonic()):
             if self._closings != closings:

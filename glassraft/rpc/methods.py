@@ -67,13 +67,17 @@ class ServedMethod:
         self._types = [_python_type(parameter.annotation) for parameter in parameters]
         self._kinds = [_KINDS[each] for each in self._types]
         self._required = sum(parameter.default is parameter.empty for parameter in parameters)
+        self._as_they_are = {
+            tuple(self._types[:count]) for count in range(self._required, len(self._types) + 1)
+        }
+        """The types of parameters with which it is called without another look."""
         self.never_waits = get_origin(signature.return_annotation) is Future
         """It only brings what others complete."""
         self.returns = _KINDS[_python_type(signature.return_annotation)].name
 
     def __call__(self, *params: Any) -> Any:
         """Check the parameters, then run the function. Raises Fault bad_argument naming what is wrong."""
-        if [type(value) for value in params] != self._types:
+        if tuple(map(type, params)) not in self._as_they_are:
             params = self._coerced(params)
         return self._function(*params)
 

@@ -7,8 +7,7 @@ that `Server` is given sound values only. Next: replica/peers.py, which sends th
 
 import json
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import dataclass
-from typing import Any
+from typing import Any, NamedTuple
 
 from glassraft.errors import BadArgument
 from glassraft.json_encoder import is_printable, make_encoder
@@ -34,8 +33,7 @@ Request = RequestVote | AppendEntries | InstallSnapshot | TimeoutNow
 Reply = RequestVoteReply | AppendEntriesReply | InstallSnapshotReply | TimeoutNowReply
 
 
-@dataclass(frozen=True, slots=True)
-class Context:
+class Context(NamedTuple):
     """What travels with every message beside the paper's parameters.
 
     `id` names the message ("n1-19ab3f0c2d1-1234"), the same in the sender's and the receiver's events;

@@ -5,7 +5,6 @@ Next: peers.py, the other end; rpc/raft_calls.py, what such a call looks like.
 
 from collections.abc import Sequence
 from concurrent.futures import Future
-from dataclasses import replace
 from typing import Any
 
 from glassraft.raft.messages import Message
@@ -103,4 +102,4 @@ class PeerCalls:
         said = origin.standing
         if said is None:
             return context
-        return replace(context, machine=said.version, shortage=said.shortage, cannot_call=said.cannot_call)
+        return context._replace(machine=said.version, shortage=said.shortage, cannot_call=said.cannot_call)
