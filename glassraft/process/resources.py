@@ -15,6 +15,10 @@ FILES_BESIDE_CONNECTIONS = 256
 
 LARGE_BLOCK_BYTES = 256 * 1024
 
+KEPT_BYTES = 8 * LARGE_BLOCK_BYTES
+"""Of smaller blocks that were freed. With less, the copies of each long message are made in pages that the system has
+to bring anew, which takes as long as all else that is done with it."""
+
 
 def give_memory_back() -> None:
     """Large blocks go back to the system at once. The C library of most Linux systems keeps what each thread had freed:
@@ -22,8 +26,12 @@ def give_memory_back() -> None:
     """
     if sys.platform == "linux":
         with contextlib.suppress(OSError, AttributeError):
-            least_size_of_its_own_mapping = -3
+            most_kept, least_size_of_its_own_mapping = (
+                -1,
+                -3,
+            )  # mallopt(3): M_TRIM_THRESHOLD, M_MMAP_THRESHOLD
             ctypes.CDLL(None).mallopt(least_size_of_its_own_mapping, LARGE_BLOCK_BYTES)
+            ctypes.CDLL(None).mallopt(most_kept, KEPT_BYTES)
 
 
 def raise_limits(config: Config) -> None:

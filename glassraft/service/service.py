@@ -5,12 +5,13 @@ returns a future, which the turn answers (rpc/caller.py). The peers' are in peer
 queue_methods.py, an operator's in administration.py; here is what the window and tools ask. node.py serves them.
 """
 
-import json
 import os
 import time
+from bisect import bisect_right
 from collections.abc import Callable, Mapping
 from concurrent.futures import Future
 from functools import partial, wraps
+from itertools import accumulate
 from typing import Any
 
 from glassraft import __version__
@@ -106,14 +107,8 @@ class Service:
     def events(self, since: int) -> dict[str, Any]:
         """What this node recorded after its event number `since`: JSON, docs/events.md; `next` to go on with."""
         lines, following = self._backend.writer.since(since, EVENTS_AT_ONCE)
-        size = 0
-        for count, line in enumerate(lines):
-            size += len(line)
-            if size > BYTES_AT_ONCE:
-                following = json.loads(lines[count])["seq"]
-                lines = lines[: count + 1]
-                break
-        return {"events": "[" + ",".join(line.strip() for line in lines) + "]", "next": following}
+        count = min(len(lines), 1 + bisect_right(list(accumulate(map(len, lines))), BYTES_AT_ONCE))
+        return {"events": f"[{','.join(lines[:count])}]", "next": following - (len(lines) - count)}
 
     def ping(self) -> dict[str, Any]:
         """Who this is, without asking the driver: answers as long as the process does."""
