@@ -41,7 +41,7 @@ from glassraft.supervisor.membership import add_server, make_leader, members_of,
 from glassraft.supervisor.reporter import Reporter, complain, say
 from glassraft.window import DisplayMissing, needing_tk
 from glassraft.window.process_controls import ProcessControls
-from glassraft.window.theme import Theme
+from glassraft.window.theme import LIGHT, Theme
 from visualizer import add_look, run_window, theme_of
 
 START_TIMEOUT_S = 60.0
@@ -81,7 +81,7 @@ def main() -> int:
             with contextlib.closing(LeaderWatch(config, reporter.leads, reporter.warns)):
                 if not arguments.no_worker:
                     supervisor.worker.start()
-                run(arguments.headless, supervisor, signals, theme_of(arguments))
+                run(arguments.headless, supervisor, signals, theme_of(arguments), arguments.may_glance)
         finally:
             stop(supervisor, reporter, signals)
     return 0
@@ -196,12 +196,18 @@ def start(supervisor: Supervisor, reporter: Reporter, signals: StopSignals) -> b
     return False
 
 
-def run(headless: bool, supervisor: Supervisor, signals: StopSignals, theme: Theme) -> None:
+def run(
+    headless: bool,
+    supervisor: Supervisor,
+    signals: StopSignals,
+    theme: Theme = LIGHT,
+    may_glance: bool = True,
+) -> None:
     """Show the window, or wait, until a signal or the window's closing ends it."""
     if not headless:
         try:
             with contextlib.closing(ProcessControls(supervisor)) as controls, signals.interrupting():
-                run_window(supervisor.config, controls, theme=theme)
+                run_window(supervisor.config, controls, theme=theme, may_glance=may_glance)
             return
         except DisplayMissing as error:
             complain(f"{error}; run without one (--headless)")

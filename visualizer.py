@@ -61,11 +61,17 @@ GIVES_WAY = 10
 
 
 def run_window(
-    config: Config, controls: Controls | None = None, sources: Source | None = None, theme: Theme = LIGHT
+    config: Config,
+    controls: Controls | None = None,
+    sources: Source | None = None,
+    theme: Theme = LIGHT,
+    *,
+    may_glance: bool = True,
 ) -> None:
     """Show the cluster until the window is closed.
 
-    Without `sources` the configured nodes are polled; without `controls` one can only look on.
+    Without `sources` the configured nodes are polled; without `controls` one can only look on. Unless it
+    `may_glance` it follows each event, also where busy nodes need the processors for that.
     Raises DisplayMissing where no window can be opened, and KeyboardInterrupt after Ctrl-C.
     """
     if controls is None:
@@ -75,7 +81,7 @@ def run_window(
         f"Glassraft: {config.cluster}",
         config.members(),
         controls,
-        sources or LiveSource(config.nodes, config.log_file, own_access(config)),
+        sources or LiveSource(config.nodes, config.log_file, own_access(config), may_glance=may_glance),
         theme=theme,
         config=config.path,
     )
@@ -312,11 +318,17 @@ def _use(arguments: argparse.Namespace, parser: argparse.ArgumentParser) -> Call
 
 
 def add_look(parser: argparse.ArgumentParser) -> None:
-    """The options that theme_of() reads."""
+    """The options that theme_of() reads, and run_window()'s `may_glance`."""
     colours = parser.add_mutually_exclusive_group()
     colours.add_argument("--dark", action="store_true", help="in dark colours")
     colours.add_argument("--grey", action="store_true", help="without colours, for a printer")
     parser.add_argument("--large", action="store_true", help="a window with large text, as for a projector")
+    parser.add_argument(
+        "--no-glancing",
+        dest="may_glance",
+        action="store_false",
+        help="show messages on their way also while a busy cluster needs this machine's processors",
+    )
 
 
 def theme_of(arguments: argparse.Namespace) -> Theme:
@@ -381,7 +393,7 @@ def main() -> int:
         else:
             if hasattr(os, "nice"):
                 os.nice(GIVES_WAY)
-            run_window(load(config), theme=theme)
+            run_window(load(config), theme=theme, may_glance=arguments.may_glance)
     except DisplayMissing as error:
         print(f"visualizer: {error}; {WITHOUT_A_WINDOW}", file=sys.stderr)
         return 1

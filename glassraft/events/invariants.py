@@ -101,6 +101,10 @@ class Invariants:
         self.broken += [violation.invariant for violation in new]
         return new
 
+    def go_on_at(self, node: int, seq: int) -> None:
+        """The node's next event has this number; those before it are left out, and its state is known without them."""
+        self._seqs[node] = seq
+
     def _forget_all(self) -> None:
         remembered: Sequence[dict[int, Any]] = (
             *(self._terms, self._votes, self._seqs, self._commit_indexes),

@@ -9,6 +9,7 @@ from heapq import heappop, heappush, heapreplace
 from typing import NamedTuple
 
 from glassraft.events import Event
+from glassraft.window.skimming import Skimmed
 from glassraft.window.source import Batch, Standing
 
 CLOCKS_DIFFER_S = 1.0
@@ -23,7 +24,7 @@ class Arrival(NamedTuple):
     """What a node did, or how it was met, and when (wall clock, seconds)."""
 
     at: float
-    what: Event | Standing
+    what: Event | Skimmed | Standing
 
 
 class Arrivals:
@@ -43,12 +44,14 @@ class Arrivals:
         """The time of what waits longest."""
         return self._next[0][0] if self._next else None
 
-    def put(self, item: Batch | Standing) -> None:
+    def put(self, item: Batch | Skimmed | Standing) -> None:
         """This came in."""
         rows = self._waiting.setdefault(item.node, deque())
         was_waiting = bool(rows)
         if isinstance(item, Standing):
             rows.append(Arrival(item.since, item))
+        elif isinstance(item, Skimmed):
+            rows.append(Arrival(item.ends, item))
         elif item.events:
             self._compare_clocks(item)
             latest = item.arrived + CLOCKS_DIFFER_S
@@ -112,4 +115,4 @@ class Arrivals:
 def _first(rows: deque[Arrival], id: int) -> tuple[float, int, int]:
     """What decides when a node's next arrival comes: at one time, Lamport's clock."""
     at, what = rows[0]
-    return at, 0 if isinstance(what, Standing) else what["clock"], id
+    return at, what["clock"] if isinstance(what, dict) else 0, id

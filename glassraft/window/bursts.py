@@ -80,8 +80,9 @@ class Work:
         if covering is not None:
             found.append(self._committed(covering))
         # What changes no job goes with those that were run before it, as its commit does.
-        if event["jobs"] or self._first_run:
+        if event["jobs"] or event.get("counted") or self._first_run:
             self._first_run = self._first_run or event["first"]
+            self._moves.update(event.get("counted", ()))
             for self._job, before, after in event["jobs"]:
                 self._moves[before, after] += 1
             what = words.entries(self._first_run, event["last"])

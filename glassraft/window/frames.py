@@ -18,7 +18,7 @@ from glassraft.window.actions import Doer
 from glassraft.window.controls import Controls
 from glassraft.window.layout import Box
 from glassraft.window.lessons import NO_LESSONS, Lessons
-from glassraft.window.model import BUDGET_S, Model
+from glassraft.window.model import BUDGET_S, DELAY_S, Model
 from glassraft.window.painters import give_usual_size, open_root
 from glassraft.window.panels import Panels
 from glassraft.window.playback import Playback
@@ -39,6 +39,8 @@ REST_SHARE = 0.6
 FOLDING, MOST_FOLDING = 0.1, 7
 """So much of the time between two frames goes into events: a starved window draws seldom, and is not late as well. And
 so many steps at most."""
+
+TOUCHES = ("<Motion>", "<Button>", "<MouseWheel>", "<Key>")
 
 READING_SHOWN_S = 0.5
 """How often what was read of a recorded run so far is drawn: each drawing takes as long as hundreds of events."""
@@ -73,6 +75,8 @@ class FramedWindow:
         arrivals = arrivals_in(source.events()) if plays and isinstance(source, RecordedSource) else NOT_KNOWN
         self._begin(source, arrivals)
         self.frames = 0
+        self._glanced: float | None = None
+        """The moment that is shown, while the window only glances at its cluster (attention.py)."""
         self._steps: Iterator[None] = iter(())
         """What is still to be done of the frame under way."""
         self._worked_s, self._framed_at = 0.0, time.perf_counter()
@@ -88,6 +92,8 @@ class FramedWindow:
         self._interrupted: BaseException | None = None
         self._arrange(title)
         self._bind()
+        for touch in TOUCHES:
+            self.root.bind(touch, lambda _: self._attend(), add="+")
 
     def _begin(self, source: Source, arrivals: Mapping[str, float] = NOT_KNOWN) -> None:
         """Know nothing yet but what this source will tell; `arrivals` as Traffic has them."""
@@ -151,23 +157,43 @@ class FramedWindow:
 
     def _rest_ms(self) -> int:
         """Until the next frame."""
-        wished = FRAME_S if self._moves or self._unread is not None else STILL_FRAME_S
+        is_smooth = (self._moves and self._glanced is None) or self._unread is not None
+        wished = FRAME_S if is_smooth else STILL_FRAME_S
         rest = self._worked_s * (REST_SHARE if self._live else 0.0)
         return max(1, round(1000 * max(wished - self._worked_s, rest)))
 
     def _parts(self, now: float) -> Iterator[None]:
         """What has happened, and then panel by panel; `now` by the processor's clock."""
+        before, self._glanced = self._glanced, self._glance()
+        if before is not None and before == self._glanced and not self.model.has_more:
+            return
         passed_s, self._framed_at = now - self._framed_at, now
         self._advance()
         yield
         for _ in range(min(MOST_FOLDING, round(passed_s * FOLDING / BUDGET_S))):
             if not self._live or not self.model.has_more:
                 break
-            self.model.advance(wall_clock())
+            self.model.advance(self._wall_clock())
             yield
         if self.root.winfo_viewable():
             yield from self.panels.paint(now, self._stage, moves=self._moves)
         self.frames += 1
+
+    def _attend(self) -> None:
+        """Somebody has a hand on the window."""
+        if isinstance(self._source, LiveSource):
+            self._source.attention.attend()
+
+    def _glance(self) -> float | None:
+        """The moment that is to be shown where the window only glances: never for who looks at messages or the past."""
+        if self.view.tab == "messages" or not self.playback.is_present:
+            self._attend()
+        source = self._source
+        return source.attention.glance(wall_clock() - DELAY_S) if isinstance(source, LiveSource) else None
+
+    def _wall_clock(self) -> float:
+        """As the model is to take it."""
+        return wall_clock() if self._glanced is None else self._glanced + DELAY_S
 
     def _begin_anew(self, source: Source) -> None:
         """Another cluster runs there now: what was known of the one before it says nothing of this one."""
@@ -183,7 +209,7 @@ class FramedWindow:
             self._begin_anew(successor)
         self.model.put(self._source.take())
         if self._live:
-            self.model.advance(wall_clock())
+            self.model.advance(self._wall_clock())
         elif self._unread is not None:
             self._read_on(self._unread)
         if len(self.model.ids) != self._rows:  # a node has joined
@@ -255,6 +281,7 @@ class FramedWindow:
             self.playback,
             sight=None if eyes is None else known_by(asking.moment_of(shown), eyes),
             majorities=card.majorities if card is not None else None,
+            glances=self._glanced is not None,
         )
 
     def _arrange(self, title: str) -> None:

@@ -106,20 +106,23 @@ class Measures:
 
     def _apply(self, event: Event) -> None:
         """Every node applies every entry: only what goes beyond the last index seen is new."""
-        if event["last"] <= self._applied:
+        if event["last"] <= self._applied or "jobs" not in event:
             return
         known_before = event["first"] <= self._applied
         self._applied = event["last"]
-        submitted = finished = 0
+        moves: Counter[tuple[str, str]] = Counter(() if known_before else event.get("counted", ()))
         for job, before, after in event["jobs"]:
             id = to_text(job) if isinstance(job, int) else job
             if known_before and id in self.jobs and self.jobs[id].state == after:
                 continue
-            self.counts[before] -= 1
-            self.counts[after] += 1
-            submitted += before == ""
-            finished += after in FINISHED
+            moves[before, after] += 1
             self._move(id, before, after, event["ts"])
+        submitted = finished = 0
+        for (before, after), count in moves.items():
+            self.counts[before] -= count
+            self.counts[after] += count
+            submitted += count * (before == "")
+            finished += count * (after in FINISHED)
         self.counts.pop("", None)
         if submitted or finished:
             self.submitted += submitted

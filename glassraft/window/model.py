@@ -21,6 +21,7 @@ from glassraft.window.endings import Endings
 from glassraft.window.history import Lane
 from glassraft.window.measures import Measures
 from glassraft.window.narrate import Narrator, Sentence, insert
+from glassraft.window.skimming import Skimmed, gist
 from glassraft.window.source import Item, Overview, Standing
 from glassraft.window.tape import BEGINNING, end_of
 from glassraft.window.traffic import Traffic
@@ -240,7 +241,7 @@ class Model:
         self._tell(self._narrator.rest())
         self.end_sentences()
 
-    def happens(self, at: float, what: "What", *, following: bool) -> None:
+    def happens(self, at: float, what: "What | Skimmed", *, following: bool) -> None:
         """Take in the next thing, of the moment `at`; messages are shown on their way where they are `following`."""
         if self._tape is not None and self.now:  # before the first moment there is nothing to go back to
             self._position = self._tape.add(at, what, self)
@@ -249,8 +250,17 @@ class Model:
         elif isinstance(what, Overview):
             self.measures.overview(what)
             self.version += 1
+        elif isinstance(what, Skimmed):
+            self._glance_at(what)
         else:
             self._apply(what, at, following=following)
+
+    def _glance_at(self, skimmed: Skimmed) -> None:
+        self.traffic.glides.clear()  # what became of them is not read
+        if self.invariants is not None:
+            self.invariants.go_on_at(skimmed.node, skimmed.seq)
+        for event in gist(skimmed, self.node(skimmed.node)):
+            self._apply(event, skimmed.ends, following=True)
 
     def stand_at(self, moment: float) -> None:
         """Be the picture of that moment, once everything has happened that had by then."""

@@ -24,6 +24,8 @@ from glassraft.events.reader import Event, read_after
 from glassraft.rpc.access import OPEN, Access
 from glassraft.rpc.client import Connection, ConnectionFailed
 from glassraft.rpc.faults import Fault
+from glassraft.window.attention import SKIM_S, Attention, is_crowded, is_here
+from glassraft.window.skimming import Skimmed, rare_in_routine, skim
 from glassraft.window.source import Batch, Item, Overview, Standing, State, wall_clock
 
 POLL_S = 0.06
@@ -32,6 +34,9 @@ CONNECT_TIMEOUT_S = 0.5
 SILENT_AFTER_S = 0.6
 STILL_SILENT_S = 1.5
 """How long a node that was silent is listened to before it is asked again."""
+
+STOOD_STILL_S = 0.3
+"""Where a wait ends so much too late, it was this program that stood still, as after Ctrl-Z, and not the node."""
 
 STOPS_WITHIN_S = 3.0
 """So long after it has ceased to listen a node that stops may still write that it does."""
@@ -72,13 +77,19 @@ class LiveSource:
     live = True
 
     def __init__(
-        self, nodes: Iterable[NodeAddress], log_file: LogFile = _elsewhere, access: Access = OPEN
+        self,
+        nodes: Iterable[NodeAddress],
+        log_file: LogFile = _elsewhere,
+        access: Access = OPEN,
+        *,
+        may_glance: bool = True,
     ) -> None:
-        """`log_file` says where a node's event file is, if it is on this machine."""
+        """`log_file` says where a node's event file is, if it is on this machine. `may_glance`: see attention.py."""
         self._items: queue.SimpleQueue[Item] = queue.SimpleQueue()
         self._stopping = threading.Event()
         self._nodes, self._log_file, self._access = tuple(nodes), log_file, access
-        self._pollers = {node.id: self._poller(node) for node in self._nodes}
+        self.attention = Attention(may_glance=may_glance and is_crowded([node.host for node in self._nodes]))
+        self._pollers: Mapping[int, _Poller] = {node.id: self._poller(node) for node in self._nodes}
         self._overview = _OverviewPoller(self._pollers, self._items, self._stopping, self._meet, access)
 
     def start(self) -> None:
@@ -88,12 +99,14 @@ class LiveSource:
         self._overview.start()
 
     def _poller(self, node: NodeAddress) -> "_Poller":
-        return _Poller(node, self._items, self._stopping, self._log_file(node.id), self._access)
+        log = self._log_file(node.id)
+        return _Poller(node, self._items, self._stopping, log, self._access, self.attention)
 
     def _meet(self, members: Iterable[NodeAddress]) -> None:
         """These belong to the cluster; called by the overview's thread, the only one that adds pollers."""
         for member in members:
             if member.id not in self._pollers:
+                self.attention.may_glance &= is_here(member.host)
                 poller = self._poller(member)
                 self._pollers = {**self._pollers, member.id: poller}
                 self._overview.pollers = self._pollers
@@ -104,7 +117,7 @@ class LiveSource:
         if not any(poller.is_of_another for poller in self._pollers.values()):
             return None
         self._stopping.set()
-        return LiveSource(self._nodes, self._log_file, self._access)
+        return LiveSource(self._nodes, self._log_file, self._access, may_glance=self.attention.may_glance)
 
     def take(self) -> list[Item]:
         """What has come in since the last call. Never waits."""
@@ -127,6 +140,7 @@ class _Poller(threading.Thread):
         stopping: threading.Event,
         log: Path | None,
         access: Access,
+        attention: Attention,
     ) -> None:
         super().__init__(name=f"poll n{node.id}", daemon=True)
         self.node = node
@@ -137,6 +151,9 @@ class _Poller(threading.Thread):
         self._connection = Connection(
             node.host, node.port, connect_timeout_s=CONNECT_TIMEOUT_S, access=access
         )
+        self._attention = attention
+        self._glanced = 0.0
+        """The moment up to which the node was skimmed."""
         self._since = self._pid = 0
         self._cluster_id = ""
 
@@ -152,10 +169,14 @@ class _Poller(threading.Thread):
         """One call; returns how long to wait before the next."""
         if self._items.qsize() > MAX_WAITING:
             return POLL_S
+        if self._attention.glance(now := wall_clock(), SKIM_S) == self._glanced:
+            return min(POLL_S, self._glanced + SKIM_S - now + 0.001)
+        timeout_s = STILL_SILENT_S if self.state == "silent" else SILENT_AFTER_S
         try:
-            timeout_s = STILL_SILENT_S if self.state == "silent" else SILENT_AFTER_S
-            more = self._events(timeout_s)
+            more = self._events(now, timeout_s)
         except ConnectionFailed as error:
+            if error.timed_out and error.sent and wall_clock() > now + timeout_s + STOOD_STILL_S:
+                return 0.0
             state = _state_of(error)
             if state == "refusing" != self.state and self._since and self._log is not None:
                 self._read_its_last(self._log)
@@ -170,13 +191,32 @@ class _Poller(threading.Thread):
         self._stands("running")
         return 0.0 if more else POLL_S
 
-    def _events(self, timeout_s: float) -> bool:
+    def _events(self, asked_at: float, timeout_s: float) -> bool:
+        """Hand over what is new; whether there may be more."""
+        attention = self._attention
         answer = self._connection.call("Events", self._since, timeout_s=timeout_s)
-        events = json.loads(answer["events"])
-        self._since = int(answer["next"])
+        text, following = answer["events"], int(answer["next"])
+        attention.came(self.node.id, len(text))
+        rare = rare_in_routine(text, following - self._since) if attention.may_glance else None
+        if rare is None:
+            attention.attend()
+        elif (until := attention.glance(asked_at, SKIM_S)) is not None:
+            return self._hand_over_skimmed(skim(text, rare, until), following, until)
+        events = json.loads(text)
+        self._since = following
         more = len(events) >= MANY_EVENTS
         self._hand_over(events, caught_up=not more)
         return more
+
+    def _hand_over_skimmed(self, skimmed: Skimmed | None, following: int, until: float) -> bool:
+        """Whether there may be more up to that moment. What happened after it is asked for again at the next."""
+        if skimmed is not None:
+            self._since = skimmed.seq
+            self._items.put(skimmed)
+            if skimmed.seq == following:
+                return True
+        self._glanced = until
+        return False
 
     def _hand_over(self, events: list[Event], *, caught_up: bool) -> None:
         for event in events:
@@ -204,7 +244,10 @@ class _Poller(threading.Thread):
                     is_over = is_over or events[-1]["event"] == "stop"
 
     def _stands(self, state: State, why: str = "") -> None:
+        if state != "running":
+            self._attention.came(self.node.id, 0)
         if state != self.state:
+            self._attention.attend()
             self.state = state
             self._items.put(Standing(self.node.id, state, wall_clock(), why))
 

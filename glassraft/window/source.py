@@ -17,6 +17,7 @@ from glassraft.events.apart import read_beside
 from glassraft.events.files import log_files
 from glassraft.window.packed import unpack
 from glassraft.window.simulated import by_one_clock
+from glassraft.window.skimming import Skimmed
 
 State = Literal["running", "closed", "refusing", "silent", "unreachable"]
 """How a node meets a call: answers; refuses its events; nobody listens; accepts and says nothing; cannot be got at."""
@@ -56,7 +57,7 @@ class Overview:
     jobs: list[dict[str, Any]] = field(default_factory=list)
 
 
-Item = Batch | Standing | Overview
+Item = Batch | Skimmed | Standing | Overview
 
 _BEGAN: Final = time.time() - time.monotonic()
 

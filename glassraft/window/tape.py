@@ -5,6 +5,7 @@ by folding what came after that, in the order in which it happened, though some 
 Next: playback.py, which goes to and fro on it.
 """
 
+import json
 import math
 import pickle
 import sys
@@ -15,6 +16,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from glassraft.events import Event, Fold
+from glassraft.window.skimming import Skimmed
 from glassraft.window.source import Overview, Standing
 
 if TYPE_CHECKING:
@@ -66,6 +68,9 @@ class Thing(NamedTuple):
 Row = tuple[float, int, What]
 """A place, and what happened there."""
 
+Kept = tuple[float, int, What | Skimmed]
+"""The same, or the first place of what was skimmed: that is read when somebody wants to see it."""
+
 
 class Piece(NamedTuple):
     """Things that came in one after the other, packed once there are PIECE of them, and the model before them.
@@ -91,7 +96,9 @@ class Tape:
         self._has_forgotten = False
         """Whether what came first is gone: then nothing before it can be seen, though it comes in late."""
         self._pieces: list[Piece] = []
-        self._newest: list[Row] = []
+        self._newest: list[Kept] = []
+        self._newest_from = 0
+        """How many things came in before those."""
         self._unpacked: dict[int, list[Row]] = {}
         """Pieces that were looked at last, by the numbers of their first things."""
 
@@ -100,26 +107,28 @@ class Tape:
         """The earliest moment that can be seen again; None before anything has happened."""
         return self.first.at if self._pieces else None
 
-    def add(self, at: float, what: What, model: "Model") -> Place:
-        """This happens to the model as it is; where it stands."""
-        if not self._newest or len(self._newest) == PIECE:
+    def add(self, at: float, what: What | Skimmed, model: "Model") -> Place:
+        """This happens to the model as it is; where it stands, or ends."""
+        if not self._newest or self._length - self._newest_from >= PIECE:
             self._begin_piece(max(at, self.last.at), model)
-        self._length += 1
-        place = Place(at, self._length)
-        if self._length == 1 or (place < self.first and not self._has_forgotten):
+        place = end = Place(at, self._length + 1)
+        if isinstance(what, Skimmed):
+            place, end = place._replace(at=what.begins), place._replace(number=self._length + what.count)
+        self._length = end.number
+        if place.number == 1 or (place < self.first and not self._has_forgotten):
             self.first = place
         if place > self.last:
             self._newest.append((*place, what))
-            self.last = place
         else:  # it came in late
             insort(self._newest, (*place, what))
-        return place
+        self.last = max(self.last, end)
+        return end
 
     def _begin_piece(self, at: float, model: "Model") -> None:
         if self._pieces:
             earliest = self._earliest(len(self._pieces) - 1)
             self._pieces[-1] = self._pieces[-1]._replace(things=_packed(self._newest), earliest=earliest)
-        self._newest = []
+        self._newest, self._newest_from = [], self._length
         self._pieces.append(Piece(at, _packed(_lean(model))))
         if len(self._pieces) > PIECES_KEPT:
             del self._pieces[0]
@@ -157,15 +166,27 @@ class Tape:
     def _rows(self, number: int) -> list[Row]:
         piece = self._pieces[number]
         if not piece.things:
-            return self._newest
+            return _all_read(self._newest)
         key = piece.earliest.number
         found = self._unpacked.pop(key, None)
         if found is None:
-            found = pickle.loads(zlib.decompress(piece.things))
+            found = _all_read(pickle.loads(zlib.decompress(piece.things)))
             if len(self._unpacked) >= PIECES_AT_HAND:
                 del self._unpacked[next(iter(self._unpacked))]
         self._unpacked[key] = found
         return found
+
+
+def _all_read(kept: list[Kept]) -> list[Row]:
+    rows: list[Row] = []
+    for at, first, what in kept:
+        if isinstance(what, Skimmed):
+            rows += [
+                (event["ts"], number, event) for number, event in enumerate(json.loads(what.text), first)
+            ]
+        else:
+            rows.append((at, first, what))
+    return sorted(rows)
 
 
 def _began(piece: Piece) -> float:

@@ -20,6 +20,7 @@ from glassraft.rpc.server import RpcServer
 from glassraft.window import poller
 from glassraft.window.model import Model
 from glassraft.window.poller import LiveSource
+from tests.live import eventually
 
 from .conftest import OpenWindow, shown
 from .streams import Script
@@ -98,6 +99,26 @@ def test_what_is_over_in_a_moment_is_not_told(watch: Watch) -> None:
     watched = watch(refuse)
     watched.until(lambda model: len(asked) > 3)
     assert not watched.model.sentences
+
+
+def test_a_window_that_stood_still_itself_takes_no_node_for_paused(
+    watch: Watch, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """As after Ctrl-Z and `fg`: the time to wait for an answer is long over."""
+    asked, lost_s, true_clock = [], [0.0], poller.wall_clock
+
+    def answer(since: int) -> list[Event]:
+        asked.append(since)
+        if len(asked) == 1:
+            lost_s[0] = 5.0
+            time.sleep(0.1)
+        return []
+
+    monkeypatch.setattr(poller, "SILENT_AFTER_S", 0.05)
+    monkeypatch.setattr(poller, "wall_clock", lambda: true_clock() + lost_s[0])
+    source = watch(answer).source
+    eventually(lambda: len(asked) > 1)
+    assert "silent" not in [getattr(item, "state", "") for item in source.take()][:1]
 
 
 def test_a_node_whose_events_cannot_be_read_is_asked_again_and_told_of(watch: Watch) -> None:

@@ -301,5 +301,7 @@ def _sampled(stage: Stage) -> str:
         return ""
     if stage.model.behind_s > BEHIND_S:
         return f"the picture is {stage.model.behind_s:.0f} s behind"
+    if stage.glances:
+        return "messages are not shown"
     share = stage.model.traffic.one_in(stage.model.now)
     return f"1 in {share:,} messages shown, slowed down" if share > 1 else "messages slowed down"

@@ -57,6 +57,8 @@ class Stage:
     """While one node's sight is shown: what that one knows of each other."""
     majorities: "Majorities | None" = None
     """While an entry is asked about: who has it, and who elected the leader."""
+    glances: bool = False
+    """Whether the window only glances at its cluster."""
 
     @property
     def stands(self) -> bool:

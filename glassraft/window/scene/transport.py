@@ -16,6 +16,8 @@ HOLD_RADIUS: Final = 12.0
 BEHIND_S: Final = 1.5
 """A picture that lags so far says so."""
 
+GLANCES: Final = "the nodes need this machine: a glance once a second, until you move the pointer"
+
 _POINTS_ON: Final[tuple[Point, ...]] = ((-4.5, -6), (5.5, 0), (-4.5, 6))
 _POINTS_BACK: Final[tuple[Point, ...]] = tuple((-x, y) for x, y in _POINTS_ON)
 
@@ -102,6 +104,8 @@ def _right(stage: Stage, spots: list[Spot]) -> Iterator[Shape]:
     if pointed_at:
         words = f"{pointed_at[0].words}  {pointed_at[0].cap}"
         yield Text("range", right, MIDDLE, words, theme.muted, "label", "e")
+    elif stage.glances:
+        yield Text("range", right, MIDDLE, GLANCES, theme.ink, "label", "e")
     elif stage.playback is None or stage.is_present:
         words = "the last 30 s" if stage.offer.live else "the whole run"
         yield Text("range", right, MIDDLE, words, theme.muted, "label", "e")
