@@ -1,8 +1,7 @@
-"""What some settings and a window cost: `python -m glassraft.evaluation.costs`.
+"""What some settings cost: `python -m glassraft.evaluation.costs`.
 
 Event files, entries for all at once, secrets and TLS. Clusters of the same kind, one after the other in short
-turns, so that whatever else the machine does meets all of them alike. Certificates need the program openssl, a
-window needs a display.
+turns, so that whatever else the machine does meets all of them alike. Certificates need the program openssl.
 """
 
 import argparse
@@ -15,7 +14,6 @@ from glassraft.arguments import at_least
 from glassraft.evaluation.latency import WHOLE, Amount, Bench, Figures
 from glassraft.evaluation.local_cluster import LocalCluster
 from glassraft.evaluation.program import program
-from glassraft.evaluation.watching import can_watch, window
 from glassraft.progress import Advance, Progress
 
 NODES: Final = 3
@@ -29,39 +27,25 @@ KINDS: Final[Mapping[str, Mapping[str, Any]]] = {
 }
 """Each with what its cluster has; the others are compared with the first."""
 
-WATCHED: Final = "watched by a window"
-"""The first one again."""
 
-
-def measure(
-    runs: int, advance: Advance, amount: Amount = WHOLE, *, is_watched: bool | None = None
-) -> dict[str, Figures]:
-    """Each kind's figures: medians of so many runs. Watched, too, where there is a display, unless told otherwise."""
+def measure(runs: int, advance: Advance, amount: Amount = WHOLE) -> dict[str, Figures]:
+    """Each kind's figures: medians of so many runs."""
     with contextlib.ExitStack() as stack:
-
-        def bench(cluster: LocalCluster) -> Bench:
-            return stack.enter_context(contextlib.closing(Bench(cluster, amount)))
-
         clusters = {name: stack.enter_context(LocalCluster(NODES, **kind)) for name, kind in KINDS.items()}
-        first = next(iter(clusters.values()))
-        benches = {name: bench(cluster) for name, cluster in clusters.items()}
-        watched = bench(first) if (can_watch() if is_watched is None else is_watched) else None
+        benches = {
+            name: stack.enter_context(contextlib.closing(Bench(cluster, amount)))
+            for name, cluster in clusters.items()
+        }
         for _ in range(runs):
             for name, each in benches.items():
                 each.run()
                 advance(1, f"cost: {name}")
-            if watched is not None:
-                with window(first.config):
-                    watched.run()
-            advance(1, f"cost: {WATCHED}")
-        if watched is not None:
-            benches[WATCHED] = watched
         return {name: each.figures() for name, each in benches.items()}
 
 
 def steps(runs: int) -> int:
     """How far `measure` advances."""
-    return runs * (len(KINDS) + 1)
+    return runs * len(KINDS)
 
 
 def rows(found: Mapping[str, Figures]) -> Iterator[Sequence[str]]:
@@ -91,7 +75,7 @@ def report(found: Mapping[str, Figures]) -> str:
 @program
 def main(arguments: Sequence[str] | None = None) -> int:
     """0 where everything was measured."""
-    parser = argparse.ArgumentParser(description="Measure what some settings and a window cost.")
+    parser = argparse.ArgumentParser(description="Measure what some settings cost.")
     parser.add_argument("--runs", type=at_least(1), default=RUNS, metavar="N", help=f"(default {RUNS})")
     runs = parser.parse_args(arguments).runs
     with Progress("costs", steps(runs)) as progress:

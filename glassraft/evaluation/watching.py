@@ -1,159 +1,210 @@
 """What a window costs the cluster that it watches: `python -m glassraft.evaluation.watching` (needs a display).
 
-Three nodes, the clients and the window share this machine. Short runs without a window, with one, and beside a process
-that only computes for as long as the window take turns, so that whatever else the machine does meets all alike. With
-`--window-core 1` the window has that core, and all else the others: what remains is what it costs from a machine of its
-own, if the display's server is there, too. Linux only: processor time is read from /proc.
+Three nodes, the clients and the window share this machine. The load goes on, and the window's process is stopped and
+continued by turns; each second with it is compared with the two around it without. So what else the machine does meets
+both alike. Linux only: processor time is read from /proc.
 """
 
 import argparse
 import contextlib
 import importlib.util
 import os
+import signal
 import statistics
 import subprocess
 import sys
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from itertools import product
 from typing import Final, NamedTuple
 
 from glassraft.arguments import at_least
 from glassraft.config import Config
 from glassraft.errors import GlassraftError
+from glassraft.evaluation.clients import Clients, UntilTold
 from glassraft.evaluation.footprint import processor_s
-from glassraft.evaluation.latency import WHOLE, Bench, Figures
+from glassraft.evaluation.latency import BATCH, NODES, THREADS
 from glassraft.evaluation.local_cluster import LocalCluster
 from glassraft.evaluation.program import program
+from glassraft.evaluation.report import Section, to_markdown
+from glassraft.jobqueue.client.client import JobQueue
 from glassraft.places import PROGRAMS
-from glassraft.progress import Progress
+from glassraft.progress import Advance, Progress
 
-NODES = 3
-RUNS = 7
-SETTLES_WITHIN_S = 9.0
-"""A window first takes in what the nodes have kept: that is what opening costs, not watching."""
+TURNS: Final = 20
+TURN_S: Final = 1.0
 
-COMPUTES: Final = """
-import sys, time
-share, burst_s = float(sys.argv[1]), 0.005
-while True:
-    began = time.thread_time()
-    while time.thread_time() - began < burst_s:
-        pass
-    time.sleep(burst_s * (1 / share - 1))
-"""
-"""A program that keeps a core busy for this share of the time, and does nothing else."""
+SETTLES_S: Final = 14.0
+"""A window that has just opened follows each event for ten seconds."""
+
+CATCHES_UP_S: Final = 0.8
+"""A window that goes on first takes in what it has missed: that is what stopping it costs, not watching."""
+
+WINDOWS: Final[Mapping[str, Sequence[str]]] = {"left alone": (), "with --no-glancing": ("--no-glancing",)}
 
 
-class Costs(NamedTuple):
-    """The same work without a window, with one, and beside a process that computes for as long."""
+class Load(NamedTuple):
+    """So many threads submit so many jobs at a time."""
 
-    alone: Figures
-    watched: Figures
-    beside: Figures
-    nodes_more: float
-    """How many times as much the nodes work while they are watched."""
+    threads: int
+    jobs: int
+
+
+LOADS: Final[Mapping[str, Load]] = {
+    "one client": Load(1, 1),
+    f"{THREADS} threads": Load(THREADS, 1),
+    "batches": Load(1, BATCH),
+}
+
+
+class Turn(NamedTuple):
+    """What clients got in one, and what the window took of a core."""
+
+    p50_ms: float
+    jobs_per_s: float
     share: float
-    """Of a core, which the window takes."""
+
+
+class Cost(NamedTuple):
+    """Each turn with the window: what it is of those around it without, and the window's share of a core."""
+
+    waits: Sequence[float]
+    done: Sequence[float]
+    shares: Sequence[float]
 
 
 def can_watch() -> bool:
-    """Whether a window may open here."""
-    has_display = bool(os.environ.get("DISPLAY")) or sys.platform in ("win32", "darwin")
-    return has_display and importlib.util.find_spec("tkinter") is not None
+    """Whether a window may open here, and be measured."""
+    has_tk = importlib.util.find_spec("tkinter") is not None
+    return sys.platform == "linux" and bool(os.environ.get("DISPLAY")) and has_tk
 
 
-def measure(runs: int, core: int | None = None) -> Costs:
-    """Medians of so many runs. `core`: the window's own, on which nothing else runs.
-
-    Raises GlassraftError where no window opens.
-    """
-    more, shares = [], []
-    if core is not None:
-        os.sched_setaffinity(
-            0, set(range(os.cpu_count() or 1)) - {core}
-        )  # and with it all that starts from here
-    with LocalCluster(NODES) as cluster, contextlib.ExitStack() as stack:
-        alone, watched, beside = (
-            stack.enter_context(contextlib.closing(Bench(cluster, WHOLE))) for _ in range(3)
-        )
-        progress = stack.enter_context(Progress("watching", 3 * runs))
-        for _ in range(runs):
-            alone_s = _work(cluster, alone)
-            progress.advance(1, "alone")
-            with window(cluster.config, core) as pid:
-                began, worked_s = time.monotonic(), processor_s(pid)
-                watched_s = _work(cluster, watched)
-                shares.append((processor_s(pid) - worked_s) / (time.monotonic() - began))
-            progress.advance(1, "watched")
-            more.append(watched_s / alone_s)
-            with _process([sys.executable, "-c", COMPUTES, str(shares[-1])], core):
-                beside.run()
-            progress.advance(1, "beside one that computes")
-        figures = alone.figures(), watched.figures(), beside.figures()
-        return Costs(*figures, statistics.median(more), statistics.median(shares))
+def compared(turns: Sequence[Turn]) -> Cost:
+    """Turns without the window and with it, one after the other, the first and the last without. Pure."""
+    around = list(zip(turns[::2], turns[1::2], turns[2::2], strict=False))
+    return Cost(
+        [2 * watched.p50_ms / (before.p50_ms + after.p50_ms) for before, watched, after in around],
+        [
+            2 * watched.jobs_per_s / (before.jobs_per_s + after.jobs_per_s)
+            for before, watched, after in around
+        ],
+        [watched.share for _, watched, _ in around],
+    )
 
 
-def _work(cluster: LocalCluster, bench: Bench) -> float:
-    """One run; the processor time that the nodes spend on it, seconds."""
-    pids = cluster.pids().values()
-    before = sum(map(processor_s, pids))
-    bench.run()
-    return sum(map(processor_s, pids)) - before
+def measure(load: Load, options: Sequence[str], turns: int, settles_s: float, advance: Advance) -> Cost:
+    """With a cluster and a window of its own. Raises GlassraftError where none opens."""
+    with (
+        LocalCluster(NODES) as cluster,
+        _window(cluster.config, options) as window,
+        _submitting(cluster.config, load) as took_ms,
+    ):
 
+        def turn(told: signal.Signals, waits_s: float) -> Turn:
+            window.send_signal(told)
+            time.sleep(waits_s)
+            if window.poll() is not None:
+                raise GlassraftError("no window is open: its own message says why")
+            began, calls, worked_s = time.monotonic(), len(took_ms()), processor_s(window.pid)
+            time.sleep(TURN_S)
+            while len(took_ms()) == calls:
+                time.sleep(TURN_S)
+            times, took_s = took_ms()[calls:], time.monotonic() - began
+            share = (processor_s(window.pid) - worked_s) / took_s
+            return Turn(statistics.median(times), len(times) * load.jobs / took_s, share)
 
-@contextlib.contextmanager
-def window(config: Config, core: int | None = None) -> Iterator[int]:
-    """A window on the cluster, in a process of its own, perhaps on its own core: its id.
-
-    Raises GlassraftError where none opens.
-    """
-    command = [sys.executable, str(PROGRAMS / "visualizer.py"), "--config", str(config.path)]
-    with _process(command, core) as process:
-        time.sleep(SETTLES_WITHIN_S)
-        if process.poll() is not None:
-            raise GlassraftError("no window opened: its own message says why")
-        yield process.pid
+        time.sleep(settles_s)
+        found = [turn(signal.SIGSTOP, 0.0)]
+        for _ in range(turns):
+            found += turn(signal.SIGCONT, CATCHES_UP_S), turn(signal.SIGSTOP, 0.0)
+            advance()
+    return compared(found)
 
 
 @contextlib.contextmanager
-def _process(command: Sequence[str], core: int | None) -> Iterator[subprocess.Popen[bytes]]:
+def _window(config: Config, options: Sequence[str]) -> Iterator[subprocess.Popen[bytes]]:
+    command = [sys.executable, str(PROGRAMS / "visualizer.py"), "--config", str(config.path), *options]
     with subprocess.Popen(command) as process:
         try:
-            if core is not None:
-                os.sched_setaffinity(process.pid, {core})
             yield process
         finally:
-            process.terminate()
+            process.kill()  # it may be stopped
+
+
+@contextlib.contextmanager
+def _submitting(config: Config, load: Load) -> Iterator[Callable[[], Sequence[float]]]:
+    """Clients that go on meanwhile, and what tells how long each of their calls took, or raises why they failed."""
+    took_ms: list[float] = []
+    with JobQueue(config.path) as queue:
+
+        def submit(_: None) -> None:
+            began, name = time.perf_counter(), f"q{len(took_ms) * load.jobs // 100_000}"  # none gets full
+            if load.jobs == 1:
+                queue.submit("measured", 0, queue=name)
+            else:
+                queue.submit_many([{"task": "measured", "args": [0], "queue": name}] * load.jobs)
+            took_ms.append((time.perf_counter() - began) * 1000)
+
+        def so_far() -> Sequence[float]:
+            if clients.failed:
+                clients.join()
+            return took_ms
+
+        work = UntilTold()
+        clients = Clients(load.threads, work, submit)
+        try:
+            yield so_far
+        finally:
+            work.stop()
+            clients.join()
+
+
+def steps(turns: int) -> int:
+    """How far `section` advances."""
+    return len(WINDOWS) * len(LOADS) * turns
+
+
+def section(turns: int, settles_s: float, advance: Advance) -> Section:
+    """Each kind of window beside each load."""
+    rows: list[Sequence[str]] = [
+        ("window", "load", "a call takes", "jobs a second", "the window takes of a core")
+    ]
+    raw = []
+    for (window, options), (name, load) in product(WINDOWS.items(), LOADS.items()):
+        cost = measure(load, options, turns, settles_s, advance)
+        rows.append(
+            (window, name, _middle(cost.waits), _middle(cost.done), f"{statistics.fmean(cost.shares):.2f}")
+        )
+        for what, figures in cost._asdict().items():
+            raw.append(f"{window}, {name}, {what}: {' '.join(f'{figure:.2f}' for figure in figures)}")
+    return Section(
+        "What a window costs",
+        f"Three nodes, their clients and a window on this machine. Times what it is without the window: the median of "
+        f"{turns} seconds with it, each beside the two around it in which its process was stopped, and the middle half "
+        "of them.",
+        rows,
+        raw="\n".join(raw),
+    )
+
+
+def _middle(ratios: Sequence[float]) -> str:
+    ordered, quarter = sorted(ratios), len(ratios) // 4
+    return f"{statistics.median(ordered):.2f} ({ordered[quarter]:.2f} to {ordered[-1 - quarter]:.2f})"
 
 
 @program
 def main(arguments: Sequence[str] | None = None) -> int:
     """0 where everything was measured."""
     parser = argparse.ArgumentParser(description="Measure what a window costs the cluster that it watches.")
-    parser.add_argument("--runs", type=at_least(1), default=RUNS, metavar="N", help=f"(default {RUNS})")
-    parser.add_argument(
-        "--window-core",
-        type=int,
-        choices=range(os.cpu_count() or 1),
-        metavar="N",
-        help="the window has this core for itself",
-    )
-    options = parser.parse_args(arguments)
-    found = measure(options.runs, options.window_core)
-    print(
-        f"the window takes {found.share:.2f} of a core, and the nodes work {found.nodes_more:.2f} times as much"
-    )
-    for what, figures in (
-        ("beside it", found.watched),
-        ("beside a process that only computes for as long", found.beside),
-    ):
-        longer = figures.sequential_ms.p50 / found.alone.sequential_ms.p50
-        done = figures.concurrent_per_s / found.alone.concurrent_per_s
-        in_batches = figures.batch_jobs_per_s / found.alone.batch_jobs_per_s
-        print(
-            f"{what} one client waits {longer:.2f} times as long, and sixteen threads get {done:.2f} of their jobs"
-            f" done, batches {in_batches:.2f}"
+    parser.add_argument("--turns", type=at_least(1), default=TURNS, metavar="N", help=f"(default {TURNS})")
+    turns = parser.parse_args(arguments).turns
+    if not can_watch():
+        raise GlassraftError(
+            "a window is measured on Linux, with Tk and a display: xvfb-run -a python -m ..."
         )
+    with Progress("watching", steps(turns)) as progress:
+        found = section(turns, SETTLES_S, progress.advance)
+    print(to_markdown([found._replace(raw="")]))
     return 0
 
 

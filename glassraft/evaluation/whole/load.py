@@ -5,7 +5,7 @@ from collections.abc import Iterator, Sequence
 from functools import partial
 from typing import Final
 
-from glassraft.evaluation import costs, cycle, latency, steady
+from glassraft.evaluation import costs, cycle, latency, steady, watching
 from glassraft.evaluation.analysis import percentiles
 from glassraft.evaluation.report import Section
 from glassraft.evaluation.whole.part import Part, Setting, raw
@@ -16,7 +16,7 @@ QUICK_JOBS: Final = cycle.BATCH
 
 def parts(setting: Setting) -> Sequence[Part]:
     """In the order of the report."""
-    return [_cycle(setting), _costs(setting), _steady(setting)]
+    return [_cycle(setting), _costs(setting), _watching(setting), _steady(setting)]
 
 
 def _workers(setting: Setting) -> int:
@@ -53,11 +53,9 @@ def _costs(setting: Setting) -> Part:
 
     def run(advance: Advance) -> Iterator[Section]:
         found = costs.measure(runs, advance, latency.QUICK if setting.is_quick else latency.WHOLE)
-        is_watched = costs.WATCHED in found
-        left_out = "" if is_watched else " There is no display here, so what a window costs was left out."
         yield Section(
-            "What some settings and a window cost",
-            f"Three nodes each, in short runs by turns; medians of {runs}. The ratios are to the first line.{left_out}",
+            "What some settings cost",
+            f"Three nodes each, in short runs by turns; medians of {runs}. The ratios are to the first line.",
             (*costs.rows(found),),
         )
         times = {name: each.sequential_ms for name, each in found.items()}
@@ -81,6 +79,18 @@ def _costs(setting: Setting) -> Part:
         )
 
     return Part("costs", costs.steps(runs), 15.0 + 15.0 * runs, run)
+
+
+def _watching(setting: Setting) -> Part:
+    if not watching.can_watch():
+        left_out = Section("What a window costs", "Left out: that takes Linux, Tk and a display.")
+        return Part("watching", 0, 0.0, lambda _: iter([left_out]))
+    turns, settles_s = (1, 0.0) if setting.is_quick else (watching.TURNS, watching.SETTLES_S)
+
+    def run(advance: Advance) -> Iterator[Section]:
+        yield watching.section(turns, settles_s, advance)
+
+    return Part("watching", watching.steps(turns), watching.steps(1) * (settles_s + 3.0 * (1 + turns)), run)
 
 
 def _steady(setting: Setting) -> Part:

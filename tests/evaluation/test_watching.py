@@ -1,0 +1,35 @@
+"""What a window costs: how turns are compared, and that a real one is measured."""
+
+import pytest
+
+from glassraft.errors import GlassraftError
+from glassraft.evaluation import watching
+from glassraft.evaluation.watching import LOADS, Turn, compared
+
+
+def test_each_turn_with_the_window_is_held_against_the_two_around_it() -> None:
+    """A machine that gets slower meanwhile costs the window nothing."""
+    turns = [
+        Turn(1.0, 900, 0),
+        Turn(2.0, 800, 0.1),
+        Turn(3.0, 700, 0),
+        Turn(4.4, 540, 0.2),
+        Turn(5.0, 500, 0),
+    ]
+    assert compared(turns) == ([1.0, pytest.approx(1.1)], [1.0, pytest.approx(0.9)], [0.1, 0.2])
+
+
+def test_without_a_display_it_says_what_is_needed(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.delenv("DISPLAY", raising=False)
+    assert watching.main([]) == 1
+    assert "with Tk and a display" in capsys.readouterr().err
+
+
+@pytest.mark.thorough
+def test_a_window_that_does_not_open_is_not_measured(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv("DISPLAY", raising=False)
+    monkeypatch.setattr(watching, "TURN_S", 0.05)
+    with pytest.raises(GlassraftError, match="no window is open"):
+        watching.measure(LOADS["one client"], (), 100, 0.0, lambda *_: None)
