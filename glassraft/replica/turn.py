@@ -86,6 +86,7 @@ def turn(replica: Replica, arrivals: Iterable[Arrival]) -> bool:
         _commit_queue(replica)
     if replica.server.role == "leader":
         replica.overview.look(replica, now)
+    _note_down(replica)  # what its last round proposed: the flush may write the whole state
     replica.recorder.tallies.turns += 1
     replica.recorder.writer.flush()  # when the messages are gone: no event holds one up
     return has_more

@@ -57,7 +57,7 @@ def known(model: Model, id: int) -> object:
 # What is read
 
 
-@pytest.mark.parametrize("seed", range(4))
+@pytest.mark.parametrize("seed", [0, 1, 3, 315])  # 315: a turn that proposes in its last round
 def test_the_gist_of_routine_folds_to_the_state_that_all_of_it_does(
     seed: int, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -73,9 +73,7 @@ def test_the_gist_of_routine_folds_to_the_state_that_all_of_it_does(
             count = chance.choice((1, 3, 10, 40))
             some, lines = lines[:count], lines[count:]
             events, routine = [json.loads(line) for line in some], skimmed(some)
-            # A window attends to what follows a start; and a simulated process ends with a state of half a turn.
-            if has_started or not lines or '"event":"start"' in lines[0]:
-                routine = None
+            routine = None if has_started else routine  # a window attends to what comes after a start
             has_started = events[-1]["event"] == "start"
             for event in events:
                 following.happens(event["ts"], event, following=True)
