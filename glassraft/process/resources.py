@@ -13,6 +13,9 @@ if sys.platform != "win32":
 FILES_BESIDE_CONNECTIONS = 256
 """Open files that are no client's connection: peers, databases and their readers, logs."""
 
+M_TRIM_THRESHOLD, M_MMAP_THRESHOLD = -1, -3
+"""As malloc.h of the GNU C library has them, for mallopt(3)."""
+
 LARGE_BLOCK_BYTES = 256 * 1024
 
 KEPT_BYTES = 8 * LARGE_BLOCK_BYTES
@@ -26,12 +29,9 @@ def give_memory_back() -> None:
     """
     if sys.platform == "linux":
         with contextlib.suppress(OSError, AttributeError):
-            most_kept, least_size_of_its_own_mapping = (
-                -1,
-                -3,
-            )  # mallopt(3): M_TRIM_THRESHOLD, M_MMAP_THRESHOLD
-            ctypes.CDLL(None).mallopt(least_size_of_its_own_mapping, LARGE_BLOCK_BYTES)
-            ctypes.CDLL(None).mallopt(most_kept, KEPT_BYTES)
+            mallopt = ctypes.CDLL(None).mallopt
+            mallopt(M_MMAP_THRESHOLD, LARGE_BLOCK_BYTES)
+            mallopt(M_TRIM_THRESHOLD, KEPT_BYTES)
 
 
 def raise_limits(config: Config) -> None:
