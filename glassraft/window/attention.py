@@ -24,7 +24,7 @@ ATTENDS_S: Final = 10.0
 """So long each event is followed after a key, a move of the pointer, or anything that is no routine."""
 
 BUSY_BYTES_PER_S: Final = 400_000
-"""Of all nodes' events: some 150 commits a second on three nodes, and four times what nine idle ones write."""
+"""Of all nodes' events: some 150 commits a second on three nodes."""
 
 AVERAGED_S: Final = 1.0
 

@@ -82,7 +82,9 @@ class Work:
         # What changes no job goes with those that were run before it, as its commit does.
         if event["jobs"] or event.get("counted") or self._first_run:
             self._first_run = self._first_run or event["first"]
-            self._moves.update(event.get("counted", ()))
+            if counted := event.get("counted"):  # at a glance: which jobs these were is not known
+                self._moves.update(counted)
+                self._job = ""
             for self._job, before, after in event["jobs"]:
                 self._moves[before, after] += 1
             what = words.entries(self._first_run, event["last"])

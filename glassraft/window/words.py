@@ -98,7 +98,7 @@ def told(moves: Moves) -> str:
     """What became of jobs, drawn together."""
     counts, job = moves
     words = {move: _MOVES.get(move, (f"is {move[1] or 'pruned'}", move[1] or "pruned")) for move in counts}
-    if counts.total() == 1:
+    if counts.total() == 1 and job != "":
         id = to_text(job) if isinstance(job, int) else job
         return f"job {id} {next(iter(words.values()))[0]}"
     (first, many), *others = counts.most_common(4)
