@@ -11,13 +11,16 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from glassraft.arguments import at_least
-from glassraft.evaluation.latency import WHOLE, Amount, Bench, Figures
+from glassraft.evaluation.latency import Amount, Bench, Figures
 from glassraft.evaluation.local_cluster import LocalCluster
 from glassraft.evaluation.program import program
 from glassraft.progress import Advance, Progress
 
 NODES: Final = 3
-RUNS: Final = 5
+RUNS: Final = 60
+SHORT: Final = Amount(warm_up=50, sequential=100, concurrent=480, batches=2)
+"""Of a run. A machine's pace changes by more from one second to the next than most of these settings cost."""
+
 KINDS: Final[Mapping[str, Mapping[str, Any]]] = {
     "as it is": {},
     "without event files": {"log_events": False},
@@ -28,7 +31,7 @@ KINDS: Final[Mapping[str, Mapping[str, Any]]] = {
 """Each with what its cluster has; the others are compared with the first."""
 
 
-def measure(runs: int, advance: Advance, amount: Amount = WHOLE) -> dict[str, Figures]:
+def measure(runs: int, advance: Advance, amount: Amount = SHORT) -> dict[str, Figures]:
     """Each kind's figures: medians of so many runs."""
     with contextlib.ExitStack() as stack:
         clusters = {name: stack.enter_context(LocalCluster(NODES, **kind)) for name, kind in KINDS.items()}

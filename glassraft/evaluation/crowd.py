@@ -3,6 +3,7 @@
 Three nodes on this machine, all of them syncing. Measured are a Take of one job, `list` and `stats`, and how many jobs
 a second eight threads submit, take and complete, on an empty cluster and beside a million ready jobs, the first
 hundred thousand of which belong to one customer who has as many running as he may; and the nodes' memory at the end.
+These are two clusters, measured in short turns, so that whatever else the machine does meets both alike.
 Linux only: memory is read from /proc.
 """
 
@@ -11,7 +12,7 @@ import statistics
 import sys
 import time
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import astuple, dataclass
 
 from glassraft.arguments import at_least
 from glassraft.errors import GlassraftError
@@ -34,6 +35,9 @@ OTHER_CUSTOMERS = 100
 SAMPLES = 200
 THREADS = 8
 BUSY_S = 10.0
+TURNS = 20
+"""Among which SAMPLES and BUSY_S are divided."""
+
 RESTING_S = 1.0
 """Until the nodes have written down what they were given."""
 
@@ -48,8 +52,8 @@ class Figures:
     per_s: float
 
 
-def figures(queue: JobQueue) -> Figures:
-    """Each of the three, SAMPLES times; a job that is taken is completed, and another one is submitted for it."""
+def figures(queue: JobQueue, turns: int = 1) -> Figures:
+    """One of so many turns; a job that is taken is completed, and another one is submitted for it."""
 
     def take() -> None:
         taken = queue.take("w1", [QUEUE], 1, lease=30.0, wait=5.0)
@@ -59,22 +63,24 @@ def figures(queue: JobQueue) -> Figures:
 
     finished: list[tuple[str, int]] = []
     takes: list[float] = []
-    for number in range(SAMPLES):
+    samples = max(1, SAMPLES // turns)
+    for number in range(samples):
         queue.submit_many([_job(number % OTHER_CUSTOMERS)])
         takes += times_ms(lambda _: take(), 1)
         queue.complete(*finished.pop(), None, ())
     return Figures(
         take=statistics.median(takes),
-        list=statistics.median(times_ms(lambda _: queue.list(queue=QUEUE, state="ready"), SAMPLES)),
-        stats=statistics.median(times_ms(lambda _: queue.stats(), SAMPLES)),
-        per_s=_jobs_per_s(queue),
+        list=statistics.median(times_ms(lambda _: queue.list(queue=QUEUE, state="ready"), samples)),
+        stats=statistics.median(times_ms(lambda _: queue.stats(), samples)),
+        per_s=_jobs_per_s(queue, BUSY_S / turns),
     )
 
 
-def _jobs_per_s(queue: JobQueue) -> float:
+def _jobs_per_s(queue: JobQueue, busy_s: float) -> float:
     """Threads that submit a job, take one and complete it, again and again."""
     done = [0] * THREADS
-    ends_at = time.monotonic() + BUSY_S
+    began = time.monotonic()
+    ends_at = began + busy_s
 
     def work(thread: int) -> None:
         while time.monotonic() < ends_at:
@@ -84,7 +90,7 @@ def _jobs_per_s(queue: JobQueue) -> float:
                 done[thread] += 1
 
     Clients(THREADS, range(THREADS), work).join()
-    return sum(done) / BUSY_S
+    return sum(done) / (time.monotonic() - began)
 
 
 def _job(customer: int) -> dict[str, object]:
@@ -103,14 +109,25 @@ def fill(queue: JobQueue, jobs: int) -> None:
 
 def measure(jobs: int) -> tuple[Figures, Figures, list[float]]:
     """On an empty queue, with the crowd, and each node's memory in MB."""
-    with LocalCluster(NODES) as cluster, JobQueue(cluster.config.path, timeout_s=60.0) as queue:
-        queue.set_queue(QUEUE, partition_max_running=1)
-        empty = figures(queue)
-        fill(queue, jobs)
-        queue.take("held up", [QUEUE], 1, lease=3600.0, wait=5.0)  # customer 0's first
+    with (
+        LocalCluster(NODES) as other,
+        LocalCluster(NODES) as cluster,
+        JobQueue(other.config.path) as empty,
+        JobQueue(cluster.config.path, timeout_s=60.0) as crowded,
+    ):
+        for queue in (empty, crowded):
+            queue.set_queue(QUEUE, partition_max_running=1)
+        fill(crowded, jobs)
+        crowded.take("held up", [QUEUE], 1, lease=3600.0, wait=5.0)  # customer 0's first
         time.sleep(RESTING_S)
-        crowded = figures(queue)
-        return empty, crowded, [memory_mb(pid) for pid in cluster.pids().values()]
+        without, beside = zip(
+            *((figures(empty, TURNS), figures(crowded, TURNS)) for _ in range(TURNS)), strict=True
+        )
+        return _medians(without), _medians(beside), [memory_mb(pid) for pid in cluster.pids().values()]
+
+
+def _medians(turns: Sequence[Figures]) -> Figures:
+    return Figures(*map(statistics.median, zip(*map(astuple, turns), strict=True)))
 
 
 def report(jobs: int, empty: Figures, crowded: Figures, memory: Sequence[float]) -> str:

@@ -84,6 +84,7 @@ def test_the_cycle_prints_its_figures(monkeypatch, capsys):
 @pytest.mark.skipif(sys.platform != "linux", reason="a process's memory is read from /proc")
 def test_a_crowd_is_measured_beside_an_empty_queue(monkeypatch, capsys):
     monkeypatch.setattr(crowd, "SAMPLES", 3)
+    monkeypatch.setattr(crowd, "TURNS", 2)
     monkeypatch.setattr(crowd, "RESTING_S", 0.0)
     monkeypatch.setattr(crowd, "BUSY_S", 0.2)
     assert crowd.main(["--jobs", "200"]) == 0

@@ -52,7 +52,7 @@ def _costs(setting: Setting) -> Part:
     runs = 1 if setting.is_quick else costs.RUNS
 
     def run(advance: Advance) -> Iterator[Section]:
-        found = costs.measure(runs, advance, latency.QUICK if setting.is_quick else latency.WHOLE)
+        found = costs.measure(runs, advance, latency.QUICK if setting.is_quick else costs.SHORT)
         yield Section(
             "What some settings cost",
             f"Three nodes each, in short runs by turns; medians of {runs}. The ratios are to the first line.",
@@ -78,7 +78,7 @@ def _costs(setting: Setting) -> Part:
             ],
         )
 
-    return Part("costs", costs.steps(runs), 15.0 + 15.0 * runs, run)
+    return Part("costs", costs.steps(runs), 15.0 + 3.0 * runs, run)
 
 
 def _watching(setting: Setting) -> Part:
