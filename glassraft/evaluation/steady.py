@@ -1,9 +1,10 @@
 """The same load for long, and whether anything grows or slows down: `python -m glassraft.evaluation.steady`.
 
 Three nodes and four workers. Clients submit batches of jobs that do nothing and wait until they are done, all the
-time. Counted are the jobs of each minute, the processor time that the nodes spent on each, which tells whether they
-have more to do or the machine does something else, and the memory of each node at its end; a queue keeps its last
-100,000 finished jobs, so a node's files and caches grow at first. Linux only: both are read from /proc.
+time. Counted are the jobs of each minute, the processor time of each, and the memory of each node at its end; a queue
+keeps its last 100,000 finished jobs, so a node's files and caches grow at first. Clients and workers do the same for a
+job however old the queue is, so their time tells the machine's pace, which may change by a fifth within minutes.
+Linux only: time and memory are read from /proc.
 """
 
 import argparse
@@ -21,7 +22,7 @@ from glassraft.evaluation.clients import Clients, UntilTold
 from glassraft.evaluation.cycle import NODES, THROUGHPUT, WORKERS, warm_up
 from glassraft.evaluation.footprint import memory_mb, processor_s
 from glassraft.evaluation.local_cluster import LocalCluster
-from glassraft.evaluation.plots import BLUE, GREEN, ORANGE, PINK, drawing
+from glassraft.evaluation.plots import BLUE, GREEN, GREY, ORANGE, PINK, drawing
 from glassraft.evaluation.program import program
 from glassraft.evaluation.sink import NO_OP
 from glassraft.evaluation.workers import WorkerProcesses
@@ -48,14 +49,22 @@ class Slice(NamedTuple):
     jobs_per_s: float
     processor_ms: float
     """Of all nodes, for each job."""
+    others_ms: float
+    """The same of clients and workers."""
     memory_mb: Mapping[int, float]
     """By node."""
+
+    def paced_as(self, other: "Slice") -> float:
+        """Jobs a second, had the machine the pace that it had in the other one."""
+        return self.jobs_per_s * _ratio(self.others_ms, other.others_ms)
 
 
 class Ratios(NamedTuple):
     """The last slice's, as multiples of the first's."""
 
     throughput: float
+    at_same_pace: float
+    """The throughput, without what the machine got slower or quicker."""
     processor: float
     memory: float
 
@@ -68,7 +77,7 @@ def measure(minutes: float, advance: Advance, workers: int = WORKERS) -> Sequenc
     with (
         LocalCluster(NODES, limits=limits) as cluster,
         JobQueue(cluster.config.path) as queue,
-        WorkerProcesses(cluster, workers, THROUGHPUT),
+        WorkerProcesses(cluster, workers, THROUGHPUT) as at_work,
     ):
 
         def submit(_: None) -> None:
@@ -81,7 +90,7 @@ def measure(minutes: float, advance: Advance, workers: int = WORKERS) -> Sequenc
         warm_up(queue)
         clients = Clients(CLIENTS, work, submit)
         try:
-            slices = list(_slices(cluster, clients, done, 60 * minutes, advance))
+            slices = list(_slices(cluster, at_work, clients, done, 60 * minutes, advance))
         finally:
             work.stop()
         clients.join()
@@ -89,14 +98,25 @@ def measure(minutes: float, advance: Advance, workers: int = WORKERS) -> Sequenc
 
 
 def _slices(
-    cluster: LocalCluster, clients: Clients, done: Sequence[int], seconds: float, advance: Advance
+    cluster: LocalCluster,
+    workers: WorkerProcesses,
+    clients: Clients,
+    done: Sequence[int],
+    seconds: float,
+    advance: Advance,
 ) -> Iterator[Slice]:
     """One after another; they end early where a client gave up."""
     began = time.monotonic()
     slice_s = min(LONGEST_SLICE_S, seconds / SLICES)
     count = round(seconds / slice_s)
     pids = cluster.pids()
-    counted, last_s, told_s, spent_s = 0, 0.0, 0, sum(map(processor_s, pids.values()))
+
+    def spent() -> tuple[float, float]:
+        return sum(map(processor_s, pids.values())), time.process_time() + sum(
+            map(processor_s, workers.pids())
+        )
+
+    counted, last_s, told_s, spent_s = len(done) * BATCH, 0.0, 0, spent()
     for number in range(1, count + 1):
         while (now_s := time.monotonic() - began) < number * slice_s:
             if clients.failed:
@@ -106,9 +126,12 @@ def _slices(
             time.sleep(min(1.0, number * slice_s - now_s))
         jobs = len(done) * BATCH
         memory = {id: memory_mb(pid) for id, pid in pids.items()}
-        until_s = sum(map(processor_s, pids.values()))
-        each_ms = (until_s - spent_s) * 1000 / max(1, jobs - counted)
-        yield Slice(now_s, (jobs - counted) / (now_s - last_s), each_ms, memory)
+        until_s = spent()
+        each_ms = [
+            (until - since) * 1000 / max(1, jobs - counted)
+            for since, until in zip(spent_s, until_s, strict=True)
+        ]
+        yield Slice(now_s, (jobs - counted) / (now_s - last_s), each_ms[0], each_ms[1], memory)
         counted, last_s, spent_s = jobs, now_s, until_s
 
 
@@ -116,22 +139,37 @@ def ratios(slices: Sequence[Slice]) -> Ratios:
     """What has changed."""
     first, last = slices[0], slices[-1]
     return Ratios(
-        last.jobs_per_s / first.jobs_per_s if first.jobs_per_s else math.inf,
-        last.processor_ms / first.processor_ms if first.processor_ms else math.inf,
+        _ratio(last.jobs_per_s, first.jobs_per_s),
+        _ratio(last.paced_as(first), first.jobs_per_s),
+        _ratio(last.processor_ms, first.processor_ms),
         sum(last.memory_mb.values()) / sum(first.memory_mb.values()),
     )
+
+
+def _ratio(later: float, first: float) -> float:
+    return later / first if first else math.inf
+
+
+def told(slices: Sequence[Slice]) -> str:
+    """What has changed, in a sentence."""
+    return (
+        "At the end the throughput is {:.2f} times the first, and {:.2f} times at the same pace of the machine; "
+        "the nodes' processor time for a job {:.2f} times, and their memory {:.2f} times."
+    ).format(*ratios(slices))
 
 
 def rows(slices: Sequence[Slice]) -> Sequence[Sequence[str]]:
     """A line a slice, after a head."""
     nodes = [f"n{id}, MB" for id in slices[0].memory_mb]
     return [
-        ("until", "jobs/s", "ms a job", *nodes),
+        ("until", "jobs/s", "same pace", "nodes, ms", "others, ms", *nodes),
         *(
             (
                 _clock(each.ended_s),
                 f"{each.jobs_per_s:,.0f}",
-                f"{each.processor_ms:.2f}",
+                f"{each.paced_as(slices[0]):,.0f}",
+                f"{each.processor_ms:.3f}",
+                f"{each.others_ms:.3f}",
                 *(f"{mb:.1f}" for mb in each.memory_mb.values()),
             )
             for each in slices
@@ -148,7 +186,9 @@ def draw(slices: Sequence[Slice], path: Path) -> None:
     with drawing(path, 2, 1, figsize=(8.2, 5.0), sharex=True) as (_, (rate, memory)):
         is_long = slices[-1].ended_s > 2 * LONGEST_SLICE_S
         at = [each.ended_s / (60 if is_long else 1) for each in slices]
-        rate.plot(at, [each.jobs_per_s for each in slices], "o-", color=GREEN, markersize=4)
+        rate.plot(at, [each.jobs_per_s for each in slices], "o-", color=GREEN, markersize=4, label="counted")
+        paced = [each.paced_as(slices[0]) for each in slices]
+        rate.plot(at, paced, "--", color=GREY, label="at the machine's\nfirst pace")
         rate.set_title("Jobs submitted, taken and completed a second")
         for id, colour in zip(slices[0].memory_mb, (BLUE, ORANGE, PINK), strict=False):
             memory.plot(
@@ -161,8 +201,8 @@ def draw(slices: Sequence[Slice], path: Path) -> None:
             )
         memory.set_title("Memory of each node, MB")
         memory.set_xlabel("minutes" if is_long else "seconds")
-        memory.legend(loc="upper left", bbox_to_anchor=(1.0, 1.0))
         for axes in (rate, memory):
+            axes.legend(loc="upper left", bbox_to_anchor=(1.0, 1.0))
             axes.set_ylim(0, 1.1 * axes.get_ylim()[1])
             axes.yaxis.set_major_formatter(lambda value, _position: f"{value:,.0f}")
             axes.grid(axis="y", color="#E3E6EA", linewidth=0.8)
@@ -187,9 +227,8 @@ def main(arguments: Sequence[str] | None = None) -> int:
     with Progress("steady load", round(60 * options.minutes)) as progress:
         slices = measure(options.minutes, progress.advance)
     for row in rows(slices):
-        print("".join(f"{cell:>10}" for cell in row))
-    text = "last against first: {:.2f} of the throughput, {:.2f} of the processor time a job, {:.2f} of the memory"
-    print(text.format(*ratios(slices)))
+        print("".join(f"{cell:>12}" for cell in row))
+    print(told(slices))
     return 0
 
 

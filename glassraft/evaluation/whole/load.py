@@ -96,14 +96,12 @@ def _watching(setting: Setting) -> Part:
 def _steady(setting: Setting) -> Part:
     def run(advance: Advance) -> Iterator[Section]:
         slices = steady.measure(setting.steady_min, advance, _workers(setting))
-        last = steady.ratios(slices)
         yield Section(
             "The same load for long",
             f"{steady.CLIENTS} clients submit {steady.BATCH} jobs at a time and wait until the workers have done them, "
-            f"for {setting.steady_min:g} minutes. At the end the throughput is {last.throughput:.2f} times the "
-            f"first, the nodes' processor time for a job (ms) {last.processor:.2f} times, and their memory "
-            f"{last.memory:.2f} times. A queue keeps its last 100,000 finished jobs, which fill a node's "
-            "caches at first.",
+            f"for {setting.steady_min:g} minutes. {steady.told(slices)} The pace is told by the processor time that "
+            "the others, clients and workers, spend on a job: they do the same however old the queue is. It keeps its "
+            "last 100,000 finished jobs, which fill a node's caches at first.",
             steady.rows(slices),
             setting.draw("steady", partial(steady.draw, slices)),
         )
