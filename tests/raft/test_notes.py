@@ -83,8 +83,9 @@ class FoldedWorld(World):
         assert (fold.term, fold.voted_for, fold.role) == (server.current_term, server.voted_for, server.role)
         assert (fold.leader_id, fold.commit_index) == (server.leader_id, server.commit_index)
         disk = node.disk.contents  # type: ignore[attr-defined]
-        assert len(fold.log) == node.disk.last_index
-        assert fold.log[disk.base.index :] == disk.entries
+        assert len(fold.log) == server.log.last.index
+        # What a turn proposed last, the next one saves.
+        assert fold.log[disk.base.index : node.disk.last_index] == disk.entries
         progress = {peer: (known.next_index, known.match_index) for peer, known in server.progress.items()}
         assert fold.progress == progress
 
