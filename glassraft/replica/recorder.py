@@ -176,7 +176,7 @@ class Recorder:
     def applied(self, entries: Sequence[Entry], outcomes: Sequence[Outcome]) -> None:
         """Entries were applied, and jobs changed their states: one event, since a line a job would cost more."""
         jobs = [
-            [ids.to_text(number), was, state]
+            (ids.to_text(number), was, state)
             for outcome in outcomes
             for number, was, state in outcome.transitions
         ]

@@ -268,8 +268,10 @@ class Book:
         """Takes jobs out of all tables that have rows for each. The digest has every job by itself."""
         if jobs:
             self._tables.remove(jobs)
-            rows = [(job,) for job in jobs]
-            self._written += [(name, rows) for name in (("job gone",) if self.since(THIRD) else REMOVALS)]
+            if self.since(THIRD):
+                self._written.append(("job gone", [tuple(jobs)]))
+            else:
+                self._written += [(name, [(job,) for job in jobs]) for name in REMOVALS]
 
     def move(
         self,

@@ -11,7 +11,7 @@ from typing import Final
 from glassraft.jobqueue.fields import LEAST_RETENTION_MS
 from glassraft.jobqueue.machine.book import Book, Job
 from glassraft.jobqueue.machine.dependencies import count_removed, is_needed, must_wait
-from glassraft.jobqueue.machine.removal import COLUMNS, Finished, remove
+from glassraft.jobqueue.machine.removal import COLUMNS, IS_PLAIN, Finished, remove, remove_plain
 from glassraft.jobqueue.machine.versions import THIRD
 
 PRUNE_BUDGET: Final = 1_024
@@ -26,11 +26,15 @@ PRUNED_WITHIN_MS: Final = 60_000
 EXPIRED: Final = (
     f"SELECT {COLUMNS} FROM jobs INDEXED BY jobs_to_prune WHERE prune_ms <= ? ORDER BY prune_ms, id LIMIT ?"
 )
-SURPLUS: Final = (
-    f"SELECT {COLUMNS} FROM jobs INDEXED BY jobs_finished"
-    " WHERE state = ? AND queue = ? AND finished_ms <= ? AND prune_ms IS NOT NULL"
+_OLDEST: Final = (
+    " FROM jobs INDEXED BY jobs_finished WHERE state = ? AND queue = ? AND finished_ms <= ? AND prune_ms IS NOT NULL"
     " ORDER BY finished_ms, id LIMIT ?"
 )
+SURPLUS: Final = f"SELECT {COLUMNS}{_OLDEST}"
+SURPLUS_AT_ONCE: Final = (
+    f"SELECT group_concat(id), min(is_plain) FROM (SELECT id, {IS_PLAIN} AS is_plain{_OLDEST})"
+)
+"""The same in one row: a busy queue removes as many jobs as it runs, and a row for each costs more than deleting it."""
 
 FIRST_SURPLUS: Final = (
     "SELECT finished_ms FROM jobs INDEXED BY jobs_finished"
@@ -61,11 +65,23 @@ def prune(book: Book, adding: int, *, is_tick: bool) -> None:
         if not _begins_by(book, (queue, state), old_enough_ms - together_ms):
             continue
         count = min(budget, book.counts.of(queue, state) - kept[state])
-        surplus = _removable(book, _finished(book, SURPLUS, (state, queue, old_enough_ms, count)))
-        remove(book, surplus, "pruned")
-        budget -= len(surplus)
+        budget -= _remove_oldest(book, queue, state, old_enough_ms, count)
         if budget <= 0:
             break
+
+
+def _remove_oldest(book: Book, queue: str, state: str, finished_by_ms: int, count: int) -> int:
+    """Up to so many of those that had finished by then; how many went."""
+    which = state, queue, finished_by_ms, count
+    if book.since(THIRD):
+        listed, are_plain = book.read(SURPLUS_AT_ONCE, which).fetchone()
+        if are_plain:
+            jobs = sorted(map(int, listed.split(",")))
+            remove_plain(book, queue, state, jobs, "pruned")
+            return len(jobs)
+    surplus = _removable(book, _finished(book, SURPLUS, which))
+    remove(book, surplus, "pruned")
+    return len(surplus)
 
 
 def _with_surplus(book: Book) -> Sequence[tuple[str, str]]:

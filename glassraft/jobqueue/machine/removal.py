@@ -28,6 +28,19 @@ class Finished(NamedTuple):
 
 COLUMNS: Final = ", ".join(Finished._fields)
 
+IS_PLAIN: Final = (
+    f"(tags IS NULL AND batch IS NULL AND NOT linked AND (key IS NULL OR state = '{SUCCEEDED}'))"
+)
+"""Of a finished job's row: nothing has to be seen to when it goes."""
+
+
+def remove_plain(book: Book, queue: str, state: str, jobs: Sequence[int], event: str) -> None:
+    """As `remove`, of jobs that are IS_PLAIN, and all of this queue and state."""
+    check(event, state, NOWHERE)
+    book.counts.moved(queue, event, state, NOWHERE, len(jobs))
+    book.transitions += [(job, state, NOWHERE) for job in jobs]
+    book.remove(jobs)
+
 
 def remove(book: Book, jobs: Sequence[Finished | Job], event: str) -> None:
     """The finished `jobs` are there no more; `event` is "purged" or "pruned"."""
