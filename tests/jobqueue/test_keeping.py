@@ -191,8 +191,9 @@ def test_jobs_that_go_without_being_read_leave_the_same_tables(
         with closing(QueueDriver()) as queue:
             queue.told("OpenBatch", commands.check_open_batch("b"))
             jobs = [queue.submit()]
-            values = {"priority": 1, "tags": ["a"], "key": "k", "batch": "b", "after": jobs[:1]}
-            jobs += [queue.submit(**{option: values[option]}), queue.submit()]
+            value = {"priority": 1, "tags": ["a"], "key": "k", "batch": "b", "after": jobs[:1]}[option]
+            held = {"unique_for_ms": DAY_MS} if option == "key" else {}
+            jobs += [queue.submit(**{option: value}, **held), queue.submit()]
             if state == "cancelled":
                 queue.cancel(*jobs)
             while taken := queue.take():
