@@ -38,10 +38,6 @@ class WorkerProcesses:
     def __exit__(self, *_: object) -> None:
         self._open.close()
 
-    def pids(self) -> Sequence[int]:
-        """Of those that run now."""
-        return [process.pid for process in self._running.values()]
-
     def kill_and_restart(self, number: int) -> None:
         """Kill one with -9, and start another under its name."""
         self._running[number].kill()

@@ -95,16 +95,15 @@ def _watching(setting: Setting) -> Part:
 
 def _steady(setting: Setting) -> Part:
     def run(advance: Advance) -> Iterator[Section]:
-        slices = steady.measure(setting.steady_min, advance, _workers(setting))
+        measured = steady.measure(setting.steady_min, advance, _workers(setting))
         yield Section(
             "The same load for long",
             f"{steady.CLIENTS} clients submit {steady.BATCH} jobs at a time and wait until the workers have done them, "
-            f"for {setting.steady_min:g} minutes. {steady.told(slices)} The pace is told by the processor time that "
-            "the others, clients and workers, spend on a job: they do the same however old the queue is. It keeps its "
-            "last 100,000 finished jobs, which fill a node's caches at first.",
-            steady.rows(slices),
-            setting.draw("steady", partial(steady.draw, slices)),
+            f"for {setting.steady_min:g} minutes. {steady.told(measured)} Once a queue has 100,000 finished jobs that "
+            "are ten minutes old, each job that ends has one of them removed.",
+            steady.rows(measured.slices),
+            setting.draw("steady", partial(steady.draw, measured.slices)),
         )
 
-    seconds = round(60 * setting.steady_min)
-    return Part("steady load", seconds, seconds + 6.0, run)
+    steps = steady.steps(setting.steady_min)
+    return Part("steady load", steps, steps + 10.0, run)
