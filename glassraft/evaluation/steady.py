@@ -166,7 +166,7 @@ def told(measured: Steady) -> str:
         f"the nodes' processor time for a job {_ratio(last.processor_ms, first.processor_ms):.2f} times, "
         f"and their memory {_ratio(sum(last.memory_mb.values()), sum(first.memory_mb.values())):.2f} times. "
         f"Beside a new cluster, whatever the machine's pace, it gets {statistics.median(turns):.2f} times as many jobs "
-        f"done (median of {len(turns)} turns; the middle half {turns[quarter]:.2f} to {turns[-1 - quarter]:.2f})."
+        f"done (the median by turns; their middle half {turns[quarter]:.2f} to {turns[-1 - quarter]:.2f})."
     )
 
 

@@ -54,6 +54,8 @@ class WorkerProcesses:
             )
 
     def _stop(self) -> None:
+        for process in self._running.values():  # all at once: one that waits for a job takes seconds
+            _end_input(process)
         for process in self._running.values():
             _wait_for_end(process)
 
@@ -62,10 +64,14 @@ _ROOT = Path(__file__).parents[2]
 """Where the package is imported from."""
 
 
-def _wait_for_end(process: subprocess.Popen[bytes]) -> None:
-    """A worker stops when its input ends; one that does not is killed."""
+def _end_input(process: subprocess.Popen[bytes]) -> None:
     assert process.stdin is not None
     process.stdin.close()
+
+
+def _wait_for_end(process: subprocess.Popen[bytes]) -> None:
+    """A worker stops when its input ends; one that does not is killed."""
+    _end_input(process)
     try:
         process.wait(STOP_TIMEOUT_S)
     except subprocess.TimeoutExpired:

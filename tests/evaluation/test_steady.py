@@ -22,7 +22,7 @@ def test_the_last_minute_is_compared_with_the_first() -> None:
 @pytest.mark.thorough
 @pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells a process's memory in /proc")
 def test_jobs_are_done_all_the_time() -> None:
-    slices, (beside_new,) = steady.measure(0.1, lambda steps=1, note="": None)
+    slices, (beside_new,) = steady.measure(0.1, lambda steps=1, note="": None, workers=1)
     assert len(slices) == steady.SLICES
     assert beside_new > 0
     assert sum(each.jobs_per_s for each in slices) > 0
