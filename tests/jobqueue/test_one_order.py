@@ -19,6 +19,8 @@ FOLDER = Path(__file__).parents[2] / "glassraft" / "jobqueue"
 ALONE = {"partitions": [{"open", "job"}]}
 """A partition that is open has a ready job, which is no other's."""
 
+SORTED_BY_ITS_READER = "SELECT group_concat(id), min(is_plain) FROM (columns)"
+"""One row of another query's, in pruning.py: SQLite promises no order of these ids."""
 
 GOES_ON = " INDEXED BY"
 """So ends a part of matching.py's queries, which the leader alone asks."""
@@ -75,7 +77,7 @@ def test_every_query_of_several_rows_has_one_order_alone(tables: sqlite3.Connect
     query = QUERIES[where]
     groups = re.search(r"SELECT DISTINCT (\w+)|GROUP BY (\w+)", query)
     is_one_row = re.match(r"SELECT 1 |SELECT (?:min|max|count|total)\([^)]*\)(?:, total\(\w+\))* FROM", query)
-    if is_one_row and groups is None:
+    if (is_one_row and groups is None) or query == SORTED_BY_ITS_READER:
         return
     fixed = set(re.findall(r"(\w+) = (?:\?|1\b)", query))
     ordered = re.search(r" ORDER BY (.*?)(?: LIMIT .*)?$", query)

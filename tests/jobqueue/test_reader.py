@@ -206,8 +206,9 @@ QUERIES = {
     for name, value in vars(module).items()
     if isinstance(value, str) and value.startswith("SELECT")
 }
-WHOLE_ON_PURPOSE = {"COUNTS", "QUEUES", "SETTINGS"}
-"""The tables of counts and settings have a row a queue, or a few, and these read all of it."""
+WHOLE_ON_PURPOSE = {"COUNTS", "QUEUES", "SETTINGS", "SURPLUS_AT_ONCE"}
+"""The tables of counts and settings have a row a queue, or a few, and these read all of it; the last reads all that
+SURPLUS_IDS finds."""
 
 
 def plan(driver: QueueDriver, sql: str) -> list[str]:

@@ -26,14 +26,17 @@ PRUNED_WITHIN_MS: Final = 60_000
 EXPIRED: Final = (
     f"SELECT {COLUMNS} FROM jobs INDEXED BY jobs_to_prune WHERE prune_ms <= ? ORDER BY prune_ms, id LIMIT ?"
 )
-_OLDEST: Final = (
-    " FROM jobs INDEXED BY jobs_finished WHERE state = ? AND queue = ? AND finished_ms <= ? AND prune_ms IS NOT NULL"
+SURPLUS: Final = (
+    f"SELECT {COLUMNS} FROM jobs INDEXED BY jobs_finished"
+    " WHERE state = ? AND queue = ? AND finished_ms <= ? AND prune_ms IS NOT NULL"
     " ORDER BY finished_ms, id LIMIT ?"
 )
-SURPLUS: Final = f"SELECT {COLUMNS}{_OLDEST}"
-SURPLUS_AT_ONCE: Final = (
-    f"SELECT group_concat(id), min(is_plain) FROM (SELECT id, {IS_PLAIN} AS is_plain{_OLDEST})"
+SURPLUS_IDS: Final = (
+    f"SELECT id, {IS_PLAIN} AS is_plain FROM jobs INDEXED BY jobs_finished"
+    " WHERE state = ? AND queue = ? AND finished_ms <= ? AND prune_ms IS NOT NULL"
+    " ORDER BY finished_ms, id LIMIT ?"
 )
+SURPLUS_AT_ONCE: Final = f"SELECT group_concat(id), min(is_plain) FROM ({SURPLUS_IDS})"
 """The same in one row: a busy queue removes as many jobs as it runs, and a row for each costs more than deleting it."""
 
 FIRST_SURPLUS: Final = (
