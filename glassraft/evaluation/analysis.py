@@ -76,6 +76,12 @@ class Numbers:
         return self.jobs / self.duration_s if self.duration_s > 0 else math.nan
 
 
+def middle_half(samples: Sequence[float]) -> tuple[float, float]:
+    """The least and the most of what is left without the lowest and the highest quarter."""
+    ordered, quarter = sorted(samples), len(samples) // 4
+    return ordered[quarter], ordered[-1 - quarter]
+
+
 def percentiles(samples: Sequence[float]) -> Percentiles:
     """By nearest rank, so each is a value that really occurred."""
     ordered = sorted(samples)

@@ -19,6 +19,7 @@ from typing import Final, NamedTuple
 from glassraft.arguments import above_0
 from glassraft.config.model import Limits
 from glassraft.errors import GlassraftError
+from glassraft.evaluation.analysis import middle_half
 from glassraft.evaluation.clients import Clients, UntilTold
 from glassraft.evaluation.cycle import NODES, THROUGHPUT, WORKERS, warm_up
 from glassraft.evaluation.footprint import memory_mb, processor_s
@@ -159,14 +160,14 @@ def _slices(
 def told(measured: Steady) -> str:
     """What has changed, in two sentences."""
     first, last = measured.slices[0], measured.slices[-1]
-    turns = sorted(measured.beside_new)
-    quarter = len(turns) // 4
+    turns = measured.beside_new
+    least, most = middle_half(turns)
     return (
         f"At the end the throughput is {_ratio(last.jobs_per_s, first.jobs_per_s):.2f} times the first, "
         f"the nodes' processor time for a job {_ratio(last.processor_ms, first.processor_ms):.2f} times, "
         f"and their memory {_ratio(sum(last.memory_mb.values()), sum(first.memory_mb.values())):.2f} times. "
         f"Beside a new cluster, whatever the machine's pace, it gets {statistics.median(turns):.2f} times as many jobs "
-        f"done (the median by turns; their middle half {turns[quarter]:.2f} to {turns[-1 - quarter]:.2f})."
+        f"done (the median by turns; their middle half {least:.2f} to {most:.2f})."
     )
 
 

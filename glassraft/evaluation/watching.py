@@ -21,6 +21,7 @@ from typing import Final, NamedTuple
 from glassraft.arguments import at_least
 from glassraft.config import Config
 from glassraft.errors import GlassraftError
+from glassraft.evaluation.analysis import middle_half
 from glassraft.evaluation.clients import Clients, UntilTold
 from glassraft.evaluation.footprint import processor_s
 from glassraft.evaluation.latency import BATCH, NODES, THREADS
@@ -188,8 +189,8 @@ def section(turns: int, settles_s: float, advance: Advance) -> Section:
 
 
 def _middle(ratios: Sequence[float]) -> str:
-    ordered, quarter = sorted(ratios), len(ratios) // 4
-    return f"{statistics.median(ordered):.2f} ({ordered[quarter]:.2f} to {ordered[-1 - quarter]:.2f})"
+    least, most = middle_half(ratios)
+    return f"{statistics.median(ratios):.2f} ({least:.2f} to {most:.2f})"
 
 
 @program
