@@ -1,5 +1,6 @@
 """The notes are complete: folding them gives the server's state at every moment."""
 
+import sys
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -84,8 +85,10 @@ class FoldedWorld(World):
         assert (fold.leader_id, fold.commit_index) == (server.leader_id, server.commit_index)
         disk = node.disk.contents  # type: ignore[attr-defined]
         assert len(fold.log) == server.log.last.index
-        # What a turn proposed last, the next one saves.
-        assert fold.log[disk.base.index : node.disk.last_index] == disk.entries
+        saved = node.disk.last_index
+        assert saved == len(fold.log) or node._has_more  # what a turn proposed last, the next one saves
+        unsaved = server.log.slice(saved + 1, max_entries=len(fold.log), max_bytes=sys.maxsize)
+        assert fold.log[disk.base.index :] == [*disk.entries, *unsaved]
         progress = {peer: (known.next_index, known.match_index) for peer, known in server.progress.items()}
         assert fold.progress == progress
 
