@@ -12,7 +12,9 @@ from collections.abc import Callable, Iterable, Sequence
 
 from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition
 
-TAIL_ENTRIES = 10_000
+TAIL_ENTRIES = 1_000
+"""Enough for all that is under way. More would lie scattered among what each turn makes and drops, and slow that."""
+
 TAIL_BYTES = 16 * 1024 * 1024
 
 LARGE = 25 * 1024
