@@ -100,6 +100,13 @@ class EventWriter:
         if event == "start":
             self._write_state()
 
+    def write_encoded(self, event: str, term: int, fields: str) -> None:
+        """As `write`, of fields that are a compact JSON object in ASCII already."""
+        if self._state_due:
+            self._write_state()
+        with self._lock:
+            self._add(event, term, "", fields)
+
     def flush(self) -> None:
         """Write what is buffered and show it to `since`; rotate the file when it is over its size."""
         with self._io_lock:

@@ -175,13 +175,12 @@ class Recorder:
 
     def applied(self, entries: Sequence[Entry], outcomes: Sequence[Outcome]) -> None:
         """Entries were applied, and jobs changed their states: one event, since a line a job would cost more."""
-        jobs = [
-            (ids.to_text(number), was, state)
-            for outcome in outcomes
-            for number, was, state in outcome.transitions
-        ]
-        self.tallies.ended.update(state for _, _, state in jobs if state in FINISHED)
-        self.writer.write("apply", self._term(), first=entries[0].index, last=entries[-1].index, jobs=jobs)
+        moves = [move for outcome in outcomes for move in outcome.transitions]
+        self.tallies.ended.update(state for _, _, state in moves if state in FINISHED)
+        # Ids and states need no escaping, and the encoder would make four objects for each of thousands of moves.
+        jobs = ",".join([f'["{ids.to_text(number)}","{was}","{state}"]' for number, was, state in moves])
+        encoded = f'{{"first":{entries[0].index},"last":{entries[-1].index},"jobs":[{jobs}]}}'
+        self.writer.write_encoded("apply", self._term(), encoded)
         for outcome in outcomes:
             for name, due_ms, what, job, reason in outcome.schedule_events:
                 more: dict[str, Any] = {"due_ms": due_ms, "job": job or None, "reason": reason or None}

@@ -5,6 +5,7 @@ Neither rule touches a job that finished less than ten minutes ago, so that a re
 gets its first answer. Next: removal.py, which takes a job out of the tables.
 """
 
+import json
 from collections.abc import Sequence
 from typing import Final
 
@@ -79,7 +80,7 @@ def _remove_oldest(book: Book, queue: str, state: str, finished_by_ms: int, coun
     if book.since(THIRD):
         listed, are_plain = book.read(SURPLUS_AT_ONCE, which).fetchone()
         if are_plain:
-            jobs = sorted(map(int, listed.split(",")))
+            jobs = sorted(json.loads(f"[{listed}]"))
             remove_plain(book, queue, state, jobs, "pruned")
             return len(jobs)
     surplus = _removable(book, _finished(book, SURPLUS, which))
