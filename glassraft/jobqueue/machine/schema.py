@@ -408,8 +408,12 @@ WRITES: Final[Mapping[str, str]] = {
 
 @cache
 def of_many(name: str, count: int) -> str:
-    """The statement of WRITES that inserts a row, for so many rows."""
-    head, values = WRITES[name].split(" VALUES ")
+    """The statement of WRITES that inserts a row, for so many rows.
+
+    An error undoes the whole transaction. To be able to undo the statement alone, SQLite would copy each page that it
+    changes or uses again to a temporary file (sqlite.org/tempfiles.html, "Statement Journal Files").
+    """
+    head, values = WRITES[name].replace("INSERT INTO", "INSERT OR ROLLBACK INTO").split(" VALUES ")
     return f"{head} VALUES {','.join([values] * count)}"
 
 
