@@ -56,6 +56,7 @@ class EmbeddedDriver:
         self._changed = threading.Condition(self._lock)  # only to wait and to notify, as in client_session.py
         self._is_closed = False
         self._broken: StorageError | None = None
+        self._is_applying = False
         self._term = queue.machine.applied_term + 1
         self._apply("noop", commands.opening(self._stamp_ms()))
         newest = queue.machine.repertoire.version
@@ -71,6 +72,7 @@ class EmbeddedDriver:
         with self._lock:
             if self._broken is not None:
                 raise self._broken
+            self._recover()
             if isinstance(arrival, CommandArrived):
                 if self._is_closed:
                     return arrival.ticket.settle(Unserved("shutting_down"))
@@ -151,6 +153,7 @@ class EmbeddedDriver:
     def _apply(self, kind: EntryKind, command: str, ticket: Settles | None = None) -> None:
         """Applied, and on the disk, before anybody is told."""
         index = self._queue.machine.applied_index + 1
+        self._is_applying = True
         try:
             outcomes = self._queue.apply([Entry(index, self._term, kind, command)])
             self._queue.commit()
@@ -163,8 +166,17 @@ class EmbeddedDriver:
             ticket.settle(Applied(index, outcomes[0]))
         for waiting in self._finished.waiting_for(outcomes):
             waiting.set()
+        self._is_applying = False
+
+    def _recover(self) -> None:
+        """Callers apply in their own thread, which Ctrl-C may have ended in the middle of a command."""
+        if self._is_applying and not self._is_closed:
+            self._queue.go_back()
+            self._finished.look_again()
+            self._is_applying = False
 
     def _do_what_is_due(self) -> None:
+        self._recover()
         machine = self._queue.machine
         while True:
             woken = self.takes.wake(time.monotonic())

@@ -125,6 +125,7 @@ class QueueStore:
         self.path = path
         self.connection = connect(path)
         self._readers = Readers(path)
+        self._owes_commit = False
         try:
             with translated_errors(path):
                 check_header(self.connection, path)
@@ -177,15 +178,23 @@ class QueueStore:
         at the last commit(), and the node must stop and open it anew.
         """
         with self._all_or_nothing():
-            if not self.connection.in_transaction:
+            if not self._owes_commit:
                 self.connection.execute("BEGIN IMMEDIATE")
+                self._owes_commit = True
             return self.machine.apply_all(
                 (entry.index, entry.term, entry.kind, entry.command) for entry in entries
             )
 
     @contextmanager
     def _all_or_nothing(self) -> Iterator[None]:
-        """Half a command must never be committed, not even on the way out; the log has it whole."""
+        """Half a command must never be committed, not even on the way out; the log has it whole.
+
+        Nor what comes after commands that were undone, by an error that only somebody who read was told of.
+        """
+        if self._owes_commit and not self.connection.in_transaction:
+            raise DiskFailed(
+                f"{self.path} lost its last changes to an error: check the disk's space and health, and start again"
+            )
         with translated_errors(self.path):
             try:
                 yield
@@ -198,10 +207,18 @@ class QueueStore:
 
         Many applies share one commit: a node that is killed before it applies them again, from the log.
         """
-        if self.connection.in_transaction:
+        if self._owes_commit:
             with self._all_or_nothing():
                 self.machine.flush()
                 self.connection.execute("COMMIT")
+                self._owes_commit = False
+
+    def go_back(self) -> None:
+        """Be as at the last commit() again, in memory too, wherever applying was cut short."""
+        with translated_errors(self.path):
+            self.connection.rollback()
+            self.machine.read_again()
+            self._owes_commit = False
 
     def used_bytes(self) -> int:
         """What the file holds, without its free pages, which are used again. For the thread that applies."""

@@ -318,12 +318,16 @@ with JobQueue.embedded() as queue:
     other = threading.Thread(target=queue.stats)
     other.start()
     other.join()
+    queue.submit("t")
+    rows = "SELECT (SELECT count(*) FROM jobs), (SELECT count(*) FROM arguments), count(*) FROM history"
+    counted = queue.stats()["states"]["ready"]
+    assert queue._calls.queue.connection.execute(rows).fetchone() == (counted,) * 3
 """
 
 
 @pytest.mark.skipif(sys.platform == "win32", reason="there is no such signal")
 def test_a_submission_may_be_interrupted_at_any_moment(tmp_path: Path) -> None:
-    """As by Ctrl-C: others go on, whatever it was doing."""
+    """As by Ctrl-C: others go on, whatever it was doing, and a job is there whole and counted, or not at all."""
     run_script(INTERRUPTED, tmp_path, timeout_s=30)
 
 

@@ -133,6 +133,32 @@ def test_a_full_disk_while_applying_is_told_and_harmless(made: Place) -> None:
     applied_to_the_end(made, entries)
 
 
+@pytest.mark.parametrize("error", ["full", "not authorized"])
+@pytest.mark.parametrize("goes_on", [False, True])
+def test_rows_that_wait_and_cannot_be_written_take_their_commands_with_them(
+    made: Place, error: str, goes_on: bool
+) -> None:
+    """A question to the machine writes them, and its error may be told to nobody but who asked."""
+    files = made.open()
+    entries = submissions(1, 65, text="x" * 2000)
+    save(files.raft, entries)
+    store = files.queue
+    store.apply(entries[:64])
+    if error == "full":
+        pages = store.connection.execute("PRAGMA page_count").fetchone()[0]
+        store.connection.execute(f"PRAGMA max_page_count = {pages + 10}")
+    else:
+        store.connection.set_authorizer(lambda _, table, *__: sqlite3.SQLITE_DENY * (table == "history"))
+    with pytest.raises(sqlite3.DatabaseError, match=error):
+        store.machine.due_schedules(0, 1)
+    store.connection.set_authorizer(None)
+    if goes_on:
+        with pytest.raises(DiskFailed, match="lost its last changes"):
+            store.apply(entries[64:])
+    files.close()
+    assert made.open().queue.machine.applied_index == 0
+
+
 def test_a_disk_that_does_not_take_the_last_commit_does_not_keep_the_node_from_closing(
     made: Place, monkeypatch: pytest.MonkeyPatch
 ) -> None:

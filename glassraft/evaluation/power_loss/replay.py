@@ -122,7 +122,6 @@ def _check_queue(files: NodeFiles, applied: int, digests: Mapping[int, str]) -> 
         if machine.applied_index != applied:
             raise Broken(f"entry {machine.applied_index + 1} was applied, and is not there")
         _check_digest(applied, machine.digest, digests)
-        queue.connection.rollback()
 
 
 def _check_jobs(files: NodeFiles, jobs: Sequence[str]) -> None:
@@ -131,7 +130,6 @@ def _check_jobs(files: NodeFiles, jobs: Sequence[str]) -> None:
     queue.apply(files.raft.read(queue.machine.applied_index + 1, files.log.last_index))
     reader = queue.own_reader()
     lost = [job for job in jobs if reader.get(job) is None]
-    queue.connection.rollback()
     if lost:
         raise Broken(f"{len(lost)} of {len(jobs)} acknowledged jobs are lost, {lost[0]} the first")
 

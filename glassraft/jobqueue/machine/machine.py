@@ -10,6 +10,7 @@ import json
 import sqlite3
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, Final
 
 from glassraft.answer import Answer
@@ -138,7 +139,7 @@ class Machine:
 
     The caller owns the transactions: any number of `apply`, then `flush`, then commit. All that
     is kept in memory is read from the tables here, so a restart is just a new Machine. After an
-    error, or a transaction that was rolled back, make a new one.
+    error, or a transaction that was rolled back, make a new one or `read_again`.
     """
 
     def __init__(
@@ -149,7 +150,12 @@ class Machine:
     ) -> None:
         """Raises UnknownCommand where the tables are those of a newer version than this program knows."""
         self.repertoire = repertoire
-        self._book = book(connection)
+        self._open_book = partial(book, connection)
+        self.read_again()
+
+    def read_again(self) -> None:
+        """Forgets all that is kept in memory, and reads it from the tables."""
+        self._book = self._open_book()
         self._check_version()
         self.matching = Matching(self._book)
         """For leaders: which jobs are for a worker that does not know all tasks."""

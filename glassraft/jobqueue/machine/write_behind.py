@@ -83,10 +83,17 @@ class WriteBehind:
             self.drain()
 
     def drain(self) -> None:
-        """Bring everything that waits into the tables."""
+        """Bring everything that waits into the tables. Where that fails, the transaction is undone, whoever asked."""
         if not self._waits:
             return
         self._waits = False
+        try:
+            self._drain()
+        except BaseException:
+            self._connection.rollback()
+            raise
+
+    def _drain(self) -> None:
         for name, rows in self._added.items():
             if rows:
                 self._execute(name, rows)
