@@ -17,6 +17,7 @@ from hypothesis import given, settings
 from glassraft.jobqueue.commands import commands, schedule_options
 from glassraft.jobqueue.machine import schema
 from glassraft.jobqueue.machine.machine import Machine
+from glassraft.jobqueue.machine.write_behind import ONLY_ADDED
 from tests.jobqueue.queue_driver import SESSION, START_MS, QueueDriver, all_rows, empty_queue, new_queue
 
 Entry = tuple[int, int, str, str]
@@ -246,6 +247,7 @@ def test_every_write_of_a_command_is_in_the_digest(
     a_day_at_the_queue(queue)
     queue.connection.set_trace_callback(None)
     known = [*schema.WRITES.values(), *schema.REMOVALS.values()]
+    known += [schema.of_many(name, 1) for name in ONLY_ADDED]
     heads = {sql.split("(")[0].split(" SET ")[0].split(" WHERE ")[0].strip() for sql in known}
     written = {sql.split("(")[0].split(" SET ")[0].split(" WHERE ")[0].strip() for sql in statements}
     derived = {"UPDATE applied", "REPLACE INTO counts", "DELETE FROM counts"}
