@@ -5,6 +5,8 @@ cluster's ids begin (origin.py). The text is the number in Crockford's base 32 (
 that tells how many digits follow; so sorting texts sorts numbers. Entry 1234, position 0 is "c16j00".
 """
 
+from bisect import bisect_left
+from collections.abc import Sequence
 from functools import lru_cache
 
 from glassraft.errors import BadArgument
@@ -22,6 +24,8 @@ _LETTER_OF_DIGITS = {count: letter for letter, count in _DIGITS_OF_LETTER.items(
 _PAIRS = [high + low for high in _DIGITS for low in _DIGITS]
 _POSITION_OF_PAIR = {pair: position for position, pair in enumerate(_PAIRS)}
 _TYPED = str.maketrans("OoIiLl", "001111")
+_CACHED = 64
+"""Entries whose jobs are under way. More would lie scattered among what a node makes and drops, and slow that."""
 
 
 def number(entry: int, position: int) -> int:
@@ -34,7 +38,20 @@ def to_text(job: int) -> str:
     return _beginning(job // POSITIONS) + _PAIRS[job % POSITIONS]
 
 
-@lru_cache(1024)
+def joined(jobs: Sequence[int], between: str) -> str:
+    """The texts of rising ids with this between them. Those of one entry are joined without making each."""
+    entries, at = [], 0
+    while at < len(jobs):
+        entry = jobs[at] // POSITIONS
+        end = bisect_left(jobs, number(entry + 1, 0), at)
+        beginning = _beginning(entry)
+        pairs = [_PAIRS[job % POSITIONS] for job in jobs[at:end]]
+        entries.append(beginning + (between + beginning).join(pairs))
+        at = end
+    return between.join(entries)
+
+
+@lru_cache(_CACHED)
 def _beginning(entry: int) -> str:
     """What all ids of an entry begin with: they are asked for many times while its jobs are under way."""
     digits = ""
@@ -56,7 +73,7 @@ def from_text(text: str) -> int:
         return _as_typed(text)
 
 
-@lru_cache(1024)
+@lru_cache(_CACHED)
 def _entry_of(beginning: str) -> int:
     """The opposite of _beginning. Raises BadArgument or KeyError for what it does not return."""
     entry = _as_typed(f"{beginning}00") // POSITIONS

@@ -175,10 +175,11 @@ class Recorder:
 
     def applied(self, entries: Sequence[Entry], outcomes: Sequence[Outcome]) -> None:
         """Entries were applied, and jobs changed their states: one event, since a line a job would cost more."""
-        moves = [move for outcome in outcomes for move in outcome.transitions]
-        self.tallies.ended.update(state for _, _, state in moves if state in FINISHED)
-        # Ids and states need no escaping, and the encoder would make four objects for each of thousands of moves.
-        jobs = ",".join([f'["{ids.to_text(number)}","{was}","{state}"]' for number, was, state in moves])
+        moves: list[str] = []
+        for outcome in outcomes:
+            self.tallies.ended.update(state for _, _, state in outcome.transitions if state in FINISHED)
+            moves += _encoded_moves(outcome)
+        jobs = ",".join(moves)
         encoded = f'{{"first":{entries[0].index},"last":{entries[-1].index},"jobs":[{jobs}]}}'
         self.writer.write_encoded("apply", self._term(), encoded)
         for outcome in outcomes:
@@ -192,6 +193,15 @@ class Recorder:
     def trouble(self, about: str, text: str, is_over: bool) -> None:
         """Something that people should see to has begun, or is over."""
         self.writer.write("trouble", self._term(), about=about, text=text, over=is_over)
+
+
+def _encoded_moves(outcome: Outcome) -> list[str]:
+    """In JSON. Ids and states need no escaping, and the encoder would make four objects for each of thousands."""
+    moves = [f'["{ids.to_text(number)}","{was}","{state}"]' for number, was, state in outcome.transitions]
+    for was, numbers in outcome.removed:
+        end = f'","{was}",""]'
+        moves.append('["' + ids.joined(numbers, f'{end},["') + end)
+    return moves
 
 
 def _summaries(entries: Sequence[Entry]) -> list[list[Any]]:

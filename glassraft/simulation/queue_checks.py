@@ -102,6 +102,7 @@ class QueueChecks:
             self.unfinished += (state in states.UNFINISHED) - (was in states.UNFINISHED)
             if state == states.READY:
                 self._tasks.ready_at_s[number] = at_s
+        self._states |= {number: states.NOWHERE for _, numbers in outcome.removed for number in numbers}
         self.jobs.update(model.jobs)
         if self._states != (theirs := {number: job.state for number, job in self.jobs.items()}):
             number = min(set(self._states.items()) ^ set(theirs.items()))[0]

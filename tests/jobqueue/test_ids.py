@@ -20,6 +20,11 @@ def test_an_id_makes_the_round_trip(number: int) -> None:
     assert ids.from_text(ids.to_text(number)) == number
 
 
+@given(st.sets(numbers | st.integers(ids.POSITIONS, 4 * ids.POSITIONS)))
+def test_ids_that_are_joined_read_as_each_alone(jobs: set[int]) -> None:
+    assert ids.joined(sorted(jobs), ", ") == ", ".join(map(ids.to_text, sorted(jobs)))
+
+
 @given(numbers, numbers)
 def test_sorting_texts_sorts_numbers(one: int, other: int) -> None:
     assert (ids.to_text(one) < ids.to_text(other)) == (one < other)

@@ -5,7 +5,7 @@ from contextlib import closing
 import pytest
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue import fields, ids
+from glassraft.jobqueue import fields
 from glassraft.jobqueue.commands import cluster_settings, commands
 from glassraft.jobqueue.commands.cluster_settings import ClusterSettings
 from glassraft.jobqueue.fields import DAY_MS
@@ -150,12 +150,11 @@ def test_a_command_prunes_a_bounded_number(queue: QueueDriver) -> None:
         queue.pass_time(1)
     before = queue.machine.counts()["cancelled"]
     outcome = queue.tick()
-    gone = [ids.to_text(number) for number, _, after in outcome.transitions if after == ""]
-    assert len(gone) == pruning.PRUNE_BUDGET
+    assert [(state, len(jobs)) for state, jobs in outcome.removed] == [("cancelled", pruning.PRUNE_BUDGET)]
     assert queue.machine.counts()["cancelled"] == before - pruning.PRUNE_BUDGET
     cancel_2_000()
     outcome = queue.command("Submit", commands.check_submit([{"task": "t"}] * 600))
-    assert sum(after == "" for _, _, after in outcome.transitions) == 1_200
+    assert sum(len(jobs) for _, jobs in outcome.removed) == 1_200
 
 
 @pytest.mark.parametrize("version", [SECOND, THIRD])

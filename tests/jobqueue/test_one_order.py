@@ -20,7 +20,7 @@ ALONE = {"partitions": [{"open", "job"}]}
 """A partition that is open has a ready job, which is no other's."""
 
 SORTED_BY_ITS_READER = "SELECT group_concat(id), min(is_plain) FROM (columns)"
-"""One row of another query's, in pruning.py: SQLite promises no order of these ids."""
+"""One row of another query's, in pruning.py: SQLite promises no order of these ids, and removal sorts them."""
 
 GOES_ON = " INDEXED BY"
 """So ends a part of matching.py's queries, which the leader alone asks."""

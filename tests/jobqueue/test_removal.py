@@ -37,6 +37,14 @@ def test_those_and_no_others_go(share: float) -> None:
             assert left == [job for job in jobs if job not in gone], table
 
 
+def test_a_range_ends_only_where_a_job_stays() -> None:
+    with closing(sqlite3.connect(":memory:")) as connection:
+        schema.create(connection)
+        tables = WriteBehind(connection)
+        fill(tables, [1, 2, 1024, 1025, 2048, 3072, 4096])
+        assert tables.remove([2, 1, 1024, 2048, 4096]) == [(1, 1024), (2048, 2048), (4096, 4096)]
+
+
 def test_what_lies_between_two_is_not_read_however_much_that_is() -> None:
     with closing(sqlite3.connect(":memory:")) as connection:
         schema.create(connection)

@@ -364,6 +364,20 @@ def test_what_became_of_jobs_is_an_event_of_every_node(led: Bench) -> None:
     assert moves == [[job, "", "ready"], [job, "ready", "running"]]
 
 
+def test_each_job_that_was_removed_is_named_after_its_other_moves(led: Bench) -> None:
+    removed = [("dead", [1024, 1025, 2048]), ("succeeded", [1026])]
+    outcome = Outcome({}, None, [(2048, "ready", "dead")], removed=removed)
+    led.replica.recorder.applied([Entry(9, 1, "command", "")], [outcome])
+    led.writer.flush()
+    assert json.loads(led.writer.since(0, 4_000)[0][-1])["jobs"] == [
+        ["a200", "ready", "dead"],
+        ["a100", "dead", ""],
+        ["a101", "dead", ""],
+        ["a200", "dead", ""],
+        ["a102", "succeeded", ""],
+    ]
+
+
 # A cut between any two effects
 
 

@@ -178,6 +178,7 @@ class Book:
         self.batch_moves: dict[tuple[int, str, str], int] = {}  # of batches.py: jobs by batch, from and to
         self._last_position = ids.POSITIONS
         self.transitions: list[tuple[int, str, str]] = []
+        self.removed: list[tuple[str, Sequence[int]]] = []
         self.events: list[tuple[str, dict[str, Any]]] = []
         self.schedule_events: list[ScheduleEvent] = []
         self._first_schedule: tuple[int | None] | None = None
@@ -215,6 +216,7 @@ class Book:
         self.index = index
         self.term = term
         self.transitions = []
+        self.removed = []
         self.schedule_events = []
         self.events = []
         self._last_position = ids.POSITIONS
@@ -265,11 +267,11 @@ class Book:
         self._written.append((name, rows))
 
     def remove(self, jobs: Sequence[int]) -> None:
-        """Takes jobs out of all tables that have rows for each. The digest has every job by itself."""
+        """Takes jobs out of all tables that have rows for each."""
         if jobs:
-            self._tables.remove(jobs)
+            ranges = self._tables.remove(jobs)
             if self.since(THIRD):
-                self._written.append(("job gone", [tuple(jobs)]))
+                self._written.append(("job gone", ranges))
             else:
                 self._written += [(name, [(job,) for job in jobs]) for name in REMOVALS]
 

@@ -69,6 +69,8 @@ class Outcome:
     rows_read: int = 0
     done_at: int = 0
     """The index of the entry that did what is answered: an earlier one, where the command was repeated."""
+    removed: Sequence[tuple[str, Sequence[int]]] = ()
+    """Jobs that are there no more, after the transitions: in lots, each of one state and with rising numbers."""
 
 
 def _ids_needed(op: str, arguments: Mapping[str, Any]) -> int:
@@ -242,7 +244,7 @@ class Machine:
         refusal = answer if isinstance(answer, Refusal) else None
         answer = None if isinstance(answer, Refusal) else answer
         happened = (book.transitions, book.schedule_events, book.events)
-        return Outcome(answer, refusal, *happened, book.rows_read, book.done_at)
+        return Outcome(answer, refusal, *happened, book.rows_read, book.done_at, book.removed)
 
     def flush(self) -> None:
         """Writes what is kept in memory to the tables: once a transaction, before it is committed."""

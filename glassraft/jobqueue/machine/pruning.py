@@ -80,7 +80,7 @@ def _remove_oldest(book: Book, queue: str, state: str, finished_by_ms: int, coun
     if book.since(THIRD):
         listed, are_plain = book.read(SURPLUS_AT_ONCE, which).fetchone()
         if are_plain:
-            jobs = sorted(json.loads(f"[{listed}]"))
+            jobs = json.loads(f"[{listed}]")
             remove_plain(book, queue, state, jobs, "pruned")
             return len(jobs)
     surplus = _removable(book, _finished(book, SURPLUS, which))

@@ -4,7 +4,6 @@ What others still need of a job is in rows of its own. Next: by_hand.py, where p
 """
 
 import json
-from collections import Counter
 from collections.abc import Sequence
 from typing import Final, NamedTuple
 
@@ -36,26 +35,30 @@ IS_PLAIN: Final = (
 
 def remove_plain(book: Book, queue: str, state: str, jobs: Sequence[int], event: str) -> None:
     """As `remove`, of jobs that are IS_PLAIN, and all of this queue and state."""
-    check(event, state, NOWHERE)
-    book.counts.moved(queue, event, state, NOWHERE, len(jobs))
-    book.transitions += [(job, state, NOWHERE) for job in jobs]
+    _count(book, queue, state, jobs, event)
     book.remove(jobs)
 
 
 def remove(book: Book, jobs: Sequence[Finished | Job], event: str) -> None:
     """The finished `jobs` are there no more; `event` is "purged" or "pruned"."""
-    for (queue, state), count in Counter([(job.queue, job.state) for job in jobs]).items():
-        check(event, state, NOWHERE)
-        book.counts.moved(queue, event, state, NOWHERE, count)
+    lots: dict[tuple[str, str], list[int]] = {}
     for job in jobs:
+        lots.setdefault((job.queue, job.state), []).append(job.id)
         if job.batch is not None:
             book.moved_in_batch(job.batch, job.state, NOWHERE)
         if job.key is not None and job.state != SUCCEEDED and book.since(THIRD):
             keys.let_go(book, job.queue, job.key, job.id)
-    book.transitions += [(job.id, job.state, NOWHERE) for job in jobs]
+    for (queue, state), lot in lots.items():
+        _count(book, queue, state, lot, event)
     book.remove([job.id for job in jobs])
     book.write("tag gone", [(tag, job.id) for job in jobs if job.tags for tag in json.loads(job.tags)])
     linked = [(job.id,) for job in jobs if job.linked]
     book.write("dependencies gone", linked)
     # Links by which they still keep others go with the step of the cascade that lets those go.
     book.write("dependencies over", linked)
+
+
+def _count(book: Book, queue: str, state: str, jobs: Sequence[int], event: str) -> None:
+    check(event, state, NOWHERE)
+    book.counts.moved(queue, event, state, NOWHERE, len(jobs))
+    book.removed.append((state, sorted(jobs)))

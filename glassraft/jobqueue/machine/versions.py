@@ -17,8 +17,8 @@ finds due, so that a chain of jobs is over in few. Jobs that run again are broug
 Take can name the jobs that it is to get. Jobs that are completed together are written together. A queue that stands
 since it remembers too many buckets goes on with the same command on every node, also on one that was started
 meanwhile. A job that returned nothing has no row for its result. The digest has arguments and results as they are, and
-a removed job once. Jobs that a queue has too many of are removed more at a time. A filter can mean a batch. A job that
-had not succeeded lets its key go when it is removed. A command removes so many links at most."""
+removed jobs by ranges. Jobs that a queue has too many of are removed more at a time. A filter can mean a batch. A job
+that had not succeeded lets its key go when it is removed. A command removes so many links at most."""
 
 VERSION: Final = THIRD
 """What this program can apply. A leader uses only what every member knows."""

@@ -8,7 +8,7 @@ Next: book.py, whose writes these are.
 
 import sqlite3
 from collections.abc import Sequence
-from itertools import chain, groupby
+from itertools import chain, pairwise
 from typing import Any, Final
 
 from glassraft.jobqueue.machine.schema import REMOVALS, WRITES, of_many
@@ -24,7 +24,7 @@ MANY: Final = 1_000
 AT_ONCE: Final = (64, 8, 1)
 """So many rows one statement inserts, while there are as many. It opens each index of its table but once."""
 
-BETWEEN: Final = "SELECT id FROM jobs WHERE id BETWEEN ? AND ? ORDER BY id LIMIT ?"
+BETWEEN: Final = "SELECT 1 FROM jobs WHERE id > ? AND id < ? LIMIT 1"
 
 
 class WriteBehind:
@@ -56,20 +56,21 @@ class WriteBehind:
             return
         self._waits = True
 
-    def remove(self, jobs: Sequence[int]) -> None:
-        """Delete what there is of these jobs: by ranges, which takes half as long as one after another."""
+    def remove(self, jobs: Sequence[int]) -> Sequence[tuple[int, int]]:
+        """Delete what there is of these jobs: by ranges, which takes half as long as one after another.
+
+        Returns the first and the last id of each range. They hold all of these jobs, and no others.
+        """
+        rising = sorted(jobs)
+        ends = [rising[0]]
+        for last, first in pairwise(rising):
+            if first - last > 1 and self.read(BETWEEN, (last, first)).fetchone():
+                ends += last, first
+        ranges = list(zip(ends[::2], [*ends[1::2], rising[-1]], strict=True))
         self.drain()
-        ranges = self._ranges(jobs)
         for statement in REMOVALS.values():
             self._connection.executemany(statement, ranges)
-
-    def _ranges(self, jobs: Sequence[int]) -> Sequence[tuple[int, int]]:
-        """Ranges of ids that hold all of these jobs, and no others. Where others are too many, each has its own."""
-        gone = set(jobs)
-        found = self._connection.execute(BETWEEN, (min(jobs), max(jobs), 2 * len(jobs)))
-        there = [job for (job,) in found]
-        runs = [tuple(run) for is_gone, run in groupby(there, gone.__contains__) if is_gone]
-        return [(run[0], run[-1]) for run in runs] + [(job, job) for job in gone.difference(there)]
+        return ranges
 
     def read(self, query: str, parameters: Sequence[Any] = ()) -> sqlite3.Cursor:
         """Ask the tables; they hold everything that was written."""
