@@ -12,8 +12,8 @@ from collections.abc import Callable, Iterable, Sequence
 
 from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition
 
-TAIL_ENTRIES = 1_000
-"""Enough for all that is under way. More would lie scattered among what each turn makes and drops, and slow that."""
+TAIL_ENTRIES = 200
+"""What is usually under way. More would lie scattered among what each turn makes and drops, and slow that."""
 
 TAIL_BYTES = 16 * 1024 * 1024
 

@@ -6,13 +6,18 @@ majority decides: a follower that differs tells its leader, and a leader from wh
 differs stops. Where it does not, the follower does.
 """
 
-from collections import OrderedDict
+from array import array
+from bisect import bisect_right
 from collections.abc import Collection
 from typing import Final, NamedTuple
 
 from glassraft.errors import GlassraftError
 
 REMEMBERED: Final = 4_096
+"""At least so many digests, and up to twice as many."""
+
+LENGTH: Final = 64
+"""Of a digest: SHA-256 in hex."""
 
 PATIENCE_S: Final = 1.0
 """So long a follower that differs goes on: time for some heartbeats, by which the leader hears of all who do."""
@@ -39,18 +44,28 @@ class Digests:
     def __init__(self) -> None:
         self.difference: Difference | None = None
         """From the leader's; it is told with every reply."""
-        self._known: OrderedDict[int, str] = OrderedDict()
+        # Packed: an object for each would lie scattered among what each turn makes and drops, and slow that.
+        self._indexes = array("q")
+        self._digests = bytearray()
         self._contradicting: set[int] = set()
 
     def remember(self, index: int, digest: str) -> None:
-        """This node has applied up to `index`, and this is its digest there."""
-        self._known[index] = digest
-        if len(self._known) > REMEMBERED:
-            self._known.popitem(last=False)
+        """This node has applied up to `index`, and this is its digest there. The indexes rise."""
+        self._indexes.append(index)
+        self._digests += digest.encode().ljust(LENGTH)
+        if len(self._indexes) >= 2 * REMEMBERED:
+            del self._indexes[:REMEMBERED], self._digests[: REMEMBERED * LENGTH]
+
+    def _mine(self, index: int) -> str | None:
+        """None where this node did not stop at that index, or too long ago."""
+        place = bisect_right(self._indexes, index) - 1
+        if place < 0 or self._indexes[place] != index:
+            return None
+        return self._digests[place * LENGTH : (place + 1) * LENGTH].decode().rstrip()
 
     def hear_leader(self, leader: int, index: int, digest: str, now: float) -> None:
         """The leader's digest at this index. Raises QueuesDiffer once it has been another for PATIENCE_S."""
-        mine = self._known.get(index)
+        mine = self._mine(index)
         if mine is None:
             return
         if mine == digest:
@@ -65,7 +80,7 @@ class Digests:
 
     def hear_follower(self, follower: int, index: int, digest: str) -> Collection[int]:
         """A follower's digest at this index, which differs from its leader's; returns all who have said so."""
-        if self._known.get(index, digest) != digest:
+        if self._mine(index) not in (None, digest):
             self._contradicting.add(follower)
         return self._contradicting
 

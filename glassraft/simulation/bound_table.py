@@ -145,9 +145,7 @@ REPLICA: Final = (
         (1, 2),
         "digests forgotten for later ones",
         "replica.digests:Digests.remember",
-        before=lambda bound, digests, index, digest: (
-            len(digests._known) >= bound and index not in digests._known
-        ),
+        before=lambda bound, digests, index, digest: len(digests._indexes) + 1 >= 2 * bound,
     ),
     Bound(
         "replica.cluster_clock.BEST_COUNTS_FOR",
@@ -576,7 +574,7 @@ KEPT: Final[Mapping[str, str]] = {
         jobqueue.machine.versions
         raft.election.NEVER raft.log.SIZES_COUNT raft.rules.CLOCK_DRIFT raft.transfer replica.replica.NEVER
         jobqueue.machine.matching.NEVER replica.disk_space.GIB replica.takes.NEVER storage.identity
-        storage.raft_store.PAGE_BYTES""",
+        replica.digests.LENGTH storage.raft_store.PAGE_BYTES""",
     "what a user may ask for, and gets unless he does": """
         jobqueue.machine.backoff jobqueue.commands.cluster_settings jobqueue.commands.commands.MAX_LINKS
         jobqueue.commands.job_options jobqueue.commands.queue_options jobqueue.commands.schedule_options

@@ -42,11 +42,14 @@ def test_an_index_that_it_did_not_stop_at_passes() -> None:
 
 def test_only_so_many_are_kept() -> None:
     digests = Digests()
-    for index in range(REMEMBERED + 10):
-        digests.remember(index, str(index))
-    assert len(digests._known) == REMEMBERED
-    assert not digests.hear_follower(2, 3, "forgotten")
-    assert digests.hear_follower(2, 20, "other") == {2}
+    for index in range(0, 4 * REMEMBERED, 2):
+        digests.remember(index, f"{index:064x}")
+    oldest, newest = 2 * REMEMBERED, 4 * REMEMBERED - 2
+    for unknown in (oldest - 2, oldest + 1, newest + 1):
+        assert not digests.hear_follower(2, unknown, "other")
+    for known in (oldest, newest):
+        assert not digests.hear_follower(2, known, f"{known:064x}")
+    assert digests.hear_follower(2, oldest, "other") == {2}
 
 
 def follower() -> Bench:
