@@ -3,7 +3,7 @@
 Three nodes and four workers. Clients submit batches of jobs that do nothing and wait until they are done, all the
 time. Counted are the jobs of each minute, the processor time that the nodes spent on each, and the memory of each node
 at its end. A machine's own pace may change by a fifth within minutes, so in the end the cluster takes short turns with
-a new one: that tells what age has cost it. Linux only: time and memory are read from /proc.
+new ones: that tells what age has cost it. Linux only: time and memory are read from /proc.
 """
 
 import argparse
@@ -45,8 +45,10 @@ SLICES: Final = 6
 TURN_S: Final = 1.0
 LEAD_IN_S: Final = 0.25
 """Not counted before each turn: in it a queue removes the jobs that got old enough during the other's."""
-TURNS_A_MINUTE: Final = 2
-MOST_TURNS: Final = 60
+TURNS_A_MINUTE: Final = 6
+MOST_TURNS: Final = 180
+TURNS_WHILE_NEW: Final = 60
+"""After so many a cluster has had its first minute, and another takes its place."""
 
 
 class Slice(NamedTuple):
@@ -83,9 +85,12 @@ def measure(minutes: float, advance: Advance, workers: int = WORKERS) -> Steady:
     with _at_work(workers) as (cluster, old):
         with _load(old) as (clients, done):
             slices = list(_slices(cluster, clients, done, 60 * minutes, advance))
-        with _at_work(workers) as (_, new):
-            turns = range(_turns(minutes))
-            return Steady(slices, [_turn(old, advance) / _turn(new, advance) for _ in turns])
+        beside_new: list[float] = []
+        while left := _turns(minutes) - len(beside_new):
+            with _at_work(workers) as (_, new):
+                turns = range(min(left, TURNS_WHILE_NEW))
+                beside_new += [_turn(old, advance) / _turn(new, advance) for _ in turns]
+        return Steady(slices, beside_new)
 
 
 @contextmanager
