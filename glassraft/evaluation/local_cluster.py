@@ -26,6 +26,8 @@ LEADER_TIMEOUT_S = 60.0
 LOOK_EVERY_S = 0.1
 PORT_IN_USE = 3
 """node.py's exit status where somebody took the port between our look and its start."""
+PORT_MISSED_S = 5.0
+"""A node that met a stranger at another's port may end before that one says so."""
 TRIES = 3
 
 EVENT_LIMITS = {"event_file_bytes": 256 * 1024 * 1024, "event_files_kept": 4}
@@ -136,8 +138,11 @@ class LocalCluster:
                 ends = [self.supervisor.node(each).last_exit for each in self.config.members()]
                 if any(end is not None and end.returncode == PORT_IN_USE for end in ends):
                     return False
-                if time.monotonic() > deadline or not self.supervisor.node(node).alive:
+                if time.monotonic() > deadline:
                     self._fail(node)
+                if not self.supervisor.node(node).alive:
+                    deadline = min(deadline, time.monotonic() + PORT_MISSED_S)
+                    time.sleep(LOOK_EVERY_S)
         return True
 
     def _wait_ready(self, node: int) -> None:
@@ -146,9 +151,9 @@ class LocalCluster:
 
     def _fail(self, node: int) -> None:
         process = self.supervisor.node(node)
-        reason = process.last_exit.reason if process.last_exit else "it does not answer"
+        reason = process.last_exit.reason if process.last_exit else f"no answer in {START_TIMEOUT_S:g} s"
         errors = "".join(f"\n    {line}" for line in process.last_errors())
-        raise GlassraftError(f"n{node} did not start within {START_TIMEOUT_S:g} s: {reason}{errors}")
+        raise GlassraftError(f"n{node} did not start: {reason}{errors}")
 
     def _make_config(self) -> Config:
         ports = free_ports(self._nodes)

@@ -4,6 +4,7 @@ import csv
 import json
 import random
 import socket
+import sys
 
 import pytest
 
@@ -11,6 +12,7 @@ from glassraft.evaluation import __main__ as program
 from glassraft.evaluation import catch_up, latency, local_cluster, plots, scenarios
 from glassraft.evaluation.local_cluster import LocalCluster, free_ports
 from glassraft.evaluation.results import Point
+from glassraft.supervisor import Supervisor
 
 FEW = [Point("messages", 12, 64), Point("messages", 30, 64, kill=True), Point("payload", 6, 1024)]
 
@@ -118,6 +120,15 @@ def test_other_ports_are_tried_where_one_was_taken_meanwhile(monkeypatch):
         monkeypatch.setattr(local_cluster, "free_ports", lambda count: next(tries, None) or free_ports(count))
         with LocalCluster(2) as cluster:
             assert cluster.config.node(2).port != somebody.getsockname()[1]
+
+
+@pytest.mark.thorough
+def test_other_ports_are_tried_where_a_node_met_a_stranger_before_the_port_was_missed():
+    """Two evaluations began together: n1 was refused by the other's node, which had the port of n2."""
+    ends = {1: "exit(2)", 2: f"import time; time.sleep(0.3); exit({local_cluster.PORT_IN_USE})"}
+    commands = iter([lambda node: [sys.executable, "-c", ends[node]], None])
+    with LocalCluster(2, supervise=lambda config: Supervisor(config, node_command=next(commands))) as cluster:
+        assert cluster.supervisor.alive() == [1, 2]
 
 
 def test_free_ports_differ():
