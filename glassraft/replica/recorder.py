@@ -175,11 +175,10 @@ class Recorder:
 
     def applied(self, entries: Sequence[Entry], outcomes: Sequence[Outcome]) -> None:
         """Entries were applied, and jobs changed their states: one event, since a line a job would cost more."""
-        moves: list[str] = []
-        for outcome in outcomes:
-            self.tallies.ended.update(state for _, _, state in outcome.transitions if state in FINISHED)
-            moves += _encoded_moves(outcome)
-        jobs = ",".join(moves)
+        self.tallies.ended.update(
+            state for outcome in outcomes for _, _, state in outcome.transitions if state in FINISHED
+        )
+        jobs = ",".join(_encoded_moves(outcomes))
         encoded = f'{{"first":{entries[0].index},"last":{entries[-1].index},"jobs":[{jobs}]}}'
         self.writer.write_encoded("apply", self._term(), encoded)
         for outcome in outcomes:
@@ -195,12 +194,15 @@ class Recorder:
         self.writer.write("trouble", self._term(), about=about, text=text, over=is_over)
 
 
-def _encoded_moves(outcome: Outcome) -> list[str]:
+def _encoded_moves(outcomes: Sequence[Outcome]) -> list[str]:
     """In JSON. Ids and states need no escaping, and the encoder would make four objects for each of thousands."""
-    moves = [f'["{ids.to_text(number)}","{was}","{state}"]' for number, was, state in outcome.transitions]
-    for was, numbers in outcome.removed:
-        end = f'","{was}",""]'
-        moves.append('["' + ids.joined(numbers, f'{end},["') + end)
+    moves = []
+    for outcome in outcomes:
+        for number, was, state in outcome.transitions:
+            moves.append(f'["{ids.to_text(number)}","{was}","{state}"]')
+        for was, numbers in outcome.removed:
+            end = f'","{was}",""]'
+            moves.append('["' + ids.joined(numbers, f'{end},["') + end)
     return moves
 
 
