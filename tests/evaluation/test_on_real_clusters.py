@@ -123,11 +123,17 @@ def test_other_ports_are_tried_where_one_was_taken_meanwhile(monkeypatch):
 
 
 @pytest.mark.thorough
-def test_other_ports_are_tried_where_a_node_met_a_stranger_before_the_port_was_missed():
+def test_other_ports_are_tried_where_a_node_met_a_stranger_before_the_port_was_missed(tmp_path):
     """Two evaluations began together: n1 was refused by the other's node, which had the port of n2."""
-    ends = {1: "exit(2)", 2: f"import time; time.sleep(0.3); exit({local_cluster.PORT_IN_USE})"}
+    ended = tmp_path / "ended"
+    once_n1_has_ended = f"import os\nwhile not os.path.exists({str(ended)!r}): pass\n"
+    ends = {1: "exit(2)", 2: f"{once_n1_has_ended}exit({local_cluster.PORT_IN_USE})"}
     commands = iter([lambda node: [sys.executable, "-c", ends[node]], None])
-    with LocalCluster(2, supervise=lambda config: Supervisor(config, node_command=next(commands))) as cluster:
+
+    def supervise(config):
+        return Supervisor(config, node_command=next(commands), on_exit=lambda _: ended.touch())
+
+    with LocalCluster(2, supervise=supervise) as cluster:
         assert cluster.supervisor.alive() == [1, 2]
 
 
