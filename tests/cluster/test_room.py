@@ -52,6 +52,8 @@ def test_one_machine_without_room_holds_up_only_itself(make_cluster: MakeCluster
     short = cluster.followers(cluster.leader().id)[0]
     restart(cluster, short, 2**40)
     with JobQueue(str(cluster.config.path)) as queue:
+        # A new leader spares nobody before the third has said that it has room.
+        eventually(lambda: all(node["machine"] for node in queue.get_cluster()["nodes"].values()))
         warned = eventually(lambda: queue.stats()["troubles"])
         assert warned[0].startswith(
             f"no room on n{short}, so it gets no more entries while the others go on; its disk"
