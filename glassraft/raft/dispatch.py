@@ -64,7 +64,7 @@ def on_persisted(server: "Server", event: Persisted) -> None:
     server.durable_state = event.hard_state
     if server.log.matches(event.last_log):
         server.durable_index = max(server.durable_index, event.last_log.index)
-    server.log.release(server.durable_index)
+    server.log.release(server.durable_index, server.log.last_index - server.last_applied)
     election.count_own_vote(server)
     if server.role == "leader":
         replication.advance_commit_index(server)

@@ -15,6 +15,9 @@ from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition
 TAIL_ENTRIES = 200
 """What is usually under way. More would lie scattered among what each turn makes and drops, and slow that."""
 
+CATCHING_UP = 10
+"""So many times as many stay while more than those wait to be applied, or they would be read back from the disk."""
+
 TAIL_BYTES = 16 * 1024 * 1024
 
 LARGE = 25 * 1024
@@ -195,17 +198,18 @@ class Log:
                 return tuple(entries[:count])
         return tuple(entries)
 
-    def release(self, durable_index: int) -> None:
-        """Drop from memory what is on disk and over the tail's bounds.
+    def release(self, durable_index: int, unapplied: int = 0) -> None:
+        """Drop from memory what is on disk and over the tail's bounds; the last `unapplied` are needed soon.
 
         Works in strides of a quarter of the tail, so that it costs nothing an entry.
         """
-        if len(self._tail) <= self._max_entries * 5 // 4 and self._tail_size <= self._max_bytes * 5 // 4:
+        kept = self._max_entries * (CATCHING_UP if unapplied > self._max_entries else 1)
+        if len(self._tail) <= kept * 5 // 4 and self._tail_size <= self._max_bytes * 5 // 4:
             return
         drop = 0
         size = self._tail_size
         may_drop = max(0, min(len(self._tail), durable_index - self._tail_first + 1))
-        while drop < may_drop and (len(self._tail) - drop > self._max_entries or size > self._max_bytes):
+        while drop < may_drop and (len(self._tail) - drop > kept or size > self._max_bytes):
             size -= len(self._tail[drop].command)
             drop += 1
         del self._tail[:drop]

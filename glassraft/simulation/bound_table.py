@@ -86,7 +86,7 @@ RAFT: Final = (
         (1, 1_000),
         "times when a log had too many bytes in memory",
         "raft.log:Log.release",
-        before=lambda bound, log, durable_index: log._tail_size > bound * 5 // 4,
+        before=lambda bound, log, *_: log._tail_size > bound * 5 // 4,
     ),
     Bound(
         "raft.membership.CATCH_UP_ROUNDS",
@@ -572,7 +572,8 @@ KEPT: Final[Mapping[str, str]] = {
         jobqueue.machine.due.KIND_LEASE jobqueue.fields jobqueue.ids jobqueue.machine.origin
         jobqueue.machine.rates jobqueue.machine.restoring jobqueue.machine.schema jobqueue.machine.settings
         jobqueue.machine.versions
-        raft.election.NEVER raft.log.SIZES_COUNT raft.rules.CLOCK_DRIFT raft.transfer replica.replica.NEVER
+        raft.election.NEVER raft.log.CATCHING_UP raft.log.SIZES_COUNT raft.rules.CLOCK_DRIFT raft.transfer
+        replica.replica.NEVER
         jobqueue.machine.matching.NEVER replica.disk_space.GIB replica.takes.NEVER storage.identity
         replica.digests.LENGTH storage.raft_store.PAGE_BYTES""",
     "what a user may ask for, and gets unless he does": """

@@ -330,7 +330,7 @@ def test_a_lost_answer_to_entries_is_made_up_for() -> None:
 
 def test_a_slow_follower_is_sent_older_entries_from_the_disk(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(log, "TAIL_ENTRIES", 4)
-    single = Single(terms=[1] * 50, term=1)
+    single = Single(terms=[1] * 50, term=1, applied=50)
     single.lead()
     done = single.step(refusal(2, 2, single.server.progress[2].round_under_way or 0, conflict=(11, 0)))
     request = sent(done)
@@ -338,6 +338,19 @@ def test_a_slow_follower_is_sent_older_entries_from_the_disk(monkeypatch: pytest
     assert [e.index for e in request.entries] == list(range(11, 47))  # up to where memory begins
     done = single.step(ok(2, 2, 46, request.round))
     assert [e.index for e in sent(done).entries] == [47, 48, 49, 50, 51]
+
+
+@pytest.mark.parametrize(("count", "read_back"), [(40, 0), (60, 20)])
+def test_a_follower_that_catches_up_applies_from_memory_what_it_can_hold(monkeypatch, count, read_back):
+    monkeypatch.setattr(log, "TAIL_ENTRIES", 4)
+    single = Single(term=1)
+    read, from_disk = single.server.log._read, []
+    single.server.log._read = lambda first, last: from_disk.extend(read(first, last)) or read(first, last)
+    single.step(append_entries(entries=entries(*[1] * count)))
+    done = single.step(append_entries(prev=(count, 1), commit=count))
+    assert (len(done.committed), len(from_disk)) == (count, read_back)
+    single.step(append_entries(prev=(count, 1), entries=[entry(count + 1, 1)], commit=count))
+    assert len(single.server.log._tail) == 4
 
 
 def test_progress_is_what_followers_acknowledged() -> None:
