@@ -288,7 +288,7 @@ TIME: Final = (
 
 JOBS: Final = (
     Bound(
-        "jobqueue.machine.book.HISTORY_KEPT",
+        "jobqueue.machine.history.HISTORY_KEPT",
         (4, 8),
         "moves of jobs that had the longest history",
         "jobqueue.machine.book:Book.move",
@@ -350,7 +350,7 @@ JOBS: Final = (
         (1, 5),
         "times when so many rows waited that they were written at once",
         "jobqueue.machine.write_behind:WriteBehind.drain_if_many",
-        before=lambda bound, rows: len(rows._added["history"]) >= bound,
+        before=lambda bound, rows: rows.most_added() >= bound,
     ),
     Bound(
         "jobqueue.machine.bulk.MAX_BULK",

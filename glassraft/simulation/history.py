@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 NO_EFFECT = frozenset({"no_quorum", "full", "not_yet"})
 """Refusals that never reached the log."""
 
-HISTORY_KEPT: Final = "jobqueue.machine.book.HISTORY_KEPT"
+HISTORY_KEPT: Final = "jobqueue.machine.history.HISTORY_KEPT"
 """Where this bound is small, a job may have moved on as often before a worker asks again."""
 
 

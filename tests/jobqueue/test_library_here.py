@@ -319,9 +319,9 @@ with JobQueue.embedded() as queue:
     other.start()
     other.join()
     queue.submit("t")
-    rows = "SELECT (SELECT count(*) FROM jobs), (SELECT count(*) FROM arguments), count(*) FROM history"
+    rows = "SELECT (SELECT count(*) FROM jobs), count(*) FROM arguments"
     counted = queue.stats()["states"]["ready"]
-    assert queue._calls.queue.connection.execute(rows).fetchone() == (counted,) * 3
+    assert queue._calls.queue.connection.execute(rows).fetchone() == (counted,) * 2
 """
 
 

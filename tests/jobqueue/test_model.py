@@ -18,11 +18,11 @@ from glassraft.jobqueue.commands.cluster_settings import ClusterSettings
 from glassraft.jobqueue.commands.filters import STATES_OF
 from glassraft.jobqueue.machine import (
     batches,
-    book,
     bulk,
     counts,
     dependencies,
     due,
+    history,
     pruning,
     running,
     schedules,
@@ -117,7 +117,7 @@ SMALL: list[tuple[Any, str, Any]] = [
     (running, "MAX_NEVER_STARTED", 3),
     (running, "MAX_RELEASES", 4),
     (running, "MAX_TAKEN_BYTES", 50),
-    (book, "HISTORY_KEPT", 8),
+    (history, "HISTORY_KEPT", 8),
     (dependencies, "RELINKED_AT_ONCE", 4),
     (
         cluster_settings,
@@ -415,6 +415,12 @@ class QueueAgainstModel(RuleBasedStateMachine):
         assert counted == {state: states.count(state) for state in counted}
         tagged = {(tag, number) for number, job in self.model.jobs.items() for tag in job.tags}
         assert set(self.rows("SELECT tag, id FROM tags")) == tagged
+
+    @invariant()
+    def histories_agree(self) -> None:
+        for number, job in self.model.jobs.items():
+            shown = self.queue.get(ids.to_text(number))["history"]
+            assert [(row["token"], row["to"]) for row in shown] == [move[1:] for move in job.history]
 
     @invariant()
     def keys_agree(self) -> None:

@@ -7,7 +7,7 @@ from glassraft.jobqueue.fields import DAY_MS
 from glassraft.jobqueue.machine import batches, cluster, running
 from glassraft.jobqueue.machine.machine import LEASE_TICK_MS
 from glassraft.jobqueue.machine.versions import SECOND, THIRD
-from tests.jobqueue.queue_driver import SESSION, QueueDriver, new_queue
+from tests.jobqueue.queue_driver import SESSION, QueueDriver, all_rows, new_queue
 
 
 def test_a_completion_hands_on_into_a_full_queue(queue: QueueDriver) -> None:
@@ -103,7 +103,8 @@ def test_jobs_that_are_completed_together_end_as_one_after_another() -> None:
             assert [answer["ok"] for answer in answers] == [True] * 5 + [False] * 2
             queue.tick()
             assert queue.state(later) == "ready"
-            found.append((answers, [line for line in queue.connection.iterdump() if '"applied"' not in line]))
+            rows = all_rows(queue.connection) | {"applied": [], "history": []}
+            found.append((answers, rows, [queue.get(job) for job in (*jobs, later)]))
     assert found[0] == found[1]
 
 

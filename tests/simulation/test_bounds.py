@@ -10,7 +10,7 @@ from types import ModuleType
 
 import pytest
 
-from glassraft.jobqueue.machine import book, schedules
+from glassraft.jobqueue.machine import history, schedules
 from glassraft.raft import log, server
 from glassraft.replica import turn
 from glassraft.simulation import bounds
@@ -82,8 +82,8 @@ def test_whoever_knows_a_bound_has_it_changed() -> None:
 
 
 def test_bounds_of_the_same_name_are_changed_apart() -> None:
-    with bounds.in_force({"jobqueue.machine.book.HISTORY_KEPT": 4}):
-        assert (book.HISTORY_KEPT, schedules.HISTORY_KEPT) == (4, 50)
+    with bounds.in_force({"jobqueue.machine.history.HISTORY_KEPT": 4}):
+        assert (history.HISTORY_KEPT, schedules.HISTORY_KEPT) == (4, 50)
 
 
 @pytest.mark.thorough

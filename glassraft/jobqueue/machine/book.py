@@ -16,6 +16,7 @@ from glassraft.errors import GlassraftError
 from glassraft.jobqueue import ids, states
 from glassraft.jobqueue.commands import cluster_settings
 from glassraft.jobqueue.looking_up import look_up
+from glassraft.jobqueue.machine import history
 from glassraft.jobqueue.machine.counts import Counts
 from glassraft.jobqueue.machine.origin import first_entry
 from glassraft.jobqueue.machine.partition_marks import PartitionMarks
@@ -24,10 +25,9 @@ from glassraft.jobqueue.machine.schema import KIND_CASCADE, KIND_COMES_DUE, KIND
 from glassraft.jobqueue.machine.settings import QueueSettings
 from glassraft.jobqueue.machine.versions import THIRD
 from glassraft.jobqueue.machine.write_behind import WriteBehind
-from glassraft.jobqueue.states import SCHEDULED
+from glassraft.jobqueue.states import RUNNING, SCHEDULED
 from glassraft.json_encoder import make_encoder
 
-HISTORY_KEPT: Final = 50
 TRACEBACKS_KEPT: Final = 10
 
 SKIPPED: Final = 256
@@ -287,10 +287,9 @@ class Book:
     ) -> list[int]:
         """Notes that `jobs` go to state `after`; the caller writes their rows, with the numbers returned.
 
-        A number is that of the new row in the job's history, which keeps the last 50. `token` and
+        A number is that of the move in the job's history, which keeps the last 50. `token` and
         `worker` are given where the move begins an attempt.
         """
-        history = []
         numbers = []
         told_apart = self.partitions.told_apart
         for job in jobs:
@@ -301,18 +300,33 @@ class Book:
             if job.partition is not None or job.queue in told_apart:
                 self.partitions.moved(job.queue, job.partition, job.state, after)
             self.transitions.append((job.id, job.state, after))
-            n = job.history_n + 1
-            numbers.append(n)
+            numbers.append(job.history_n + 1)
+        if event not in history.TOLD_BY_THE_JOB or not self.since(THIRD):
+            self._write_history(jobs, event, after, error, token, worker)
+        for job, n in zip(jobs, numbers, strict=True):
+            if n > history.HISTORY_KEPT:
+                self.write("history cut", [(job.id, n - history.HISTORY_KEPT)])
+                self.write("tracebacks cut", [(job.id, n - history.HISTORY_KEPT)])
+        return numbers
+
+    def _write_history(
+        self,
+        jobs: Sequence[Job],
+        event: str,
+        after: str,
+        error: str | None,
+        token: int | None,
+        worker: str | None,
+    ) -> None:
+        if self.since(THIRD):
+            self.write("history of taking", [(job.id,) for job in jobs if job.state == RUNNING])
+        rows = []
+        for job in jobs:
             attempt = (job.attempt, job.token, job.worker)
             if token is not None:
                 attempt = (job.attempt + 1, token, worker)
-            history.append((job.id, n, self.now_ms, event, job.state, after, *attempt, error))
-        self.write("history", history)
-        for job, n in zip(jobs, numbers, strict=True):
-            if n > HISTORY_KEPT:
-                self.write("history cut", [(job.id, n - HISTORY_KEPT)])
-                self.write("tracebacks cut", [(job.id, n - HISTORY_KEPT)])
-        return numbers
+            rows.append((job.id, job.history_n + 1, self.now_ms, event, job.state, after, *attempt, error))
+        self.write("history", rows)
 
     def moved_in_batch(self, batch: int, before: str, after: str) -> None:
         """A job of this batch went from one state to another: batches.py counts it."""

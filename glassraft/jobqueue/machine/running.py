@@ -425,6 +425,8 @@ def _holds(book: Book, job: Job, token: int) -> bool:
 def _again(book: Book, event: str, text: str, job: Job | None, token: int) -> dict[str, Any]:
     """The first answer, where this token already ended its attempt in this way; else a refusal."""
     if job is not None:
+        if (event, job.state, job.token) == ("completed", SUCCEEDED, token):
+            return {"job": text, "ok": True, "state": SUCCEEDED}
         ended = book.read(ENDED, (job.id, token, event)).fetchone()
         if ended is not None:
             return {"job": text, "ok": True, "state": ended[0]}

@@ -71,7 +71,7 @@ CREATE TABLE jobs (
     error TEXT,
     finished_ms INTEGER,
     prune_ms INTEGER,                           -- when it may go, once it is finished
-    history_n INTEGER NOT NULL DEFAULT 1,       -- the number of its last row in history
+    history_n INTEGER NOT NULL DEFAULT 1,       -- the number of its last move in its history
     key TEXT,
     unique_for_ms INTEGER,
     partition TEXT,                             -- NULL for none
@@ -113,7 +113,7 @@ CREATE TABLE results (                  -- none of a job that returned null
     result TEXT NOT NULL
 );
 
-CREATE TABLE history (
+CREATE TABLE history (                  -- less what the job's own row tells: see history.py
     job INTEGER NOT NULL,
     n INTEGER NOT NULL,
     ms INTEGER NOT NULL,
@@ -389,6 +389,8 @@ WRITES: Final[Mapping[str, str]] = {
     "job result": "INSERT INTO results (job, result) VALUES (?,?)",
     "history": "INSERT INTO history (job, n, ms, event, before, after, attempt, token, worker, error)"
     " VALUES (?,?,?,?,?,?,?,?,?,?)",
+    "history of taking": "INSERT OR IGNORE INTO history (job, n, ms, event, before, after, attempt, token, worker)"
+    " SELECT id, history_n, taken_ms, 'taken', 'ready', 'running', attempt, token, worker FROM jobs WHERE id = ?",
     "history noted": "UPDATE history SET error = ? WHERE job = ? AND n = ?",
     "history cut": "DELETE FROM history WHERE job = ? AND n <= ?",
     "traceback": "INSERT INTO tracebacks (job, n, traceback) VALUES (?,?,?)",

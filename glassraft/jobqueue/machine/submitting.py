@@ -14,6 +14,7 @@ from glassraft.jobqueue.machine.book import Book, Refusal
 from glassraft.jobqueue.machine.changing import Changes, change, change_deadline
 from glassraft.jobqueue.machine.dependencies import Earlier, Links
 from glassraft.jobqueue.machine.refusals import refuse
+from glassraft.jobqueue.machine.versions import THIRD
 from glassraft.jobqueue.states import NOWHERE, READY, SCHEDULED, WAITING, check
 
 DEFAULT_QUEUE: Final = "default"
@@ -118,6 +119,7 @@ def _add(
 ) -> None:
     """Writes new jobs. `earlier` is what they come after, if any does; `into` has the ids of the batches named."""
     now_ms = book.now_ms
+    has_whole_history = not book.since(THIRD)
     plain_jobs, jobs, payloads, history, due, deadlines, claims = [], [], [], [], [], [], []
     moves: dict[tuple[str, str], int] = {}
     links: list[Links] = []
@@ -153,7 +155,8 @@ def _add(
         if "delays_ms" in backoff:
             delays.append((canonical(backoff["delays_ms"]), job))
         payloads.append((job, args, kwargs))
-        history.append((job, 1, now_ms, "submitted", NOWHERE, state, 0, 0, None, None))
+        if state != READY or has_whole_history:
+            history.append((job, 1, now_ms, "submitted", NOWHERE, state, 0, 0, None, None))
         book.transitions.append((job, NOWHERE, state))
         if state == SCHEDULED:
             due.append((at_ms, job))

@@ -18,7 +18,8 @@ Take can name the jobs that it is to get. Jobs that are completed together are w
 since it remembers too many buckets goes on with the same command on every node, also on one that was started
 meanwhile. A job that returned nothing has no row for its result. The digest has arguments and results as they are, and
 removed jobs by ranges. Jobs that a queue has too many of are removed more at a time. A filter can mean a batch. A job
-that had not succeeded lets its key go when it is removed. A command removes so many links at most."""
+that had not succeeded lets its key go when it is removed. A command removes so many links at most. What a job's own row
+tells of its history has no row there."""
 
 VERSION: Final = THIRD
 """What this program can apply. A leader uses only what every member knows."""

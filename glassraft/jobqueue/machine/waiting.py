@@ -230,7 +230,7 @@ def _comes_after(asked: _Asked) -> str:
 
 def _why_later(asked: _Asked, left: str) -> str:
     job = asked.job
-    event, error = asked.book.read(LAST_EVENT, (job.id, job.history_n)).fetchone()
+    event, error = asked.book.read(LAST_EVENT, (job.id, job.history_n)).fetchone() or ("submitted", None)
     why = f" ({_in_short(error)})" if error else ""
     if event in FAILED:
         allowed = job.attempts_allowed or job.max_attempts

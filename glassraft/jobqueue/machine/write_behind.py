@@ -19,7 +19,7 @@ ONLY_ADDED: Final = ("plain job", "job", "job arguments", "history", "due")
 """Inserts whose order among each other does not matter."""
 
 MANY: Final = 1_000
-"""Every job's row comes with one in its history, so no more jobs than that wait for long."""
+"""No more new jobs, or rows of their history, wait for long."""
 
 AT_ONCE: Final = (64, 8, 1)
 """So many rows one statement inserts, while there are as many. It opens each index of its table but once."""
@@ -80,8 +80,12 @@ class WriteBehind:
 
     def drain_if_many(self) -> None:
         """Drain once so many rows wait that memory, and the turn that drains them, would notice."""
-        if len(self._added["history"]) >= MANY:
+        if self.most_added() >= MANY:
             self.drain()
+
+    def most_added(self) -> int:
+        """How many rows wait for the table that most wait for."""
+        return max(map(len, self._added.values()))
 
     def drain(self) -> None:
         """Bring everything that waits into the tables. Where that fails, the transaction is undone, whoever asked."""

@@ -7,7 +7,7 @@ a time.
 
 import heapq
 import sqlite3
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from itertools import islice
 from typing import Any, Final
@@ -17,6 +17,7 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical import parse
 from glassraft.jobqueue.fields import LAST_INSTANT_MS, check_name, integer
 from glassraft.jobqueue.looking_up import STATES_OF, look_up, rows_of
+from glassraft.jobqueue.machine import history
 from glassraft.jobqueue.machine.rates import MINUTE_MS, Recent
 from glassraft.jobqueue.reading import batch_reader, queue_reader, schedule_reader
 from glassraft.jobqueue.states import FINISHED, READY, RUNNING, STATES, SUCCEEDED
@@ -37,8 +38,8 @@ _LISTED_NAMES: Final = _LISTED.split(", ")
 
 ONE: Final = "SELECT * FROM jobs WHERE id = ?"
 HISTORY: Final = (
-    "SELECT history.*, traceback FROM history LEFT JOIN tracebacks USING (job, n)"
-    " WHERE history.job = ? ORDER BY history.n"
+    "SELECT n, ms, event, before, after, attempt, token, worker, error, traceback"
+    " FROM history LEFT JOIN tracebacks USING (job, n) WHERE history.job = ? ORDER BY history.n"
 )
 APPLIED: Final = "SELECT applied_index, now_ms, lease_gap_ms FROM applied WHERE one = 1"
 ALL: Final = f"SELECT {_LISTED} FROM jobs WHERE id < ? ORDER BY id DESC LIMIT ?"
@@ -132,7 +133,7 @@ class QueueReader:
             if row["state"] == SUCCEEDED:
                 shown.pop("error", None)
                 shown["result"] = self._result(number)
-            shown["history"] = self._history(number)
+            shown["history"] = self._history(row)
             return shown
 
     def _result(self, number: int) -> Any:
@@ -144,10 +145,9 @@ class QueueReader:
         """The jobs that this one comes after."""
         return [ids.to_text(earlier) for (earlier,) in self._connection.execute(AFTER, (number,))]
 
-    def _history(self, number: int) -> list[dict[str, Any]]:
+    def _history(self, job: Mapping[str, Any]) -> list[dict[str, Any]]:
         rows = []
-        for row in rows_of(self._connection.execute(HISTORY, (number,))):
-            del row["job"]
+        for row in history.whole(job, rows_of(self._connection.execute(HISTORY, (job["id"],)))):
             row["from"], row["to"] = row.pop("before"), row.pop("after")
             rows.append({key: value for key, value in row.items() if value is not None})
         return rows

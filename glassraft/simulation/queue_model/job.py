@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.machine import book
+from glassraft.jobqueue.machine import history
 from glassraft.jobqueue.states import FINISHED, NOWHERE, RUNNING
 
 
@@ -127,4 +127,4 @@ class Job:
     def goes_to(self, state: str, event: str = "") -> None:
         """It moves, which its history tells for a while."""
         self.state = state
-        self.history = [*self.history, (event, self.token, state)][-book.HISTORY_KEPT :]
+        self.history = [*self.history, (event, self.token, state)][-history.HISTORY_KEPT :]
