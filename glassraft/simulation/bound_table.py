@@ -549,6 +549,16 @@ LOG_SIZE: Final = (
     ),
 )
 
+RUNS: Final = (
+    Bound(
+        "jobqueue.machine.runs.LONGEST",
+        (3, 16),
+        "jobs that succeeded together and were kept as a run",
+        "jobqueue.machine.runs:joined",
+        after=lambda bound, prune_times, *_: None in prune_times,
+    ),
+)
+
 
 def _is_full(answer: Any, what: str) -> bool:
     return isinstance(answer, Refusal) and answer.code_name == "full" and what in answer.detail
@@ -561,7 +571,7 @@ def _more_than(bound: int, book: Any, query: str, value: object) -> bool:
 
 BOUNDS: Final[Mapping[str, Bound]] = {
     bound.path: bound
-    for bound in (*RAFT, *REPLICA, *TIME, *JOBS, *WORKERS, *PARTITIONS, *TAKES, *RESTS, *LOG_SIZE)
+    for bound in (*RAFT, *REPLICA, *TIME, *JOBS, *WORKERS, *PARTITIONS, *TAKES, *RESTS, *LOG_SIZE, *RUNS)
 }
 """By their paths. They are drawn in this order: one that is added last leaves those of known seeds as they are."""
 

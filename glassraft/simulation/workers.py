@@ -6,6 +6,7 @@ long. Once faults are over every worker is a good one, so that every job can be 
 """
 
 from collections.abc import Callable, Sequence
+from dataclasses import replace
 from functools import partial
 from random import Random
 from typing import TYPE_CHECKING, Any
@@ -28,6 +29,10 @@ WAIT_S = 0.8
 
 TOO_LONG_S = 4.0
 """A worker that was held up, by so much at most, comes back with a token that may be over."""
+
+RUNS = "jobqueue.machine.runs.LONGEST"
+TOGETHER = 0.7
+"""Where that bound is small, so many of the Takes that got several jobs have them completed in one command."""
 
 
 class Worker:
@@ -83,11 +88,28 @@ class Worker:
             calm_since = world.calm_since if world.all_is_calm else float("inf")
             world.queue_checks.told_of_nothing(self.name, self._queues, world.time.now, calm_since)
         jobs = answer.value["jobs"] if answer.value else []
-        for job, token in jobs:
-            self._begin(job, token)
+        if len(jobs) > 1 and RUNS in self._world.settings.bounds and self._random.random() < TOGETHER:
+            self._world.after(self._random.uniform(0.0, 0.3), partial(self._complete_together, jobs))
+        else:
+            for job, token in jobs:
+                self._begin(job, token)
         self._world.after(self._random.uniform(0.0, 0.15), self._next)
 
     # Running
+
+    def _complete_together(self, jobs: Sequence[tuple[str, int]]) -> None:
+        """In one command; each is told its own answer."""
+        if self.dead:
+            return
+        arguments = commands.check_complete([[job, token, self.name] for job, token in jobs])
+        called_at = self._world.time.now
+
+        def ended(answer: Answer) -> None:
+            for position, (job, token) in enumerate(jobs):
+                own = answer.value and {"jobs": [answer.value["jobs"][position]]}
+                self._ended("Complete", job, token, token, called_at, replace(answer, value=own))
+
+        Call(self._world, self._known, lambda _, ticket: CommandArrived("Complete", arguments, ticket), ended)
 
     def _begin(self, job: str, token: int) -> None:
         self.held.add(job)

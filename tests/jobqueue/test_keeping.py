@@ -1,7 +1,5 @@
 """Deadlines, and how long finished jobs are kept."""
 
-from contextlib import closing
-
 import pytest
 
 from glassraft.errors import BadArgument
@@ -10,7 +8,6 @@ from glassraft.jobqueue.commands import cluster_settings, commands
 from glassraft.jobqueue.commands.cluster_settings import ClusterSettings
 from glassraft.jobqueue.fields import DAY_MS
 from glassraft.jobqueue.machine import counts, pruning
-from glassraft.jobqueue.machine.removal import IS_PLAIN
 from glassraft.jobqueue.machine.versions import SECOND, THIRD
 from tests.jobqueue.queue_driver import QueueDriver
 
@@ -176,34 +173,6 @@ def test_jobs_that_a_queue_has_too_many_of_go_together(
     assert pruned(queue, second, third, last) == ([] if version == THIRD else [second, third])
     queue.pass_time(400)
     assert pruned(queue, second, third, last) == [second, third]
-
-
-@pytest.mark.parametrize("state", ["succeeded", "cancelled"])
-@pytest.mark.parametrize("option", ["priority", "tags", "key", "batch", "after"])
-def test_jobs_that_go_without_being_read_leave_the_same_tables(
-    monkeypatch: pytest.MonkeyPatch, option: str, state: str
-) -> None:
-    monkeypatch.setattr(cluster_settings, "DEFAULTS", ClusterSettings(kept_succeeded=1, kept_cancelled=1))
-    monkeypatch.setattr(counts, "LARGE", 1)
-
-    def tables() -> list[str]:
-        with closing(QueueDriver()) as queue:
-            queue.told("OpenBatch", commands.check_open_batch("b"))
-            jobs = [queue.submit()]
-            value = {"priority": 1, "tags": ["a"], "key": "k", "batch": "b", "after": jobs[:1]}[option]
-            held = {"unique_for_ms": DAY_MS} if option == "key" else {}
-            jobs += [queue.submit(**{option: value}, **held), queue.submit()]
-            if state == "cancelled":
-                queue.cancel(*jobs)
-            while taken := queue.take():
-                queue.complete(*taken[0])
-            queue.pass_time(11 * MINUTE_MS)
-            assert len(pruned(queue, *jobs)) == 2
-            return list(queue.connection.iterdump())
-
-    at_once = tables()
-    monkeypatch.setattr(pruning, "SURPLUS_AT_ONCE", pruning.SURPLUS_AT_ONCE.replace(IS_PLAIN, "0"))
-    assert tables() == at_once
 
 
 def test_what_is_remembered_of_the_oldest_is_what_a_node_reads_that_has_just_started(

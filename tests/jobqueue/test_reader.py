@@ -206,9 +206,11 @@ QUERIES = {
     for name, value in vars(module).items()
     if isinstance(value, str) and value.startswith("SELECT")
 }
-WHOLE_ON_PURPOSE = {"COUNTS", "QUEUES", "SETTINGS", "SURPLUS_AT_ONCE"}
-"""The tables of counts and settings have a row a queue, or a few, and these read all of it; the last reads all that
-SURPLUS_IDS finds."""
+WHOLE_ON_PURPOSE = {"COUNTS", "QUEUES", "SETTINGS"}
+"""The tables of counts and settings have a row a queue, or a few, and these read all of it."""
+
+SUBQUERY = "CORRELATED SCALAR SUBQUERY"
+"""A heading: its own steps follow."""
 
 
 def plan(driver: QueueDriver, sql: str) -> list[str]:
@@ -221,7 +223,7 @@ def plan(driver: QueueDriver, sql: str) -> list[str]:
 def test_no_query_scans_or_sorts(name: str) -> None:
     with new_queue() as driver:
         for step in plan(driver, QUERIES[name]):
-            if step in ("MERGE (UNION ALL)", "LEFT", "RIGHT"):
+            if step in ("MERGE (UNION ALL)", "LEFT", "RIGHT") or step.startswith(SUBQUERY):
                 continue
             walks_in_order = "LIMIT" in QUERIES[name] or "min(" in QUERIES[name]
             assert step.startswith("SEARCH") or (walks_in_order and "USING" in step) or name == "FIRST_DUE", (
@@ -241,7 +243,7 @@ def test_every_table_has_a_primary_key_of_its_own(queue: QueueDriver) -> None:
 def test_no_write_scans(name: str) -> None:
     with new_queue() as driver:
         for step in plan(driver, schema.WRITES[name]):
-            assert step.startswith("SEARCH")
+            assert step.startswith(("SEARCH", SUBQUERY))
 
 
 def test_a_state_in_very_many_queues_is_listed_from_all_jobs(

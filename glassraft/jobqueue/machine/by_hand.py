@@ -10,12 +10,12 @@ from functools import partial
 from typing import Any, TypeAlias
 
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.machine import keys
+from glassraft.jobqueue.machine import keys, runs
 from glassraft.jobqueue.machine.book import Book, Job
 from glassraft.jobqueue.machine.changing import Changes, change
 from glassraft.jobqueue.machine.dependencies import count_removed, is_needed, must_wait
 from glassraft.jobqueue.machine.refusals import refused_item
-from glassraft.jobqueue.machine.removal import remove
+from glassraft.jobqueue.machine.removal import Finished, remove
 from glassraft.jobqueue.machine.retrying import key_holder, retry_job
 from glassraft.jobqueue.machine.running import CANCELLED_BY_HAND, ask_to_stop, end_unstarted
 from glassraft.jobqueue.machine.submitting import no_room
@@ -108,7 +108,8 @@ def purger(book: Book) -> Act:
         if must_wait(book):
             return _busy(text, job)
         count_removed(book, job)
-        remove(book, [job], "purged")
+        runs.single_out(book, [job.id])
+        remove(book, [Finished.alone(job)], "purged")
         return {"job": text, "ok": True, "state": NOWHERE}
 
     return purge_one

@@ -11,7 +11,7 @@ from typing import Any, Final, NamedTuple
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.looking_up import STATES_OF, look_up
-from glassraft.jobqueue.machine import batches
+from glassraft.jobqueue.machine import batches, runs
 from glassraft.jobqueue.machine.batches import Batch
 from glassraft.jobqueue.machine.book import Book, Job, Refusal
 from glassraft.jobqueue.machine.refusals import refuse
@@ -140,6 +140,7 @@ def add(book: Book, new: Sequence[Links]) -> None:
     """Writes the links of jobs that were added."""
     rows = [row for each in new for row in each.rows]
     book.write("dependency", rows)
+    runs.single_out(book, sorted({earlier for earlier, _, status in rows if status == COUNTED}))
     book.write("job linked", [(number,) for number in sorted({earlier for earlier, _, _ in rows})])
     book.write(
         "batch linked", [(number,) for number in sorted({one for each in new for one in each.batches})]

@@ -5,14 +5,14 @@ Neither rule touches a job that finished less than ten minutes ago, so that a re
 gets its first answer. Next: removal.py, which takes a job out of the tables.
 """
 
-import json
 from collections.abc import Sequence
+from contextlib import closing
 from typing import Final
 
 from glassraft.jobqueue.fields import LEAST_RETENTION_MS
 from glassraft.jobqueue.machine.book import Book, Job
 from glassraft.jobqueue.machine.dependencies import count_removed, is_needed, must_wait
-from glassraft.jobqueue.machine.removal import COLUMNS, IS_PLAIN, Finished, remove, remove_plain
+from glassraft.jobqueue.machine.removal import COLUMNS, Finished, remove
 from glassraft.jobqueue.machine.versions import THIRD
 
 PRUNE_BUDGET: Final = 1_024
@@ -32,14 +32,6 @@ SURPLUS: Final = (
     " WHERE state = ? AND queue = ? AND finished_ms <= ? AND prune_ms IS NOT NULL"
     " ORDER BY finished_ms, id LIMIT ?"
 )
-SURPLUS_IDS: Final = (
-    f"SELECT id, {IS_PLAIN} AS is_plain FROM jobs INDEXED BY jobs_finished"
-    " WHERE state = ? AND queue = ? AND finished_ms <= ? AND prune_ms IS NOT NULL"
-    " ORDER BY finished_ms, id LIMIT ?"
-)
-SURPLUS_AT_ONCE: Final = f"SELECT group_concat(id), min(is_plain) FROM ({SURPLUS_IDS})"
-"""The same in one row: a busy queue removes as many jobs as it runs, and a row for each costs more than deleting it."""
-
 FIRST_SURPLUS: Final = (
     "SELECT finished_ms FROM jobs INDEXED BY jobs_finished"
     " WHERE state = ? AND queue = ? AND prune_ms IS NOT NULL ORDER BY finished_ms, id LIMIT 1"
@@ -59,33 +51,17 @@ def prune(book: Book, adding: int, *, is_tick: bool) -> None:
     least, together_ms = (PRUNE_BUDGET, TOGETHER_MS) if book.since(THIRD) else (128, 0)
     budget = max(least, 2 * adding)
     if book.may_prune():
-        expired = _removable(book, _finished(book, EXPIRED, (book.now_ms, budget)))
-        remove(book, expired, "pruned")
+        budget -= _remove_first(book, budget, EXPIRED, book.now_ms)
         book.find_first_to_prune()
-        budget -= len(expired)
     kept = book.cluster.kept
     old_enough_ms = book.now_ms - LEAST_RETENTION_MS
     for queue, state in _with_surplus(book):
         if not _begins_by(book, (queue, state), old_enough_ms - together_ms):
             continue
         count = min(budget, book.counts.of(queue, state) - kept[state])
-        budget -= _remove_oldest(book, queue, state, old_enough_ms, count)
+        budget -= _remove_first(book, count, SURPLUS, state, queue, old_enough_ms)
         if budget <= 0:
             break
-
-
-def _remove_oldest(book: Book, queue: str, state: str, finished_by_ms: int, count: int) -> int:
-    """Up to so many of those that had finished by then; how many went."""
-    which = state, queue, finished_by_ms, count
-    if book.since(THIRD):
-        listed, are_plain = book.read(SURPLUS_AT_ONCE, which).fetchone()
-        if are_plain:
-            jobs = json.loads(f"[{listed}]")
-            remove_plain(book, queue, state, jobs, "pruned")
-            return len(jobs)
-    surplus = _removable(book, _finished(book, SURPLUS, which))
-    remove(book, surplus, "pruned")
-    return len(surplus)
 
 
 def _with_surplus(book: Book) -> Sequence[tuple[str, str]]:
@@ -132,8 +108,17 @@ def _first_surplus_ms(book: Book, where: tuple[str, str]) -> int | None:
     return book.first_surplus_ms[where]
 
 
-def _finished(book: Book, query: str, parameters: Sequence[int | str]) -> list[Finished]:
-    return [Finished._make(row) for row in book.read(query, parameters)]
+def _remove_first(book: Book, count: int, query: str, *values: int | str) -> int:
+    """Up to so many of the jobs that the query finds, and of their runs; how many went."""
+    jobs = []
+    with closing(book.read(query, (*values, count))) as rows:
+        for job in map(Finished._make, rows):
+            if len(job.ids) >= count:
+                jobs.append(job._replace(id=job.first + count - 1))
+                break
+            jobs.append(job)
+            count -= len(job.ids)
+    return remove(book, _removable(book, jobs), "pruned")
 
 
 def _removable(book: Book, jobs: list[Finished]) -> list[Finished]:

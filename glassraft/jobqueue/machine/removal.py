@@ -5,9 +5,10 @@ What others still need of a job is in rows of its own. Next: by_hand.py, where p
 
 import json
 from collections.abc import Sequence
-from typing import Final, NamedTuple
+from itertools import chain
+from typing import Final, NamedTuple, Self
 
-from glassraft.jobqueue.machine import keys
+from glassraft.jobqueue.machine import keys, runs
 from glassraft.jobqueue.machine.book import Book, Job
 from glassraft.jobqueue.machine.versions import THIRD
 from glassraft.jobqueue.states import NOWHERE, SUCCEEDED, check
@@ -23,42 +24,40 @@ class Finished(NamedTuple):
     batch: int | None
     linked: int
     key: str | None
+    first: int
+    """Those from this id on go with it: its run."""
+
+    @classmethod
+    def alone(cls, job: Job) -> Self:
+        """Of a job that is in no run."""
+        return cls(job.id, job.state, job.queue, job.tags, job.batch, job.linked, job.key, job.id)
+
+    @property
+    def ids(self) -> range:
+        """Of all that go."""
+        return range(self.first, self.id + 1)
 
 
-COLUMNS: Final = ", ".join(Finished._fields)
-
-IS_PLAIN: Final = (
-    f"(tags IS NULL AND batch IS NULL AND NOT linked AND (key IS NULL OR state = '{SUCCEEDED}'))"
-)
-"""Of a finished job's row: nothing has to be seen to when it goes."""
+COLUMNS: Final = ", ".join((*Finished._fields[:-1], runs.FIRST))
 
 
-def remove_plain(book: Book, queue: str, state: str, jobs: Sequence[int], event: str) -> None:
-    """As `remove`, of jobs that are IS_PLAIN, and all of this queue and state."""
-    _count(book, queue, state, jobs, event)
-    book.remove(jobs)
-
-
-def remove(book: Book, jobs: Sequence[Finished | Job], event: str) -> None:
-    """The finished `jobs` are there no more; `event` is "purged" or "pruned"."""
+def remove(book: Book, jobs: Sequence[Finished], event: str) -> int:
+    """The `jobs` are there no more, each with its run: so many. `event` is "purged" or "pruned"."""
     lots: dict[tuple[str, str], list[int]] = {}
     for job in jobs:
-        lots.setdefault((job.queue, job.state), []).append(job.id)
+        lots.setdefault((job.queue, job.state), []).extend(job.ids)
         if job.batch is not None:
             book.moved_in_batch(job.batch, job.state, NOWHERE)
         if job.key is not None and job.state != SUCCEEDED and book.since(THIRD):
             keys.let_go(book, job.queue, job.key, job.id)
     for (queue, state), lot in lots.items():
-        _count(book, queue, state, lot, event)
-    book.remove([job.id for job in jobs])
+        check(event, state, NOWHERE)
+        book.counts.moved(queue, event, state, NOWHERE, len(lot))
+        book.removed.append((state, sorted(lot)))
+    book.remove([*chain.from_iterable(job.ids for job in jobs)])
     book.write("tag gone", [(tag, job.id) for job in jobs if job.tags for tag in json.loads(job.tags)])
     linked = [(job.id,) for job in jobs if job.linked]
     book.write("dependencies gone", linked)
     # Links by which they still keep others go with the step of the cascade that lets those go.
     book.write("dependencies over", linked)
-
-
-def _count(book: Book, queue: str, state: str, jobs: Sequence[int], event: str) -> None:
-    check(event, state, NOWHERE)
-    book.counts.moved(queue, event, state, NOWHERE, len(jobs))
-    book.removed.append((state, sorted(jobs)))
+    return sum(map(len, lots.values()))

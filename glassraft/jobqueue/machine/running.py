@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.machine import keys, partitions, queues
+from glassraft.jobqueue.machine import keys, partitions, queues, runs
 from glassraft.jobqueue.machine.backoff import (
     DEFAULT_BASE_MS,
     DEFAULT_CAP_MS,
@@ -223,11 +223,12 @@ def _succeed(book: Book, jobs: Sequence[Job], results: Sequence[str]) -> None:
     """These jobs, each another, are done, with a result each."""
     told = zip((job.id for job in jobs), results, strict=True)
     book.write("job result", [row for row in told if row[1] != "null" or not book.since(THIRD)])
-    rows = []
-    for job, n in zip(jobs, book.move(jobs, "completed", SUCCEEDED), strict=True):
-        counters = (job.failures, 0, 0)
-        prune_ms = _finish(book, job, SUCCEEDED)
-        rows.append((SUCCEEDED, job.at_ms, *counters, None, book.now_ms, prune_ms, n, job.id))
+    numbers = book.move(jobs, "completed", SUCCEEDED)
+    prune_times = runs.joined(jobs, [_finish(book, job, SUCCEEDED) for job in jobs])
+    rows = [
+        (SUCCEEDED, job.at_ms, job.failures, 0, 0, None, book.now_ms, prune_ms, n, job.id)
+        for job, n, prune_ms in zip(jobs, numbers, prune_times, strict=True)
+    ]
     book.write("job ended", rows)
     book.write("task unknown since", [(None, job.id) for job in jobs if job.unknown_since_ms is not None])
     book.expect_less()

@@ -70,7 +70,7 @@ CREATE TABLE jobs (
     cancel_requested_ms INTEGER,
     error TEXT,
     finished_ms INTEGER,
-    prune_ms INTEGER,                           -- when it may go, once it is finished
+    prune_ms INTEGER,                           -- when it may go, once it is finished; but see runs.py
     history_n INTEGER NOT NULL DEFAULT 1,       -- the number of its last move in its history
     key TEXT,
     unique_for_ms INTEGER,
@@ -304,6 +304,15 @@ CREATE TABLE counts (
 ) WITHOUT ROWID;
 """
 
+GOES_WITH_NEXT: Final = "state = 'succeeded' AND prune_ms IS NULL AND NOT linked"
+"""Of a job's row: it is in a run, and not the last (runs.py)."""
+
+PRUNE_MS_OF_RUN: Final = (
+    "(SELECT prune_ms FROM jobs AS later NOT INDEXED"
+    " WHERE id > jobs.id AND prune_ms IS NOT NULL ORDER BY id LIMIT 1)"
+)
+"""Of such a row: when it may go."""
+
 WRITES: Final[Mapping[str, str]] = {
     "plain job": "INSERT INTO jobs (id, state, queue, task, priority, submitted_ms, at_ms, max_attempts,"
     " timeout_ms, lease_ms, backoff_base_ms, backoff_factor, backoff_cap_ms, size)"
@@ -355,6 +364,7 @@ WRITES: Final[Mapping[str, str]] = {
     "job delayed": "UPDATE jobs SET delay_ms = ? WHERE id = ?",
     "job waits for": "UPDATE jobs SET waits_for = ? WHERE id = ?",
     "job waits no more": "UPDATE jobs SET state = ?, at_ms = ?, waits_for = 0, history_n = ? WHERE id = ?",
+    "job leaves its run": f"UPDATE jobs SET prune_ms = {PRUNE_MS_OF_RUN} WHERE id = ? AND {GOES_WITH_NEXT}",
     "job kept": "UPDATE jobs SET prune_ms = NULL WHERE id = ?",
     "job may be pruned": "UPDATE jobs SET prune_ms = ? WHERE id = ?",
     "dependency": "INSERT INTO dependencies (after, job, status) VALUES (?,?,?)",

@@ -19,7 +19,7 @@ since it remembers too many buckets goes on with the same command on every node,
 meanwhile. A job that returned nothing has no row for its result. The digest has arguments and results as they are, and
 removed jobs by ranges. Jobs that a queue has too many of are removed more at a time. A filter can mean a batch. A job
 that had not succeeded lets its key go when it is removed. A command removes so many links at most. What a job's own row
-tells of its history has no row there."""
+tells of its history has no row there. Jobs that succeed together are kept as runs."""
 
 VERSION: Final = THIRD
 """What this program can apply. A leader uses only what every member knows."""

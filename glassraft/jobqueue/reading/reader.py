@@ -19,6 +19,7 @@ from glassraft.jobqueue.fields import LAST_INSTANT_MS, check_name, integer
 from glassraft.jobqueue.looking_up import STATES_OF, look_up, rows_of
 from glassraft.jobqueue.machine import history
 from glassraft.jobqueue.machine.rates import MINUTE_MS, Recent
+from glassraft.jobqueue.machine.schema import GOES_WITH_NEXT, PRUNE_MS_OF_RUN
 from glassraft.jobqueue.reading import batch_reader, queue_reader, schedule_reader
 from glassraft.jobqueue.states import FINISHED, READY, RUNNING, STATES, SUCCEEDED
 
@@ -37,6 +38,7 @@ _LISTED: Final = (
 _LISTED_NAMES: Final = _LISTED.split(", ")
 
 ONE: Final = "SELECT * FROM jobs WHERE id = ?"
+PRUNE_MS: Final = f"SELECT {PRUNE_MS_OF_RUN} FROM jobs WHERE id = ? AND {GOES_WITH_NEXT}"
 HISTORY: Final = (
     "SELECT n, ms, event, before, after, attempt, token, worker, error, traceback"
     " FROM history LEFT JOIN tracebacks USING (job, n) WHERE history.job = ? ORDER BY history.n"
@@ -133,6 +135,8 @@ class QueueReader:
             if row["state"] == SUCCEEDED:
                 shown.pop("error", None)
                 shown["result"] = self._result(number)
+                if of_run := self._connection.execute(PRUNE_MS, (number,)).fetchone():
+                    shown["prune_ms"] = of_run[0]
             shown["history"] = self._history(row)
             return shown
 
