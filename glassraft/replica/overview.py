@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from glassraft.replica.cluster_clock import BELIEVED_AFTER_S
 from glassraft.replica.node_reports import Standing
+from glassraft.replica.short_nodes import enough_have_room, refused_for, short_nodes
 
 if TYPE_CHECKING:
     from glassraft.replica.replica import Replica
@@ -45,7 +46,7 @@ class Overview:
         self._look_at = now + LOOK_EVERY_S
         self.nodes = _nodes(replica, now)
         clocks = (*_of_all_clocks(replica), *_of_clocks(self.nodes))
-        disks = (*_of_disks(replica, self.nodes), *_of_snapshots(replica))
+        disks = (*_of_disks(replica, self.nodes, now), *_of_snapshots(replica))
         troubles = (*clocks, *disks, *_of_schedules(replica), *_of_pause(replica))
         before = {trouble.about for trouble in self.troubles}
         after = {trouble.about for trouble in troubles}
@@ -105,10 +106,12 @@ def _of_clocks(nodes: Mapping[str, Mapping[str, Any]]) -> Iterator[Trouble]:
             )
 
 
-def _of_disks(replica: "Replica", nodes: Mapping[str, Mapping[str, Any]]) -> Iterator[Trouble]:
+def _of_disks(replica: "Replica", nodes: Mapping[str, Mapping[str, Any]], now: float) -> Iterator[Trouble]:
     for node, seen in nodes.items():
         if seen["shortage"]:
-            is_spared = int(node) in replica.server.spared
+            is_spared = int(node) != replica.server.id and enough_have_room(
+                replica, short_nodes(replica, now), now
+            )
             text = (
                 f"no room on n{node}, so it gets no more entries while the others go on; {seen['shortage']}"
             )
@@ -146,11 +149,6 @@ def _of_pause(replica: "Replica") -> Iterator[Trouble]:
             "the whole cluster is paused, as a restored one is at first: no job starts until somebody resumes it "
             "(python jobs.py cluster resume)",
         )
-
-
-def refused_for(node: int, shortage: str) -> str:
-    """Why nothing is submitted, in a sentence."""
-    return f"no room on n{node}, so nothing more is submitted; {shortage}"
 
 
 def no_zone(node: int, zone: str) -> str:

@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Final
 from glassraft.raft.events import Spare, Transfer
 from glassraft.replica.arrivals import NOBODY
 from glassraft.replica.node_reports import COUNTS_FOR_S
-from glassraft.replica.overview import refused_for
 
 if TYPE_CHECKING:
     from glassraft.replica.replica import Replica
@@ -81,3 +80,8 @@ def why_no_more(replica: "Replica", now: float) -> str:
         return ""
     node = id if id in short else min(short)
     return refused_for(node, short[node])
+
+
+def refused_for(node: int, shortage: str) -> str:
+    """Why nothing is submitted, in a sentence."""
+    return f"no room on n{node}, so nothing more is submitted; {shortage}"

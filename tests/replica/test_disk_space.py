@@ -224,6 +224,21 @@ def test_a_node_without_room_is_sent_no_entries_while_a_majority_has_some() -> N
     assert entries_for(led, 3) == [last]
 
 
+@pytest.mark.parametrize("all_have_told", [True, False])
+def test_no_refusals_are_warned_of_where_there_are_none(all_have_told: bool) -> None:
+    """The leader looks in the very turn in which it hears of it, before it has spared the node."""
+    led = leading()
+    if all_have_told:
+        led.turn(told(led, 2, ROOM))
+        led.network.sent.clear()
+    report = told(led, 3, FULL)
+    led.replica.overview._look_at = 0.0
+    led.turn(report)
+    [trouble] = led.replica.overview.troubles
+    assert trouble.text.startswith("no room on n3, so it gets no more entries while the others go on")
+    assert isinstance(led.submit().result, Applied)
+
+
 def test_where_too_few_have_room_nothing_more_is_submitted_and_each_copy_is_needed() -> None:
     led = leading()
     for node in (2, 3):
