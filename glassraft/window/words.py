@@ -97,7 +97,7 @@ _MOVES: Mapping[tuple[str, str], tuple[str, str]] = {
 def told(moves: Moves) -> str:
     """What became of jobs, drawn together."""
     counts, job = moves
-    words = {move: _MOVES.get(move, (f"is {move[1] or 'pruned'}", move[1] or "pruned")) for move in counts}
+    words = {move: _MOVES.get(move, (f"is {move[1] or 'removed'}", move[1] or "removed")) for move in counts}
     if counts.total() == 1 and job != "":
         id = to_text(job) if isinstance(job, int) else job
         return f"job {id} {next(iter(words.values()))[0]}"

@@ -1,9 +1,10 @@
 """What happened and why, in words."""
 
 import re
-from collections import deque
+from collections import Counter, deque
 
 from glassraft.events import Fold
+from glassraft.window import words
 from glassraft.window.narrate import Narrator, Sentence, insert
 from glassraft.window.words import SECTIONS, entries, names
 
@@ -289,6 +290,10 @@ def test_sentences_are_numbered_and_in_order() -> None:
     told = tell(story())
     assert [sentence.serial for sentence in told] == list(range(1, len(told) + 1))
     assert {sentence.section for sentence in told} <= {*SECTIONS.values(), ""}
+
+
+def test_a_job_that_is_gone_may_have_been_purged_or_pruned() -> None:
+    assert words.told((Counter({("dead", ""): 1}), "a100")) == "job a100 is removed"
 
 
 def test_words() -> None:
