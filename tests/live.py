@@ -26,6 +26,8 @@ FIRST_PORT = 12_000
 LAST_PORT = 32_000
 """Below where systems choose the ports of outgoing connections (32768 on Linux, 49152 elsewhere)."""
 BLOCK = 50
+RELEASED_BLOCK = 27_400
+"""The stored nodes of tests/released have their ports there, so nobody gets it by chance and keeps it to the end."""
 
 HEARTBEAT_MS = 40
 ELECTION_MS = (200, 400)
@@ -57,11 +59,6 @@ class Ports:
                 taken.append(port)
         return taken
 
-    def claim(self, start: int) -> None:
-        """Hold the block of ports that begins there, as soon as nobody else does."""
-        held = eventually(lambda: _listening(start), timeout_s=90)
-        self._held.append(held)
-
     def close(self) -> None:
         """Give the blocks back."""
         for held in self._held:
@@ -69,7 +66,7 @@ class Ports:
 
     def _claim_block(self) -> None:
         """Whoever holds a block's first port has the block; that ends by itself with the process."""
-        starts = list(range(FIRST_PORT, LAST_PORT, BLOCK))
+        starts = [start for start in range(FIRST_PORT, LAST_PORT, BLOCK) if start != RELEASED_BLOCK]
         random.SystemRandom().shuffle(starts)
         for start in starts:
             held = _listening(start)
@@ -79,6 +76,11 @@ class Ports:
             self._free = list(range(start + 1, start + BLOCK))
             return
         raise RuntimeError(f"no block of ports is free between {FIRST_PORT} and {LAST_PORT}")
+
+
+def released_block() -> socket.socket:
+    """Holds RELEASED_BLOCK until it is closed, as soon as no other test does."""
+    return eventually(lambda: _listening(RELEASED_BLOCK), timeout_s=90)
 
 
 def _bound(port: int) -> socket.socket:

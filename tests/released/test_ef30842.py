@@ -18,10 +18,9 @@ from glassraft.events.fold import Fold
 from glassraft.events.merge import read_all
 from tests.cluster.test_membership import grow
 from tests.conftest import MakeCluster
-from tests.live import Cluster, Ports, eventually
+from tests.live import Cluster, Ports, eventually, released_block
 
 ARCHIVE = Path(__file__).with_name("ef30842.tar.xz")
-FIRST_PORT = 27_400
 
 
 @pytest.fixture
@@ -30,6 +29,12 @@ def stored(tmp_path: Path) -> Path:
     with tarfile.open(ARCHIVE) as archive:
         archive.extractall(tmp_path, filter="data")
     return tmp_path / "ef30842"
+
+
+@pytest.fixture
+def its_ports():
+    with released_block():
+        yield
 
 
 def assert_all_there(queue: JobQueue, expected: Mapping[str, Any]) -> None:
@@ -48,8 +53,8 @@ def settings_of(queue: JobQueue) -> dict[str, Any]:
     return settings
 
 
+@pytest.mark.usefixtures("its_ports")
 def test_a_cluster_s_files_open_whole_and_go_on(stored: Path, ports: Ports) -> None:
-    ports.claim(FIRST_PORT)
     expected = json.loads((stored / "expected.json").read_text("utf-8"))
     cluster = Cluster(load(stored / "config.json"))
     try:
@@ -71,10 +76,8 @@ def test_a_cluster_s_files_open_whole_and_go_on(stored: Path, ports: Ports) -> N
 
 
 @pytest.mark.thorough
-def test_it_is_backed_up_and_goes_on_in_a_new_cluster(
-    stored: Path, ports: Ports, make_cluster: MakeCluster
-) -> None:
-    ports.claim(FIRST_PORT)
+@pytest.mark.usefixtures("its_ports")
+def test_it_is_backed_up_and_goes_on_in_a_new_cluster(stored: Path, make_cluster: MakeCluster) -> None:
     expected = json.loads((stored / "expected.json").read_text("utf-8"))
     old = Cluster(load(stored / "config.json"))
     try:
