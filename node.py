@@ -79,7 +79,7 @@ EXIT_NO_ADDRESS = 3
 EXIT_DISK_FAILED = 4
 EXIT_BUG = 70
 
-EVENTS_IN_MEMORY = 8_192
+EVENTS_IN_MEMORY = 16_384
 """How many of its latest events a node can tell a watcher without reading its file."""
 
 CONTACT_TIMEOUT_S = 10.0

@@ -1,7 +1,7 @@
 """What a window costs the cluster that it watches: `python -m glassraft.evaluation.watching` (needs a display).
 
 Three nodes, the clients and the window share this machine. The load goes on, and the window's process is stopped and
-continued by turns; each second with it is compared with the two around it without. So what else the machine does meets
+continued by turns; each turn with it is compared with the two around it without. So what else the machine does meets
 both alike. Linux only: processor time is read from /proc.
 """
 
@@ -33,7 +33,9 @@ from glassraft.places import PROGRAMS
 from glassraft.progress import Advance, Progress
 
 TURNS: Final = 20
-TURN_S: Final = 1.0
+
+TURN_S: Final = 2.0
+"""From one glance of a window to the next: so each turn has one in it."""
 
 SETTLES_S: Final = 14.0
 """A window that has just opened follows each event for ten seconds."""
@@ -181,8 +183,8 @@ def section(turns: int, settles_s: float, advance: Advance) -> Section:
     return Section(
         "What a window costs",
         f"Three nodes, their clients and a window on this machine. Times what it is without the window: the median of "
-        f"{turns} seconds with it, each beside the two around it in which its process was stopped, and the middle half "
-        "of them.",
+        f"{turns} turns of {TURN_S:g} s with it, each beside the two around it in which its process was stopped, and "
+        "the middle half of them.",
         rows,
         raw="\n".join(raw),
     )

@@ -1,4 +1,4 @@
-"""When a window follows each event, and when it only glances at its cluster, once a second.
+"""When a window follows each event, and when it only glances at its cluster, every two seconds.
 
 To follow a busy cluster takes a third of a core. Where the nodes run on the window's own machine, which has none to
 spare, that is taken from them. So there it glances for as long as nothing but routine passes and nobody has a hand on
@@ -7,6 +7,7 @@ it. Nothing is lost by that: any moment can be seen again. Next: skimming.py, wh
 
 import math
 import os
+import threading
 import time
 from collections.abc import Collection
 from contextlib import suppress
@@ -15,7 +16,7 @@ from typing import Final
 
 from glassraft.window.source import wall_clock
 
-GLANCE_S: Final = 1.0
+GLANCE_S: Final = 2.0
 
 SKIM_S: Final = GLANCE_S / 4
 """Nodes are asked more often: they remember some thousand events, and a kill is to be seen soon."""
@@ -53,11 +54,19 @@ class Attention:
         self._rates: dict[int, tuple[float, float]] = {}
         """By node: how many bytes of events it writes a second, and when that was known."""
         self._is_busy = False
+        self._roused = threading.Condition()
         self.attend()
 
     def attend(self) -> None:
         """Follow each event for a while."""
-        self._attends_until = wall_clock() + ATTENDS_S
+        with self._roused:
+            self._attends_until = wall_clock() + ATTENDS_S
+            self._roused.notify_all()
+
+    def doze(self, seconds: float) -> None:
+        """Wait so long, or until each event is to be followed: whoever wakes takes a processor from a node."""
+        with self._roused:
+            self._roused.wait_for(lambda: wall_clock() < self._attends_until, seconds)
 
     def came(self, node: int, size: int) -> None:
         """So many bytes of events are what this node wrote since it was asked last."""

@@ -24,7 +24,7 @@ from glassraft.events.reader import Event, read_after
 from glassraft.rpc.access import OPEN, Access
 from glassraft.rpc.client import Connection, ConnectionFailed
 from glassraft.rpc.faults import Fault
-from glassraft.window.attention import SKIM_S, Attention, is_crowded, is_here
+from glassraft.window.attention import GLANCE_S, SKIM_S, Attention, is_crowded, is_here
 from glassraft.window.skimming import Skimmed, rare_in_routine, skim
 from glassraft.window.source import Batch, Item, Overview, Standing, State, wall_clock
 
@@ -90,7 +90,9 @@ class LiveSource:
         self._nodes, self._log_file, self._access = tuple(nodes), log_file, access
         self.attention = Attention(may_glance=may_glance and is_crowded([node.host for node in self._nodes]))
         self._pollers: Mapping[int, _Poller] = {node.id: self._poller(node) for node in self._nodes}
-        self._overview = _OverviewPoller(self._pollers, self._items, self._stopping, self._meet, access)
+        self._overview = _OverviewPoller(
+            self._pollers, self._items, self._stopping, self._meet, access, self.attention
+        )
 
     def start(self) -> None:
         """Begin to poll."""
@@ -126,6 +128,7 @@ class LiveSource:
     def stop(self) -> None:
         """End the threads; each is a daemon, and one that waits for an answer is not waited for long."""
         self._stopping.set()
+        self.attention.attend()  # wakes those that doze
         for poller in self._pollers.values():
             poller.join(0.2)
 
@@ -170,7 +173,8 @@ class _Poller(threading.Thread):
         if self._items.qsize() > MAX_WAITING:
             return POLL_S
         if self._attention.glance(now := wall_clock(), SKIM_S) == self._glanced:
-            return min(POLL_S, self._glanced + SKIM_S - now + 0.001)
+            self._attention.doze(self._glanced + SKIM_S - now + 0.001)
+            return 0.0
         timeout_s = STILL_SILENT_S if self.state == "silent" else SILENT_AFTER_S
         try:
             more = self._events(now, timeout_s)
@@ -282,16 +286,17 @@ class _OverviewPoller(threading.Thread):
         stopping: threading.Event,
         meet: Callable[[Iterable[NodeAddress]], None],
         access: Access,
+        attention: Attention,
     ) -> None:
         super().__init__(name="poll the queue", daemon=True)
         self.pollers, self._items, self._stopping, self._meet = pollers, items, stopping, meet
         self._connections: dict[int, Connection] = {}
-        self._access = access
+        self._access, self._attention = access, attention
         self._turns = count()
 
     def run(self) -> None:
         """Ask until told to stop."""
-        while not self._stopping.wait(OVERVIEW_S):
+        while not self._stopping.wait(self._pause_s()):
             running = [each.node for each in self.pollers.values() if each.state in ANSWERS]
             if not running:
                 continue
@@ -301,6 +306,10 @@ class _OverviewPoller(threading.Thread):
                 self._meet(self._members(running[next(self._turns) % len(running)]))
         for connection in self._connections.values():
             connection.close()
+
+    def _pause_s(self) -> float:
+        """No answer is fetched that would not be shown."""
+        return OVERVIEW_S if self._attention.glance(wall_clock()) is None else GLANCE_S
 
     def _connection(self, node: NodeAddress) -> Connection:
         if node.id not in self._connections:

@@ -26,6 +26,9 @@ _ROUTINE: Final = re.compile(
 
 _LINE: Final = '{"ts":'
 _APPLIED_FROM: Final = re.compile(r'"event":"apply",[^{]*?"first":(\d+)')
+_JOBS: Final = re.compile(r'jobs":\[[^}]*')
+"""Without its first quote: a search is quick where it begins with a character that is rare."""
+
 _MOVE: Final = re.compile(r'","([a-z]*)","([a-z]*)"\]')
 _SERVED_MS: Final = re.compile(r'"ms":([\d.]+),"outcome":"ok","index"')
 
@@ -121,6 +124,7 @@ def _applied(text: str, leads: bool) -> list[Event]:
 def _moves(text: str) -> Counter[tuple[str, str]]:
     """How many jobs went from which state to which. There are few such ways, and thousands of jobs."""
     moves: Counter[tuple[str, str]] = Counter()
+    text = "".join(_JOBS.findall(text))
     while move := _MOVE.search(text):
         rest = text.replace(move[0], "")
         moves[move[1], move[2]], text = (len(text) - len(rest)) // len(move[0]), rest

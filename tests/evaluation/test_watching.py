@@ -5,6 +5,7 @@ import pytest
 from glassraft.errors import GlassraftError
 from glassraft.evaluation import watching
 from glassraft.evaluation.watching import LOADS, Turn, compared
+from glassraft.window.attention import GLANCE_S
 
 
 def test_each_turn_with_the_window_is_held_against_the_two_around_it() -> None:
@@ -17,6 +18,11 @@ def test_each_turn_with_the_window_is_held_against_the_two_around_it() -> None:
         Turn(5.0, 500, 0),
     ]
     assert compared(turns) == ([1.0, pytest.approx(1.1)], [1.0, pytest.approx(0.9)], [0.1, 0.2])
+
+
+def test_no_turn_lies_between_two_glances() -> None:
+    """Else the median could be one in which the window draws nothing."""
+    assert watching.TURN_S % GLANCE_S == 0
 
 
 def test_without_a_display_it_says_what_is_needed(

@@ -226,6 +226,19 @@ def test_it_glances_only_at_a_busy_cluster_and_when_left_alone(monkeypatch: pyte
     assert not clock.passes(2 * ATTENDS_S, Attention(may_glance=False), busy)
 
 
+def test_who_dozes_between_glances_is_woken_by_a_touch(monkeypatch: pytest.MonkeyPatch) -> None:
+    clock, paid = Clock(monkeypatch), Attention(may_glance=True)
+    assert clock.passes(2 * ATTENDS_S, paid, 2 * BUSY_BYTES_PER_S)
+    paid.doze(0.001)
+    dozer = threading.Thread(target=paid.doze, args=(3600,), daemon=True)
+    dozer.start()
+    dozer.join(0.05)
+    assert dozer.is_alive()
+    paid.attend()
+    dozer.join(30)
+    assert not dozer.is_alive()
+
+
 @pytest.mark.parametrize(
     ("processors", "hosts", "is_so"),
     [

@@ -90,7 +90,8 @@ def _watching(setting: Setting) -> Part:
     def run(advance: Advance) -> Iterator[Section]:
         yield watching.section(turns, settles_s, advance)
 
-    return Part("watching", watching.steps(turns), watching.steps(1) * (settles_s + 3.0 * (1 + turns)), run)
+    each_s = settles_s + (2 * watching.TURN_S + watching.CATCHES_UP_S) * (1 + turns)
+    return Part("watching", watching.steps(turns), watching.steps(1) * each_s, run)
 
 
 def _steady(setting: Setting) -> Part:

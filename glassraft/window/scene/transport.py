@@ -16,7 +16,7 @@ HOLD_RADIUS: Final = 12.0
 BEHIND_S: Final = 1.5
 """A picture that lags so far says so."""
 
-GLANCES: Final = "the nodes need this machine: a glance once a second, until you move the pointer"
+GLANCES: Final = "the nodes need this machine: a glance every 2 seconds, until you move the pointer"
 
 _POINTS_ON: Final[tuple[Point, ...]] = ((-4.5, -6), (5.5, 0), (-4.5, 6))
 _POINTS_BACK: Final[tuple[Point, ...]] = tuple((-x, y) for x, y in _POINTS_ON)
