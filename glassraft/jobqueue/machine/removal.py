@@ -5,7 +5,6 @@ What others still need of a job is in rows of its own. Next: by_hand.py, where p
 
 import json
 from collections.abc import Sequence
-from itertools import chain
 from typing import Final, NamedTuple, Self
 
 from glassraft.jobqueue.machine import keys, runs
@@ -54,10 +53,11 @@ def remove(book: Book, jobs: Sequence[Finished], event: str) -> int:
         check(event, state, NOWHERE)
         book.counts.moved(queue, event, state, NOWHERE, len(lot))
         book.removed.append((state, sorted(lot)))
-    book.remove([*chain.from_iterable(job.ids for job in jobs)])
+    gone = [id for job in jobs for id in job.ids]  # in this order, which the digest of version 2 has
+    book.remove(gone)
     book.write("tag gone", [(tag, job.id) for job in jobs if job.tags for tag in json.loads(job.tags)])
     linked = [(job.id,) for job in jobs if job.linked]
     book.write("dependencies gone", linked)
     # Links by which they still keep others go with the step of the cascade that lets those go.
     book.write("dependencies over", linked)
-    return sum(map(len, lots.values()))
+    return len(gone)

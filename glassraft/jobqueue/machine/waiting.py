@@ -202,7 +202,7 @@ def _of_itself(asked: _Asked) -> Iterator[_Step]:
         yield _Step(Condition("all that it comes after is done", False, values), _comes_after(asked))
     is_due = job.state == READY or (job.state == WAITING and job.at_ms <= asked.seen.now_ms)
     left = "" if is_due else f"in {asked.until(job.at_ms)}"
-    yield _Step(Condition("its time has come", is_due, left), _why_later(asked, left))
+    yield _Step(Condition("its time has come", is_due, left), "" if is_due else _why_later(asked, left))
     if job.deadline_ms is not None:
         is_late = book.rules.deadline_has_passed(job.deadline_ms, book.now_ms)
         yield _Step(
@@ -230,7 +230,7 @@ def _comes_after(asked: _Asked) -> str:
 
 def _why_later(asked: _Asked, left: str) -> str:
     job = asked.job
-    event, error = asked.book.read(LAST_EVENT, (job.id, job.history_n)).fetchone() or ("submitted", None)
+    event, error = asked.book.read(LAST_EVENT, (job.id, job.history_n)).fetchone()
     why = f" ({_in_short(error)})" if error else ""
     if event in FAILED:
         allowed = job.attempts_allowed or job.max_attempts
