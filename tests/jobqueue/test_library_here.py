@@ -312,16 +312,18 @@ with JobQueue.embedded() as queue:
         try:
             signal.setitimer(signal.ITIMER_REAL, chance.uniform(0.0002, 0.004))
             while True:
-                queue.submit("t")
+                queue.submit("t", delay=chance.choice((0, 3600)))
         except KeyboardInterrupt:
             pass
     other = threading.Thread(target=queue.stats)
     other.start()
     other.join()
     queue.submit("t")
-    rows = "SELECT (SELECT count(*) FROM jobs), count(*) FROM arguments"
-    counted = queue.stats()["states"]["ready"]
-    assert queue._calls.queue.connection.execute(rows).fetchone() == (counted,) * 2
+    rows = "SELECT (SELECT count(*) FROM jobs), (SELECT count(*) FROM arguments), count(*) FROM history"
+    states = queue.stats()["states"]
+    later = states["scheduled"]
+    counted = states["ready"] + later
+    assert later and queue._calls.queue.connection.execute(rows).fetchone() == (counted, counted, later)
 """
 
 
