@@ -32,16 +32,32 @@ from glassraft.jobqueue.client.client import JobQueue
 from glassraft.places import PROGRAMS
 from glassraft.progress import Advance, Progress
 
-TURNS: Final = 20
 
-TURN_S: Final = 2.0
-"""From one glance of a window to the next: so each turn has one in it."""
+class Pace(NamedTuple):
+    """How many turns there are with the window, and how long each part of the measuring takes."""
 
-SETTLES_S: Final = 14.0
-"""A window that has just opened follows each event for ten seconds."""
+    turns: int = 20
+    turn_s: float = 2.0
+    """From one glance of a window to the next: so each turn has one in it."""
+    settles_s: float = 14.0
+    """A window that has just opened follows each event for ten seconds."""
 
-CATCHES_UP_S: Final = 0.8
-"""A window that goes on first takes in what it has missed: that is what stopping it costs, not watching."""
+    @property
+    def catches_up_s(self) -> float:
+        """A window that goes on fetches what it has missed, and takes that in with the glance after.
+
+        That is what stopping it costs, not watching.
+        """
+        return 1.25 * self.turn_s
+
+    @property
+    def takes_s(self) -> float:
+        """For one window beside one load."""
+        return self.settles_s + self.turn_s + self.turns * (self.catches_up_s + 2 * self.turn_s)
+
+
+USUAL: Final = Pace()
+QUICK: Final = Pace(1, 0.8, 0.0)
 
 WINDOWS: Final[Mapping[str, Sequence[str]]] = {"left alone": (), "with --no-glancing": ("--no-glancing",)}
 
@@ -95,7 +111,7 @@ def compared(turns: Sequence[Turn]) -> Cost:
     )
 
 
-def measure(load: Load, options: Sequence[str], turns: int, settles_s: float, advance: Advance) -> Cost:
+def measure(load: Load, options: Sequence[str], pace: Pace, advance: Advance) -> Cost:
     """With a cluster and a window of its own. Raises GlassraftError where none opens."""
     with (
         LocalCluster(NODES) as cluster,
@@ -109,17 +125,17 @@ def measure(load: Load, options: Sequence[str], turns: int, settles_s: float, ad
             if window.poll() is not None:
                 raise GlassraftError("no window is open: its own message says why")
             began, calls, worked_s = time.monotonic(), len(took_ms()), processor_s(window.pid)
-            time.sleep(TURN_S)
+            time.sleep(pace.turn_s)
             while len(took_ms()) == calls:
-                time.sleep(TURN_S)
+                time.sleep(pace.turn_s)
             times, took_s = took_ms()[calls:], time.monotonic() - began
             share = (processor_s(window.pid) - worked_s) / took_s
             return Turn(statistics.median(times), len(times) * load.jobs / took_s, share)
 
-        time.sleep(settles_s)
+        time.sleep(pace.settles_s)
         found = [turn(signal.SIGSTOP, 0.0)]
-        for _ in range(turns):
-            found += turn(signal.SIGCONT, CATCHES_UP_S), turn(signal.SIGSTOP, 0.0)
+        for _ in range(pace.turns):
+            found += turn(signal.SIGCONT, pace.catches_up_s), turn(signal.SIGSTOP, 0.0)
             advance()
     return compared(found)
 
@@ -167,14 +183,14 @@ def steps(turns: int) -> int:
     return len(WINDOWS) * len(LOADS) * turns
 
 
-def section(turns: int, settles_s: float, advance: Advance) -> Section:
+def section(pace: Pace, advance: Advance) -> Section:
     """Each kind of window beside each load."""
     rows: list[Sequence[str]] = [
         ("window", "load", "a call takes", "jobs a second", "the window takes of a core")
     ]
     raw = []
     for (window, options), (name, load) in product(WINDOWS.items(), LOADS.items()):
-        cost = measure(load, options, turns, settles_s, advance)
+        cost = measure(load, options, pace, advance)
         rows.append(
             (window, name, _middle(cost.waits), _middle(cost.done), f"{statistics.fmean(cost.shares):.2f}")
         )
@@ -183,8 +199,8 @@ def section(turns: int, settles_s: float, advance: Advance) -> Section:
     return Section(
         "What a window costs",
         f"Three nodes, their clients and a window on this machine. Times what it is without the window: the median of "
-        f"{turns} turns of {TURN_S:g} s with it, each beside the two around it in which its process was stopped, and "
-        "the middle half of them.",
+        f"{pace.turns} turns of {pace.turn_s:g} s with it, each beside the two around it in which its process was "
+        "stopped, and the middle half of them.",
         rows,
         raw="\n".join(raw),
     )
@@ -199,14 +215,16 @@ def _middle(ratios: Sequence[float]) -> str:
 def main(arguments: Sequence[str] | None = None) -> int:
     """0 where everything was measured."""
     parser = argparse.ArgumentParser(description="Measure what a window costs the cluster that it watches.")
-    parser.add_argument("--turns", type=at_least(1), default=TURNS, metavar="N", help=f"(default {TURNS})")
+    parser.add_argument(
+        "--turns", type=at_least(1), default=USUAL.turns, metavar="N", help=f"(default {USUAL.turns})"
+    )
     turns = parser.parse_args(arguments).turns
     if not can_watch():
         raise GlassraftError(
             "a window is measured on Linux, with Tk and a display: xvfb-run -a python -m ..."
         )
     with Progress("watching", steps(turns)) as progress:
-        found = section(turns, SETTLES_S, progress.advance)
+        found = section(Pace(turns), progress.advance)
     print(to_markdown([found._replace(raw="")]))
     return 0
 

@@ -4,7 +4,7 @@ import pytest
 
 from glassraft.errors import GlassraftError
 from glassraft.evaluation import watching
-from glassraft.evaluation.watching import LOADS, Turn, compared
+from glassraft.evaluation.watching import LOADS, USUAL, Pace, Turn, compared
 from glassraft.window.attention import GLANCE_S
 
 
@@ -20,9 +20,9 @@ def test_each_turn_with_the_window_is_held_against_the_two_around_it() -> None:
     assert compared(turns) == ([1.0, pytest.approx(1.1)], [1.0, pytest.approx(0.9)], [0.1, 0.2])
 
 
-def test_no_turn_lies_between_two_glances() -> None:
-    """Else the median could be one in which the window draws nothing."""
-    assert watching.TURN_S % GLANCE_S == 0
+def test_each_turn_has_one_glance_and_that_not_the_first_after_a_stop() -> None:
+    """Else the median could be a turn in which the window draws nothing, or in which it makes up for the stop."""
+    assert USUAL.turn_s == GLANCE_S < USUAL.catches_up_s
 
 
 def test_without_a_display_it_says_what_is_needed(
@@ -36,6 +36,5 @@ def test_without_a_display_it_says_what_is_needed(
 @pytest.mark.thorough
 def test_a_window_that_does_not_open_is_not_measured(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("DISPLAY", raising=False)
-    monkeypatch.setattr(watching, "TURN_S", 0.05)
     with pytest.raises(GlassraftError, match="no window is open"):
-        watching.measure(LOADS["one client"], (), 100, 0.0, lambda *_: None)
+        watching.measure(LOADS["one client"], (), Pace(100, 0.2, 0.0), lambda *_: None)

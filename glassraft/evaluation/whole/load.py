@@ -85,13 +85,12 @@ def _watching(setting: Setting) -> Part:
     if not watching.can_watch():
         left_out = Section("What a window costs", "Left out: that takes Linux, Tk and a display.")
         return Part("watching", 0, 0.0, lambda _: iter([left_out]))
-    turns, settles_s = (1, 0.0) if setting.is_quick else (watching.TURNS, watching.SETTLES_S)
+    pace = watching.QUICK if setting.is_quick else watching.USUAL
 
     def run(advance: Advance) -> Iterator[Section]:
-        yield watching.section(turns, settles_s, advance)
+        yield watching.section(pace, advance)
 
-    each_s = settles_s + (2 * watching.TURN_S + watching.CATCHES_UP_S) * (1 + turns)
-    return Part("watching", watching.steps(turns), watching.steps(1) * each_s, run)
+    return Part("watching", watching.steps(pace.turns), watching.steps(1) * pace.takes_s, run)
 
 
 def _steady(setting: Setting) -> Part:
