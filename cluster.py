@@ -13,7 +13,7 @@
     python cluster.py add 6 HOST:PORT  let a server that runs there be a member, once it has caught up
                                        (node.py --join starts a new one, and asks that by itself)
 
-It reads from top to bottom: check first (glassraft/process/before_start.py), so that what cannot work is
+It reads from top to bottom: check first (glassraft/node/preflight.py), so that what cannot work is
 said in one line before anything is started; then start, wait, and stop everything. The processes themselves
 are glassraft/supervisor's work, and the window is visualizer.py's.
 """
@@ -29,19 +29,19 @@ import time
 from pathlib import Path
 from typing import Any
 
-from glassraft import host_port, printing
+from glassraft.client.addresses import cluster_meant
 from glassraft.config import DEFAULT_PATH
 from glassraft.errors import GlassraftError
-from glassraft.jobqueue.client.addresses import cluster_meant
-from glassraft.places import PROGRAMS
-from glassraft.process.before_start import prepare
-from glassraft.rpc.leader import LeaderCalls
+from glassraft.gui import DisplayMissing, needing_tk
+from glassraft.gui.controllers.live import ProcessControls
+from glassraft.gui.drawing.theme import LIGHT, Theme
+from glassraft.node.preflight import prepare
+from glassraft.rpc.leader_client import LeaderCalls
 from glassraft.supervisor import LeaderWatch, StopSignals, Supervisor
-from glassraft.supervisor.membership import add_server, make_leader, members_of, remove_server
+from glassraft.supervisor.admin_client import add_server, make_leader, members_of, remove_server
 from glassraft.supervisor.reporter import Reporter, complain, say
-from glassraft.window import DisplayMissing, needing_tk
-from glassraft.window.process_controls import ProcessControls
-from glassraft.window.theme import LIGHT, Theme
+from glassraft.util import console, host_port
+from glassraft.util.paths import PROGRAMS
 from visualizer import add_look, run_window, theme_of
 
 START_TIMEOUT_S = 60.0
@@ -53,7 +53,7 @@ CHANGE_TIMEOUT_S = 120.0
 REFUSED = 2
 
 
-@printing.program
+@console.program
 def main() -> int:
     """Run a cluster until it is told to stop. 0 after a clean stop, 2 where it cannot be started."""
     arguments = parse_arguments()
@@ -168,14 +168,14 @@ def ask_members(arguments: argparse.Namespace) -> None:
 def teach(lesson: int, theme: Theme) -> int:
     """Show a lesson on a cluster that lasts as long as its window."""
     from glassraft.learning.progress import Progress, usual_file  # nothing else needs lessons
-    from glassraft.learning.texts import chosen, read_texts
+    from glassraft.learning.translations import chosen, read_texts
 
     with needing_tk():
-        from glassraft.window import process_lesson
+        from glassraft.gui.windows import live_lesson
     folder = PROGRAMS / "lessons"
     language = chosen(read_texts(folder), Progress(usual_file()))
     with contextlib.suppress(KeyboardInterrupt):
-        process_lesson.teach(folder, lesson, theme, language)
+        live_lesson.teach(folder, lesson, theme, language)
     return 0
 
 

@@ -8,7 +8,7 @@
 A job is a call of a function that is marked with @task: its arguments and its result are JSON,
 and it runs in a process of its own, on any machine where a worker runs this file. It may run more
 than once (a worker can die after the work and before the report), so it should do no harm then.
-The command line itself is in glassraft/jobqueue/cli/.
+The command line itself is in glassraft/cli/.
 """
 
 import glassraft.loading  # noqa: F401 - first: it says where this cannot run
@@ -24,8 +24,8 @@ import zlib
 from collections import Counter
 from pathlib import Path
 
-from glassraft.jobqueue.cli import main
-from glassraft.jobqueue.tasks.tasks import task
+from glassraft.cli import main
+from glassraft.tasks.registry import task
 
 
 @task

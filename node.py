@@ -32,14 +32,14 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-from glassraft import __version__, host_port
-from glassraft.access.cluster_access import guard_of, own_access, peer_access, server_tls
-from glassraft.complaints import be_quiet, complain, tell
+from glassraft import __version__
+from glassraft.auth.credentials import guard_of, own_access, peer_access, server_tls
 from glassraft.config import Config, NodeAddress, load
 from glassraft.errors import ConfigError, GlassraftError, StorageError
 from glassraft.events.writer import EventWriter
-from glassraft.process.ending import Ending, end_on_signals, end_with_parent
-from glassraft.process.joining import (
+from glassraft.node.bootstrap_server import found_cluster, identity_of
+from glassraft.node.fencing import tell_left_behind
+from glassraft.node.join import (
     address_for_join,
     as_a_member,
     ask_to_be_added,
@@ -48,31 +48,32 @@ from glassraft.process.joining import (
     refuse_lost_member,
     refuse_moved_member,
 )
-from glassraft.process.lobby import found_cluster, identity_of
-from glassraft.process.recovering import lost_nodes, recover
-from glassraft.process.resources import give_memory_back, raise_limits
-from glassraft.process.retiring import tell_left_behind
+from glassraft.node.recovery import lost_nodes, recover
+from glassraft.node.resources import give_memory_back, raise_limits
+from glassraft.node.shutdown import Ending, end_on_signals, end_with_parent
 from glassraft.raft.server import Server
 from glassraft.raft.settings import Settings
 from glassraft.replica.cluster_clock import ClusterClock
 from glassraft.replica.disk_space import DiskSpace, Room
 from glassraft.replica.driver import Driver
-from glassraft.replica.links import Links
+from glassraft.replica.link_faults import Links
 from glassraft.replica.peers import Peer, PeerNetwork
 from glassraft.replica.recorder import Recorder
 from glassraft.replica.replica import Replica
 from glassraft.replica.snapshots import OwnThread, SnapshotKeeper
 from glassraft.replica.state import event_state
-from glassraft.rpc.guard import Guard
+from glassraft.rpc.authorization import Guard
 from glassraft.rpc.server import RpcServer, ServerLimits
 from glassraft.rpc.sockets import AddressInUse, AddressMissing
 from glassraft.service.leader_watch import LeaderWatch
 from glassraft.service.service import Service
 from glassraft.storage import node_files
 from glassraft.storage.identity import DiskFailed, FileInUse
+from glassraft.storage.recovery import left_behind, what_to_do_when_retired
 from glassraft.storage.snapshot_file import SnapshotNames
-from glassraft.storage.succession import left_behind, what_to_do_when_retired
-from glassraft.supervisor.membership import cluster_of
+from glassraft.supervisor.admin_client import cluster_of
+from glassraft.util import host_port
+from glassraft.util.diagnostics import be_quiet, complain, tell
 
 EXIT_REFUSED = 2
 EXIT_NO_ADDRESS = 3

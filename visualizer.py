@@ -10,7 +10,7 @@
     python visualizer.py --logs DIR --pack FILE             the run as one file, which --logs opens elsewhere
 
 cluster.py opens the same window with `run_window`, and gives it controls over its processes.
-This file puts a window together; what it shows is glassraft/window/.
+This file puts a window together; what it shows is glassraft/gui/.
 """
 
 import glassraft.loading  # noqa: F401 - first: it says where this cannot run
@@ -25,24 +25,24 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from glassraft import printing, reading
-from glassraft.access.cluster_access import cluster_of, own_access
+from glassraft.auth.credentials import cluster_of, own_access
+from glassraft.client.client import JobQueue
 from glassraft.config import DEFAULT_PATH, Config, load
 from glassraft.errors import ConfigError, GlassraftError
-from glassraft.jobqueue.client.client import JobQueue
+from glassraft.gui import DisplayMissing, needing_tk
+from glassraft.gui.controllers.base import CLICK_TIMEOUT_S, Controls, LookingOn
+from glassraft.gui.drawing.layout import MINIMUM, WISHED
+from glassraft.gui.drawing.theme import DARK, GREY, LARGE, LIGHT, Theme
+from glassraft.gui.event_sources.archive import pack
+from glassraft.gui.event_sources.base import RecordedSource, Source
+from glassraft.gui.event_sources.live import LiveSource
+from glassraft.gui.export.screenshot import Still, save
+from glassraft.gui.lesson_catalog import NUMBERED, Lesson, chapters, lessons_in
+from glassraft.gui.state.view_state import TABS
+from glassraft.gui.subwindows import lessons_beside, start
 from glassraft.playground.goal import beginning, progress
-from glassraft.shell import command_line
-from glassraft.window import DisplayMissing, needing_tk
-from glassraft.window.beside import lessons_beside, start
-from glassraft.window.controls import CLICK_TIMEOUT_S, Controls, LookingOn
-from glassraft.window.layout import MINIMUM, WISHED
-from glassraft.window.lessons import NUMBERED, Lesson, chapters, lessons_in
-from glassraft.window.packed import pack
-from glassraft.window.poller import LiveSource
-from glassraft.window.source import RecordedSource, Source
-from glassraft.window.still import Still, save
-from glassraft.window.theme import DARK, GREY, LARGE, LIGHT, Theme
-from glassraft.window.view import TABS
+from glassraft.util import console, text_input
+from glassraft.util.shell_quote import command_line
 
 ROOT = Path(__file__).parent
 
@@ -111,7 +111,7 @@ def run_scenario(
     `use` may do something else with the run, and is called as run_recorded is. Else, where the script has a goal, the
     window is a playground, and who sits there is to reach it.
     """
-    from glassraft.playground.naming import NamingScenario  # no other window needs the simulator
+    from glassraft.playground.job_names import NamingScenario  # no other window needs the simulator
     from glassraft.simulation.scenario import played
 
     title, script = _read_script(file, part)
@@ -131,7 +131,7 @@ def _read_script(file: Path, part: int) -> tuple[str, str]:
     """The title and the lines of one cluster of a file. Raises GlassraftError."""
     from glassraft.simulation.scenario import clusters
 
-    lessons, scenarios = lessons_in(file), clusters(reading.text(file))
+    lessons, scenarios = lessons_in(file), clusters(text_input.text(file))
     if not lessons:
         raise ConfigError(f"{file} is no scenario: it needs a line such as: cluster 3")
     if not 1 <= part <= len(lessons):
@@ -196,7 +196,7 @@ def _open_playground(
     from glassraft.playground.playground import Playground  # no other window needs the simulator
 
     with needing_tk():
-        from glassraft.window.playground_window import PlaygroundWindow
+        from glassraft.gui.windows.playground import PlaygroundWindow
     playground = Playground.of(script) if isinstance(script, int) else Playground.of_script(script)
     for _ in range(back):
         playground.undo()
@@ -237,7 +237,7 @@ def run_learning(theme: Theme = LIGHT, config: Path = DEFAULT_PATH) -> None:
 
     _all_chapters()
     with needing_tk():
-        from glassraft.window.learn_window import LearnWindow
+        from glassraft.gui.windows.course import LearnWindow
     LearnWindow(ROOT, Progress(usual_file()), lessons_beside(config), partial(start, config), theme).run()
 
 
@@ -253,7 +253,7 @@ def _show(
     config: Path,
 ) -> None:
     with needing_tk():
-        from glassraft.window.app import Window
+        from glassraft.gui.windows.main import Window
     interval = sys.getswitchinterval()
     sys.setswitchinterval(SWITCH_INTERVAL_S)
     try:
@@ -336,7 +336,7 @@ def theme_of(arguments: argparse.Namespace) -> Theme:
     return replace(theme, zoom=LARGE) if arguments.large else theme
 
 
-@printing.program
+@console.program
 def main() -> int:
     """The command line; returns the exit status: 0 closed, 1 no display, 2 wrong arguments or files."""
     parser = argparse.ArgumentParser(description="The window on a Glassraft cluster, running or recorded.")

@@ -13,8 +13,8 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT))
 
-from tests.cluster.program import Program, is_running  # noqa: E402 - the checkout's own, found by the line above
-from tests.live import Ports, write_config  # noqa: E402
+from tests.cluster.cluster_process import Program, is_running  # noqa: E402 - the checkout's own, found by the line above
+from tests.support.live_cluster import Ports, write_config  # noqa: E402
 
 NODES = 5
 TIMEOUT_S = 120

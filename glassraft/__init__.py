@@ -6,7 +6,11 @@ What users import is here, and is loaded when it is first asked for: `import gla
 import sys
 from importlib import import_module
 
+from glassraft._compat import AliasFinder
+
 __version__ = "0.1.0"
+
+sys.meta_path.insert(0, AliasFinder())
 
 
 def check_python() -> None:
@@ -19,6 +23,10 @@ def check_python() -> None:
 TYPE_CHECKING = False  # as typing's, whose import would take longer than all else here
 
 if TYPE_CHECKING:
+    from glassraft.client.async_client import AsyncJob, AsyncJobQueue
+    from glassraft.client.batches import Batch, Bulk
+    from glassraft.client.client import JobQueue
+    from glassraft.client.workflows import chain, group, map, on_failure, on_success
     from glassraft.errors import (
         BadArgument,
         ConfigError,
@@ -34,17 +42,13 @@ if TYPE_CHECKING:
         ResultsGone,
         StorageError,
     )
-    from glassraft.jobqueue.client.async_client import AsyncJob, AsyncJobQueue
-    from glassraft.jobqueue.client.client import JobQueue
-    from glassraft.jobqueue.client.client_batches import Batch, Bulk
-    from glassraft.jobqueue.client.workflows import chain, group, map, on_failure, on_success
-    from glassraft.jobqueue.tasks.current import CurrentJob, JobLogFilter, current_job
-    from glassraft.jobqueue.tasks.default_queue import configure, using
-    from glassraft.jobqueue.tasks.job import Job, Progress
-    from glassraft.jobqueue.tasks.outcomes import Cancel, GiveUp, Snooze
-    from glassraft.jobqueue.tasks.tasks import Task, task
-    from glassraft.jobqueue.worker import Worker
     from glassraft.rpc.faults import Fault
+    from glassraft.tasks.current import CurrentJob, JobLogFilter, current_job
+    from glassraft.tasks.default_queue import configure, using
+    from glassraft.tasks.job import Job, Progress
+    from glassraft.tasks.outcomes import Cancel, GiveUp, Snooze
+    from glassraft.tasks.registry import Task, task
+    from glassraft.worker import Worker
 
 _WHERE = {
     "glassraft.errors": (
@@ -62,16 +66,16 @@ _WHERE = {
         "ResultsGone",
         "StorageError",
     ),
-    "glassraft.jobqueue.client.async_client": ("AsyncJob", "AsyncJobQueue"),
-    "glassraft.jobqueue.client.client": ("JobQueue",),
-    "glassraft.jobqueue.client.client_batches": ("Batch", "Bulk"),
-    "glassraft.jobqueue.tasks.current": ("CurrentJob", "JobLogFilter", "current_job"),
-    "glassraft.jobqueue.tasks.default_queue": ("configure", "using"),
-    "glassraft.jobqueue.tasks.job": ("Job", "Progress"),
-    "glassraft.jobqueue.tasks.outcomes": ("Cancel", "GiveUp", "Snooze"),
-    "glassraft.jobqueue.tasks.tasks": ("Task", "task"),
-    "glassraft.jobqueue.worker": ("Worker",),
-    "glassraft.jobqueue.client.workflows": ("chain", "group", "map", "on_failure", "on_success"),
+    "glassraft.client.async_client": ("AsyncJob", "AsyncJobQueue"),
+    "glassraft.client.client": ("JobQueue",),
+    "glassraft.client.batches": ("Batch", "Bulk"),
+    "glassraft.tasks.current": ("CurrentJob", "JobLogFilter", "current_job"),
+    "glassraft.tasks.default_queue": ("configure", "using"),
+    "glassraft.tasks.job": ("Job", "Progress"),
+    "glassraft.tasks.outcomes": ("Cancel", "GiveUp", "Snooze"),
+    "glassraft.tasks.registry": ("Task", "task"),
+    "glassraft.worker": ("Worker",),
+    "glassraft.client.workflows": ("chain", "group", "map", "on_failure", "on_success"),
     "glassraft.rpc.faults": ("Fault",),
 }
 _MODULES = {name: module for module, names in _WHERE.items() for name in names}

@@ -7,9 +7,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from glassraft.jobqueue.client.client import JobQueue
-from glassraft.jobqueue.client.clock import ManualClock
-from glassraft.jobqueue.tasks.default_queue import using
+from glassraft.client.client import JobQueue
+from glassraft.embedded.clock import ManualClock
+from glassraft.tasks.default_queue import using
 
 
 @pytest.fixture

@@ -12,13 +12,13 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from glassraft.client.client import JobQueue
+from glassraft.client.inline import run_ready
+from glassraft.embedded.clock import ManualClock
 from glassraft.jobqueue.canonical import canonical
-from glassraft.jobqueue.client.client import JobQueue
-from glassraft.jobqueue.client.clock import ManualClock
-from glassraft.jobqueue.client.inline import run_ready
-from glassraft.jobqueue.tasks.default_queue import default_queue
-from glassraft.jobqueue.tasks.job import Job
-from glassraft.jobqueue.tasks.tasks import Submittable
+from glassraft.tasks.default_queue import default_queue
+from glassraft.tasks.job import Job
+from glassraft.tasks.registry import Submittable
 
 __all__ = ["ManualClock", "assert_submitted", "drain", "submitted"]
 

@@ -7,12 +7,14 @@ import sys
 import threading
 import time
 from collections.abc import Callable, Iterator
+from concurrent.futures import Executor, ThreadPoolExecutor
 from pathlib import Path
 
 import hypothesis
 import pytest
 
-from tests.live import Cluster, Ports, write_config
+from glassraft.tasks import registry
+from tests.support.live_cluster import Cluster, Ports, write_config
 
 LEAK_GRACE_S = 5.0
 """How long threads and processes that are ending may take to do so."""
@@ -32,7 +34,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     """Property tests have the same examples for everyone, so that a failure is the change's, and not luck.
 
-    `python -m tests.search` looks for new ones.
+    `python -m tests.property_search` looks for new ones.
     """
     hypothesis.settings.register_profile("seeded", derandomize=True, deadline=None)
     hypothesis.settings.register_profile("search", deadline=None, print_blob=True)
@@ -132,3 +134,22 @@ def make_cluster(ports: Ports, tmp_path: Path) -> Iterator[MakeCluster]:
     yield make
     for cluster in made:
         cluster.close()
+
+
+@pytest.fixture
+def tasks_as_before() -> Iterator[None]:
+    """No task that a test registers stays."""
+    known = dict(registry.TASKS)
+    yield
+    registry._tasks.clear()
+    registry._tasks.update(known)
+
+
+@pytest.fixture(params=["processes", "threads", "an executor"])
+def executor(request: pytest.FixtureRequest) -> Iterator[str | Executor]:
+    """Each kind that a worker's jobs can run in."""
+    if request.param != "an executor":
+        yield request.param
+        return
+    with ThreadPoolExecutor(2) as made:
+        yield made

@@ -13,9 +13,9 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Literal
 
-from glassraft import host_port
 from glassraft.errors import ConfigError
-from glassraft.syncing import make_folder
+from glassraft.util import host_port
+from glassraft.util.fsync import make_folder
 
 MAX_NODE_ID = 999
 

@@ -12,7 +12,6 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any, NoReturn
 
-from glassraft import host_port, reading
 from glassraft.config.model import (
     MAX_NODE_ID,
     Config,
@@ -26,6 +25,7 @@ from glassraft.config.model import (
     warnings_for,
 )
 from glassraft.errors import BadArgument, ConfigError
+from glassraft.util import host_port, text_input
 
 DEFAULT_PATH = Path(__file__).resolve().parents[2] / "config.json"
 """The checkout's own config.json, which the programs beside it use when none is named."""
@@ -62,7 +62,7 @@ def load(path: Path | str | None = None) -> Config:
     """
     file = Path(path) if path is not None else DEFAULT_PATH
     try:
-        text = reading.text(file)
+        text = text_input.text(file)
     except BadArgument as error:
         if isinstance(error.__cause__, FileNotFoundError):
             raise ConfigError(f"{file}: there is no such file{_elsewhere(path)}") from None
@@ -87,7 +87,7 @@ def parse(text: str, path: Path) -> Config:
     Raises ConfigError for the first thing that is wrong.
     """
     try:
-        value = reading.parse(text, path)
+        value = text_input.parse(text, path)
     except BadArgument as error:
         raise ConfigError(str(error)) from error
     top = Section(path, "", value)

@@ -10,13 +10,15 @@ from collections.abc import Sequence
 from contextlib import suppress
 from typing import Final
 
+from glassraft.embedded.clock import Clock
 from glassraft.errors import StorageError
-from glassraft.jobqueue.client.clock import Clock
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.machine import cluster
+from glassraft.jobqueue.machine import cluster_settings
 from glassraft.jobqueue.states import RUNNING
 from glassraft.raft.messages import Entry, EntryKind
-from glassraft.replica.arrivals import (
+from glassraft.replica.disk_space import DiskSpace, Room
+from glassraft.replica.handlers import ADDING
+from glassraft.replica.inputs import (
     Applied,
     Arrival,
     CommandArrived,
@@ -26,12 +28,10 @@ from glassraft.replica.arrivals import (
     TakeArrived,
     Unserved,
 )
-from glassraft.replica.disk_space import DiskSpace, Room
-from glassraft.replica.finished import FinishedJobs
-from glassraft.replica.handlers import ADDING
-from glassraft.replica.proposing import entry_of
+from glassraft.replica.job_waiters import FinishedJobs
+from glassraft.replica.long_polls import NEVER, WaitingTakes
+from glassraft.replica.proposals import entry_of
 from glassraft.replica.schedules import Firings
-from glassraft.replica.takes import NEVER, WaitingTakes
 from glassraft.storage.queue_store import QueueStore
 
 LONGEST_PAUSE_S: Final = 60.0
@@ -61,7 +61,7 @@ class EmbeddedDriver:
         self._apply("noop", commands.opening(self._stamp_ms()))
         newest = queue.machine.repertoire.version
         if newest > queue.machine.version:  # there is no other node that could not follow
-            text = cluster.machine_version(newest)
+            text = cluster_settings.machine_version(newest)
             self._apply("command", commands.envelope("SetMachineVersion", text, self._stamp_ms()))
         self._thread = threading.Thread(target=self._keep_time, name="embedded queue", daemon=True)
         self._thread.start()

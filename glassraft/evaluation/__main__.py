@@ -10,16 +10,17 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from glassraft import printing
-from glassraft.arguments import at_least
 from glassraft.errors import GlassraftError
-from glassraft.evaluation import outputs, plots, scenarios
-from glassraft.evaluation.nemesis import command as nemesis
-from glassraft.evaluation.peers import command as peers
-from glassraft.evaluation.program import program
-from glassraft.evaluation.results import Point, Result, table, write_csv
-from glassraft.evaluation.whole import command as whole
-from glassraft.progress import Progress
+from glassraft.evaluation.benchmarks import load_and_payload
+from glassraft.evaluation.competitors import cli as peers
+from glassraft.evaluation.harness import output_files, plots
+from glassraft.evaluation.harness.entry_point import program
+from glassraft.evaluation.harness.results import Point, Result, table, write_csv
+from glassraft.evaluation.nemesis import cli as nemesis
+from glassraft.evaluation.report import cli as whole
+from glassraft.util import console
+from glassraft.util.argparse_types import at_least
+from glassraft.util.progress_bar import Progress
 
 DEFAULT_OUT = Path("docs") / "evaluation"
 QUICK_OUT = Path("evaluation-report")
@@ -41,34 +42,36 @@ def main(arguments: Sequence[str] | None = None) -> int:
     if arguments and arguments[0] in COMMANDS:
         return COMMANDS[arguments[0]](arguments[1:])
     options = _parse(arguments)
-    points = scenarios.points(options.quick)
+    points = load_and_payload.points(options.quick)
     out = options.out or (QUICK_OUT if options.quick else DEFAULT_OUT)
     numbers = out / CSV_NAME
     pictures = {point.scenario: out / f"{point.scenario}.png" for point in points}
     try:
         out.mkdir(parents=True, exist_ok=True)
-        outputs.check(numbers, *pictures.values())
+        output_files.check(numbers, *pictures.values())
         results = _run(points, options)
-        printing.tell(table(results))
+        console.tell(table(results))
         write_csv(results, numbers)
-        printing.tell(f"wrote {numbers}")
+        console.tell(f"wrote {numbers}")
         for path in pictures.values():
             path.unlink(missing_ok=True)  # it would be of other numbers
         for scenario, path in pictures.items():
             plots.draw(results, scenario, path)
-            printing.tell(f"wrote {path}")
+            console.tell(f"wrote {path}")
     except (GlassraftError, OSError) as error:
         print(f"evaluation: {error}", file=sys.stderr)
         return 1
     except KeyboardInterrupt:
         print("evaluation: interrupted, nothing was written", file=sys.stderr)
-        return printing.INTERRUPTED
+        return console.INTERRUPTED
     return 0
 
 
 def _run(points: Sequence[Point], options: argparse.Namespace) -> list[Result]:
     with Progress("submissions", sum(point.submissions for point in points)) as progress:
-        return [scenarios.run(point, options.nodes, options.seed, progress.advance) for point in points]
+        return [
+            load_and_payload.run(point, options.nodes, options.seed, progress.advance) for point in points
+        ]
 
 
 def _parse(arguments: Sequence[str]) -> argparse.Namespace:

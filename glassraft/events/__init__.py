@@ -5,10 +5,10 @@ order, and fold.py turns them back into state: what the window, replay and evalu
 invariants.py checks by it that Raft's properties held.
 """
 
-from glassraft.events.fold import Flight, Fold, NodeFold
 from glassraft.events.invariants import INVARIANTS, Invariants
 from glassraft.events.merge import by_time, merge, read_all
 from glassraft.events.reader import Event, nodes, read, read_node
+from glassraft.events.replay import Flight, Fold, NodeFold
 from glassraft.events.types import EVENTS, EventType, problems
 from glassraft.events.writer import EventWriter
 

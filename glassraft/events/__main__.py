@@ -4,13 +4,13 @@ import argparse
 import sys
 from pathlib import Path
 
-from glassraft import printing
-from glassraft.events.fold import Fold
 from glassraft.events.invariants import INVARIANTS, Invariants
 from glassraft.events.merge import read_all
+from glassraft.events.replay import Fold
+from glassraft.util import console
 
 
-@printing.program
+@console.program
 def main(arguments: list[str] | None = None) -> int:
     """Say which of Raft's invariants the run in this folder broke, and where; 1 if any, 2 without a run."""
     parser = argparse.ArgumentParser(
@@ -38,7 +38,7 @@ def main(arguments: list[str] | None = None) -> int:
             count += 1
             for broken in found:
                 where = f"{INVARIANTS[broken.invariant].section}, event {event['seq']} of n{event['node']}"
-                printing.tell(f"{broken.invariant} is broken ({where}): n{event['node']} {broken.text}")
+                console.tell(f"{broken.invariant} is broken ({where}): n{event['node']} {broken.text}")
     except OSError as error:
         print(f"{error.filename or folder} cannot be read: {error.strerror or error}", file=sys.stderr)
         return 2

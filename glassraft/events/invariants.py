@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Final, NamedTuple, TypeVar
 
-from glassraft.events.fold import NodeFold
 from glassraft.events.reader import Event
+from glassraft.events.replay import NodeFold
 
 
 class Invariant(NamedTuple):

@@ -11,9 +11,9 @@ import time
 from collections.abc import Callable
 from pathlib import Path
 
-from glassraft.complaints import complain
 from glassraft.events.files import EventFile
-from glassraft.json_encoder import make_encoder
+from glassraft.util.diagnostics import complain
+from glassraft.util.json_encoder import make_encoder
 
 DISK_RETRY_S = 1.0
 """After a write failed, how long events are only counted before the disk is tried again."""

@@ -18,7 +18,7 @@ from typing import Any, Final
 from glassraft.errors import StorageError
 from glassraft.jobqueue.machine import schema
 from glassraft.jobqueue.machine.versions import VERSION
-from glassraft.syncing import sync_file, sync_folder
+from glassraft.util.fsync import sync_file, sync_folder
 
 FORMAT: Final = 1
 """Of the last line, and of what it is about."""

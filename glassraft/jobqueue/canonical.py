@@ -11,7 +11,7 @@ from contextlib import suppress
 from typing import Any
 
 from glassraft.errors import BadArgument
-from glassraft.json_encoder import make_encoder
+from glassraft.util.json_encoder import make_encoder
 
 MAX_NESTING = 100
 """Deeper values are refused, so that no reader runs out of stack on what another accepted."""

@@ -1,5 +1,5 @@
 """Lessons: scenarios that ask before they show. Their texts stand in lessons/, and can be translated.
 
 lesson.py reads a script as steps with questions; guide.py leads somebody through them. No window: that is
-window/lesson_window.py.
+gui/windows/lesson.py.
 """

@@ -11,12 +11,12 @@ from contextlib import closing
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from glassraft import printing, reading
 from glassraft.errors import GlassraftError
 from glassraft.learning.course import Lesson, left_out, read_lesson
-from glassraft.learning.guide import Guide
 from glassraft.learning.lesson import Choice, Step
+from glassraft.learning.playground_runner import Guide
 from glassraft.simulation.scenario import ScenarioError, played
+from glassraft.util import console, text_input
 
 MOST_WORDS: Final = 45
 """Of what is said at once: more is not read."""
@@ -87,7 +87,7 @@ def _play(file: Path) -> None:
     The steps of a lesson know none, and pass over what its scenes cannot do.
     """
     try:
-        played(reading.text(file))
+        played(text_input.text(file))
     except ScenarioError as error:
         raise ScenarioError(f"{file}, {error}") from None
 
@@ -101,7 +101,7 @@ def _go_through(lesson: Lesson) -> Iterator[str]:
                 yield f"{UNANSWERED}: {taken.step.text}"
 
 
-@printing.program
+@console.program
 def main(arguments: list[str] | None = None) -> int:
     """Go through the lesson; 1 if something is wrong with it, 2 if it cannot be read or played."""
     parser = argparse.ArgumentParser(

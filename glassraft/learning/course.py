@@ -11,10 +11,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from glassraft import reading
 from glassraft.errors import BadArgument
 from glassraft.learning.lesson import LessonError, Part, read_part
 from glassraft.simulation.scenario import clusters, parse
+from glassraft.util import text_input
 
 CONTENTS: Final = "contents.txt"
 QUIZ: Final = "quiz"
@@ -113,7 +113,7 @@ def read_quiz(folder: Path) -> Sequence[Part]:
 def parts_of(file: Path) -> list[Part]:
     """A file's clusters, as parts of a lesson. Raises LessonError where it cannot be read as one."""
     try:
-        scripts = clusters(reading.text(file))
+        scripts = clusters(text_input.text(file))
         return [read_part(line for block in parse(script) for line in block.lines) for script in scripts]
     except BadArgument as error:
         raise LessonError(str(error)) from error
@@ -124,7 +124,7 @@ def parts_of(file: Path) -> list[Part]:
 def _contents(file: Path) -> Mapping[str, Sequence[int]]:
     """By the chapters' titles, the numbers of their lessons."""
     found = {}
-    for line in reading.text(file).splitlines() if file.exists() else ():
+    for line in text_input.text(file).splitlines() if file.exists() else ():
         title, colon, numbers = line.rpartition(":")
         if colon and not line.startswith("#"):
             found[title] = [int(each) for each in numbers.split() if each.isdecimal()]

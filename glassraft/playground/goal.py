@@ -1,14 +1,14 @@
 """What a lesson asks of a player who is the network: to beat the cluster, with a number of moves.
 
 What comes by itself is free: the message that waits longest arrives, and a timer runs out while none waits. The
-script's beginning names the goal, by the word `goal`. Next: window/scene/runs.py, which shows how far one is.
+script's beginning names the goal, by the word `goal`. Next: gui/scene/history_tree.py, which shows how far one is.
 """
 
 from collections.abc import Mapping, Sequence
 from typing import Final, NamedTuple
 
 from glassraft.events import INVARIANTS, Fold, Invariants
-from glassraft.playground.runs import Step, Waiting
+from glassraft.playground.history_tree import Step, Waiting
 
 TERMS: Final = 3
 """So many terms in a row without a leader are no accident."""

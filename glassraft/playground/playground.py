@@ -14,10 +14,10 @@ from typing import Final
 
 from glassraft.errors import GlassraftError
 from glassraft.events import Event
-from glassraft.playground.naming import NamingScenario
-from glassraft.playground.runs import HOLD_ALL, State, Step, Waiting
-from glassraft.simulation.node import Node
+from glassraft.playground.history_tree import HOLD_ALL, State, Step, Waiting
+from glassraft.playground.job_names import NamingScenario
 from glassraft.simulation.scenario import ScenarioError, parse, play
+from glassraft.simulation.world.node import Node
 
 BEGINNING: Final = ("goal", "given", "holds", "begin", "sent", "hold")
 """Words that go on making the cluster."""

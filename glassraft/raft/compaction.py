@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from glassraft.raft import snapshot
 
 if TYPE_CHECKING:
-    from glassraft.raft.events import StateMachineSynced
+    from glassraft.raft.inputs import StateMachineSynced
     from glassraft.raft.messages import LogPosition
     from glassraft.raft.server import Server
 

@@ -4,7 +4,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING, Any
 
 from glassraft.raft import compaction, election, membership, reads, replication, snapshot, transfer
-from glassraft.raft.events import (
+from glassraft.raft.inputs import (
     ChangeMembership,
     LeaderGone,
     PartlyApplied,

@@ -9,7 +9,7 @@ by itself (diss. §6.2).
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from glassraft.raft.events import LeaderGone
+from glassraft.raft.inputs import LeaderGone
 from glassraft.raft.messages import Message, RequestVote, RequestVoteReply
 
 if TYPE_CHECKING:

@@ -24,7 +24,7 @@ from glassraft.raft.messages import (
 
 if TYPE_CHECKING:
     from glassraft.raft.configuration import Configuration
-    from glassraft.raft.events import ChangeMembership
+    from glassraft.raft.inputs import ChangeMembership
     from glassraft.raft.progress import Progress
     from glassraft.raft.server import Server
 

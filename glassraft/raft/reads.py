@@ -15,7 +15,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from glassraft.raft.events import Read
+    from glassraft.raft.inputs import Read
     from glassraft.raft.progress import Progress
     from glassraft.raft.server import Server
 

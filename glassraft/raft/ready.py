@@ -1,6 +1,6 @@
 """What a server wants done: what `Server.ready()` hands out, in the order that is safe.
 
-Only data lives here. Next: server.py, which makes it; replica/turn.py, which does it.
+Only data lives here. Next: server.py, which makes it; replica/ready_loop.py, which does it.
 """
 
 from dataclasses import dataclass, field

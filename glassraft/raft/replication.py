@@ -7,7 +7,7 @@ from glassraft.raft import election, membership, reads, snapshot, transfer
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Entry
 
 if TYPE_CHECKING:
-    from glassraft.raft.events import Propose, Spare, Undelivered
+    from glassraft.raft.inputs import Propose, Spare, Undelivered
     from glassraft.raft.progress import Progress
     from glassraft.raft.server import Server
 

@@ -23,7 +23,7 @@ from glassraft.raft.configuration import (
     configuration_text,
     parse_configuration,
 )
-from glassraft.raft.events import Event
+from glassraft.raft.inputs import Event
 from glassraft.raft.log import Log
 from glassraft.raft.messages import AppendEntries, Entry, Message, SnapshotMeta
 from glassraft.raft.progress import Progress

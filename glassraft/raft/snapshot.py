@@ -15,7 +15,7 @@ from glassraft.raft.progress import SnapshotTransfer
 from glassraft.raft.ready import Chunk
 
 if TYPE_CHECKING:
-    from glassraft.raft.events import SnapshotDamaged, SnapshotFailed, SnapshotMade, SnapshotVerified
+    from glassraft.raft.inputs import SnapshotDamaged, SnapshotFailed, SnapshotMade, SnapshotVerified
     from glassraft.raft.progress import Progress
     from glassraft.raft.server import Server
 

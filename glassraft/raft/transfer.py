@@ -13,7 +13,7 @@ from glassraft.raft import election, membership
 from glassraft.raft.messages import TimeoutNow, TimeoutNowReply
 
 if TYPE_CHECKING:
-    from glassraft.raft.events import Transfer
+    from glassraft.raft.inputs import Transfer
     from glassraft.raft.server import Server
 
 FRESH_HEARTBEATS = 2

@@ -10,7 +10,7 @@ import threading
 from collections import deque
 from collections.abc import Callable
 
-from glassraft.replica.arrivals import (
+from glassraft.replica.inputs import (
     Arrival,
     CommandArrived,
     Look,
@@ -19,8 +19,8 @@ from glassraft.replica.arrivals import (
     TimePassed,
     TransferArrived,
 )
+from glassraft.replica.ready_loop import turn
 from glassraft.replica.replica import Replica
-from glassraft.replica.turn import turn
 
 TURNS_FOR_OTHERS = 8
 """After so many turns a driving thread is relieved, so that its own caller is not kept waiting."""

@@ -6,9 +6,8 @@ STEPS has all of them by type. Next: turn.py, which does what comes of it.
 from collections.abc import Callable
 from typing import Any
 
-from glassraft import host_port
 from glassraft.raft.configuration import Address
-from glassraft.raft.events import (
+from glassraft.raft.inputs import (
     ChangeMembership,
     Event,
     LeaderGone,
@@ -29,7 +28,8 @@ from glassraft.raft.messages import (
     Message,
     SnapshotMeta,
 )
-from glassraft.replica.arrivals import (
+from glassraft.replica.digests import WHAT_TO_DO, QueuesDiffer
+from glassraft.replica.inputs import (
     ChangeArrived,
     CommandArrived,
     Look,
@@ -45,10 +45,10 @@ from glassraft.replica.arrivals import (
     Unserved,
     WorkFailed,
 )
-from glassraft.replica.digests import WHAT_TO_DO, QueuesDiffer
-from glassraft.replica.proposing import propose
+from glassraft.replica.low_disk import why_no_more
+from glassraft.replica.proposals import propose
 from glassraft.replica.replica import PENDING_S, Replica
-from glassraft.replica.short_nodes import why_no_more
+from glassraft.util import host_port
 
 ADDING = frozenset({"Submit", "RunSchedule"})
 """Commands that a leader takes only while there is room. All else goes on: it makes room, or ends what runs."""

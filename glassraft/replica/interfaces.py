@@ -9,10 +9,10 @@ from threading import Event
 from typing import Protocol
 
 from glassraft.jobqueue.machine.machine import Machine, Outcome
-from glassraft.raft.events import Persisted
+from glassraft.raft.inputs import Persisted
 from glassraft.raft.messages import Entry, LogPosition, Message, SnapshotMeta
 from glassraft.raft.ready import Chunk, HardState, Installation
-from glassraft.replica.arrivals import MessageArrived, Origin
+from glassraft.replica.inputs import MessageArrived, Origin
 
 
 class Disk(Protocol):

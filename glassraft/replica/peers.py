@@ -14,7 +14,6 @@ from collections import deque
 from collections.abc import Callable, Mapping
 from functools import partial
 
-from glassraft.complaints import Complaint
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.machine.versions import THIRD
 from glassraft.raft.configuration import Address
@@ -29,13 +28,14 @@ from glassraft.raft.messages import (
     TimeoutNow,
     TimeoutNowReply,
 )
-from glassraft.replica.arrivals import Arrival, MessageArrived, MessageLost, Origin
-from glassraft.replica.links import Links, carry
-from glassraft.replica.node_reports import Standing
-from glassraft.rpc.access import OPEN, Access
+from glassraft.replica.inputs import Arrival, MessageArrived, MessageLost, Origin
+from glassraft.replica.link_faults import Links, carry
+from glassraft.replica.peer_status import Standing
 from glassraft.rpc.client import Connection, ConnectionFailed
+from glassraft.rpc.client_credentials import OPEN, Access
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.raft_calls import Context, Request, from_reply, to_call
+from glassraft.rpc.raft_codec import Context, Request, from_reply, to_call
+from glassraft.util.diagnostics import Complaint
 
 SMALL_BYTES = 32 * 1024
 """An AppendEntries with more than this in its commands goes by the bulk connection."""

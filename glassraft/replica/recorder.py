@@ -25,8 +25,8 @@ from glassraft.raft.messages import (
     TimeoutNowReply,
 )
 from glassraft.raft.ready import Note
-from glassraft.replica.arrivals import Origin
-from glassraft.replica.tallies import Tallies
+from glassraft.replica.counters import Tallies
+from glassraft.replica.inputs import Origin
 
 
 def _request_vote(message: RequestVote) -> dict[str, Any]:

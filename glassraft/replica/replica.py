@@ -11,16 +11,16 @@ from glassraft.jobqueue.commands import commands
 from glassraft.raft.configuration import Address, Configuration, addresses_in, configuration_text
 from glassraft.raft.messages import Entry
 from glassraft.raft.server import Server
-from glassraft.replica.arrivals import CommandArrived, ReadArrived, Settles, TakeArrived
 from glassraft.replica.cluster_clock import ClusterClock
+from glassraft.replica.cluster_health import Overview
 from glassraft.replica.digests import Digests
 from glassraft.replica.disk_space import Room
+from glassraft.replica.inputs import CommandArrived, ReadArrived, Settles, TakeArrived
 from glassraft.replica.interfaces import Clock, Disk, Network, Queue, Snapshots, Watchers
-from glassraft.replica.node_reports import Standing, Standings, Telling
-from glassraft.replica.overview import Overview
+from glassraft.replica.long_polls import WaitingTakes
+from glassraft.replica.peer_status import Standing, Standings, Telling
 from glassraft.replica.recorder import Recorder
 from glassraft.replica.schedules import Firings
-from glassraft.replica.takes import WaitingTakes
 
 NEVER = float("inf")
 

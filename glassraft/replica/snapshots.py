@@ -13,10 +13,10 @@ from pathlib import Path
 from queue import SimpleQueue
 from typing import Protocol
 
-from glassraft.raft.events import SnapshotDamaged, SnapshotFailed, SnapshotVerified, StateMachineSynced
+from glassraft.raft.inputs import SnapshotDamaged, SnapshotFailed, SnapshotVerified, StateMachineSynced
 from glassraft.raft.messages import SnapshotMeta
 from glassraft.raft.ready import Chunk
-from glassraft.replica.arrivals import Arrival, SnapshotTaken, WorkFailed
+from glassraft.replica.inputs import Arrival, SnapshotTaken, WorkFailed
 from glassraft.storage import snapshot_file
 from glassraft.storage.identity import DamagedFile, DiskFailed, Identity
 from glassraft.storage.snapshot_file import SnapshotNames

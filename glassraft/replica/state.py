@@ -7,8 +7,8 @@ import os
 from dataclasses import asdict
 from typing import Any
 
-from glassraft import host_port
 from glassraft.replica.replica import Replica
+from glassraft.util import host_port
 
 
 def wire_state(replica: Replica) -> dict[str, Any]:

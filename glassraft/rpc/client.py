@@ -19,14 +19,14 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from types import SimpleNamespace
 from typing import Any, NamedTuple
 
-from glassraft import host_port
 from glassraft.errors import GlassraftError
 from glassraft.rpc import sockets
-from glassraft.rpc.access import NOT_KNOWN, OPEN, Access
+from glassraft.rpc.client_credentials import NOT_KNOWN, OPEN, Access
 from glassraft.rpc.codec import Malformed, decode_reply, encode_call
+from glassraft.rpc.fast_http import OUR_ANSWER, request_bytes
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.http import OUR_ANSWER, request_bytes
 from glassraft.rpc.tls import TlsFailed
+from glassraft.util import host_port
 
 MAX_REPLY_BYTES = 64 * 1024 * 1024
 

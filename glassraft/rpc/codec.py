@@ -17,9 +17,9 @@ from typing import Any
 from xml.parsers import expat
 
 from glassraft.errors import BadArgument, GlassraftError
-from glassraft.json_encoder import is_printable
-from glassraft.rpc import shapes
+from glassraft.rpc import fast_codec
 from glassraft.rpc.faults import Fault
+from glassraft.util.json_encoder import is_printable
 
 MAX_NESTING = 64
 """Arrays and structs inside one another. What is deeper belongs into one JSON text."""
@@ -151,7 +151,7 @@ class Marshaller(xmlrpc.client.Marshaller):
 
 def encode_call(method: str, params: Sequence[Any]) -> bytes:
     """A call of `method`. BadArgument where a parameter cannot travel."""
-    out = [shapes.PROLOG, f"<methodCall><methodName>{_text(method)}</methodName><params>"]
+    out = [fast_codec.PROLOG, f"<methodCall><methodName>{_text(method)}</methodName><params>"]
     marshaller, write = Marshaller(), out.append
     for value in params:
         write("<param>")
@@ -163,7 +163,7 @@ def encode_call(method: str, params: Sequence[Any]) -> bytes:
 
 def encode_reply(value: Any) -> bytes:
     """The answer to a call. BadArgument where the value cannot travel."""
-    out = [shapes.PROLOG, "<methodResponse><params><param>"]
+    out = [fast_codec.PROLOG, "<methodResponse><params><param>"]
     Marshaller().put(value, out.append)
     out.append("</param></params></methodResponse>")
     return "".join(out).encode("utf-8")
@@ -171,7 +171,7 @@ def encode_reply(value: Any) -> bytes:
 
 def encode_fault(fault: Fault) -> bytes:
     """The refusal of a call. Never fails: characters that XML cannot carry become question marks."""
-    out = [shapes.PROLOG, "<methodResponse><fault>"]
+    out = [fast_codec.PROLOG, "<methodResponse><fault>"]
     text = _NOT_XML.sub("?", fault.wire_text())
     Marshaller().put({"faultCode": fault.code, "faultString": text}, out.append)
     out.append("</fault></methodResponse>")
@@ -358,7 +358,7 @@ def _read(body: bytes) -> _Reader:
 
 def decode_call(body: bytes) -> tuple[str, list[Any]]:
     """The method and parameters of a call. Malformed where the bytes are none."""
-    known = shapes.read_call(body.decode("ascii")) if body.isascii() else None
+    known = fast_codec.read_call(body.decode("ascii")) if body.isascii() else None
     if known is not None:
         return known
     reader = _read(body)
@@ -369,7 +369,7 @@ def decode_call(body: bytes) -> tuple[str, list[Any]]:
 
 def decode_reply(body: bytes) -> Any:
     """The value that a reply carries. Raises its Fault, or Malformed where the bytes are no reply."""
-    known = shapes.read_reply(body.decode("ascii")) if body.isascii() else None
+    known = fast_codec.read_reply(body.decode("ascii")) if body.isascii() else None
     if known is not None:
         return known
     reader = _read(body)

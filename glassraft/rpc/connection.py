@@ -16,8 +16,8 @@ from functools import partial
 from typing import Any, Final
 
 from glassraft.rpc import sockets
-from glassraft.rpc.caller import CALLER, Caller
-from glassraft.rpc.http import MAX_BODY_BYTES, answer_bytes, refusal_bytes
+from glassraft.rpc.call_context import CALLER, Caller
+from glassraft.rpc.fast_http import MAX_BODY_BYTES, answer_bytes, refusal_bytes
 
 NEVER: Final = float("inf")
 

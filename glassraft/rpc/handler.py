@@ -9,11 +9,11 @@ from functools import partial
 from typing import TYPE_CHECKING, cast
 from xmlrpc.server import SimpleXMLRPCRequestHandler
 
-from glassraft.complaints import complain, complain_of
-from glassraft.rpc.caller import CALLER
+from glassraft.rpc.call_context import CALLER
 from glassraft.rpc.connection import WatchedConnection
-from glassraft.rpc.http import OUR_REQUEST
-from glassraft.rpc.pages import Page
+from glassraft.rpc.fast_http import OUR_REQUEST
+from glassraft.rpc.http_pages import Page
+from glassraft.util.diagnostics import complain, complain_of
 
 if TYPE_CHECKING:
     from glassraft.rpc.server import RpcServer

@@ -2,7 +2,7 @@
 
 What is known of a try whose answer was lost is kept apart from what surely never happened, so that a caller is
 never told "nothing was done" of something that was. No socket, thread or clock: leader.py asks over real
-connections, simulation/calls.py in simulated time. Next: leader.py.
+connections, simulation/actors/client_call.py in simulated time. Next: leader.py.
 """
 
 import random
@@ -10,9 +10,9 @@ import threading
 from collections.abc import Callable, Sequence
 from itertools import starmap
 
-from glassraft import host_port
 from glassraft.errors import GlassraftError, NoCluster, NoQuorum, OutcomeUnknown
 from glassraft.rpc.faults import Fault
+from glassraft.util import host_port
 
 Address = tuple[str, int]
 

@@ -20,21 +20,21 @@ from types import MappingProxyType
 from typing import Any, Final
 from xmlrpc.server import SimpleXMLRPCRequestHandler, SimpleXMLRPCServer
 
-from glassraft.complaints import complain, complain_of
 from glassraft.errors import BadArgument
 from glassraft.rpc import sockets
-from glassraft.rpc.caller import CALLER
+from glassraft.rpc.authorization import Guard
+from glassraft.rpc.call_context import CALLER
 from glassraft.rpc.codec import Malformed, decode_call, encode_fault, encode_reply
 from glassraft.rpc.connection import LOOK_EVERY_S, NEVER, ServerLimits, WatchedConnection
-from glassraft.rpc.doors import further_doors, unhurried
+from glassraft.rpc.fast_http import refusal_bytes
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.guard import Guard
 from glassraft.rpc.handler import Handler
-from glassraft.rpc.http import refusal_bytes
+from glassraft.rpc.http_pages import Pages
+from glassraft.rpc.listeners import further_doors, unhurried
 from glassraft.rpc.methods import ServedMethod, as_fault, find
-from glassraft.rpc.pages import Pages
-from glassraft.rpc.reception import Reception
+from glassraft.rpc.selector_loop import Reception
 from glassraft.rpc.tls import TlsSocket, begins_tls
+from glassraft.util.diagnostics import complain, complain_of
 
 __all__ = ["RpcServer", "ServerLimits"]
 

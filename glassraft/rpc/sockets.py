@@ -14,8 +14,8 @@ import sys
 from collections.abc import Iterator
 from typing import Any
 
-from glassraft import host_port
 from glassraft.errors import ConfigError
+from glassraft.util import host_port
 
 if sys.platform == "linux":
     import fcntl

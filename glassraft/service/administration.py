@@ -6,8 +6,8 @@ from typing import Any, Literal
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical import as_json
 from glassraft.raft.configuration import Address
-from glassraft.replica.arrivals import Applied, ChangeArrived, HandedOver, Ticket, TransferArrived, Unserved
-from glassraft.replica.links import DIRECTIONS
+from glassraft.replica.inputs import Applied, ChangeArrived, HandedOver, Ticket, TransferArrived, Unserved
+from glassraft.replica.link_faults import DIRECTIONS
 from glassraft.replica.replica import PENDING_S
 from glassraft.rpc.faults import Fault
 from glassraft.service.backend import LONGEST_WAIT_S, Backend, from_json

@@ -8,20 +8,20 @@ import time
 from collections.abc import Callable, Mapping
 from typing import Any, Final, Protocol, TypeVar
 
-from glassraft import host_port
 from glassraft.errors import BadArgument
 from glassraft.events.writer import EventWriter
 from glassraft.jobqueue.canonical import parse
 from glassraft.raft.configuration import Address
-from glassraft.replica.arrivals import Arrival, Result, Unserved
 from glassraft.replica.driver import LOOK_TIMEOUT_S, Driver
-from glassraft.replica.finished import FinishedJobs
-from glassraft.replica.links import Links
+from glassraft.replica.inputs import Arrival, Result, Unserved
+from glassraft.replica.job_waiters import FinishedJobs
+from glassraft.replica.link_faults import Links
+from glassraft.replica.long_polls import WaitingTakes
 from glassraft.replica.replica import NEVER, PENDING_S, Replica
-from glassraft.replica.takes import WaitingTakes
 from glassraft.rpc.faults import Fault
-from glassraft.service.workers_seen import WorkersSeen
+from glassraft.service.worker_registry import WorkersSeen
 from glassraft.storage.queue_store import QueueStore
+from glassraft.util import host_port
 
 LONGEST_WAIT_S = 60.0
 """A call that waits is answered after this at the latest; the client asks again."""

@@ -2,7 +2,7 @@
 
 It is made as a snapshot is, on a thread of its own, of what was applied when a majority had confirmed the lead. The
 file lies beside the node's own until it was read, or nobody has asked for it for long.
-Next: storage/snapshot_file.py, how it is made; jobqueue/client/client_backups.py, who asks.
+Next: storage/snapshot_file.py, how it is made; client/backup.py, who asks.
 """
 
 import secrets
@@ -10,7 +10,7 @@ import threading
 from typing import Any, Final
 
 from glassraft.errors import BadArgument
-from glassraft.replica.arrivals import Ticket
+from glassraft.replica.inputs import Ticket
 from glassraft.rpc.faults import Fault
 from glassraft.service.backend import Backend
 from glassraft.service.queue_reads import confirm

@@ -5,7 +5,7 @@ again then: where nobody listens, or who answers does not lead, it is gone. A ma
 one that is cut off does not answer: there the election timeout decides, as ever. Next: raft/election.py,
 on_leader_gone.
 
-A leader that is heard, and lets nobody in, is told so: replica/uncalled.py.
+A leader that is heard, and lets nobody in, is told so: replica/unreachable_leader.py.
 """
 
 import contextlib
@@ -16,11 +16,11 @@ from typing import Final
 
 from glassraft.errors import GlassraftError
 from glassraft.raft.configuration import Address
-from glassraft.raft.events import LeaderGone
-from glassraft.replica.links import Links
+from glassraft.raft.inputs import LeaderGone
+from glassraft.replica.link_faults import Links
 from glassraft.replica.replica import Replica
-from glassraft.rpc.access import OPEN, Access
 from glassraft.rpc.client import Connection, ConnectionFailed
+from glassraft.rpc.client_credentials import OPEN, Access
 
 LOOK_EVERY_S: Final = 0.1
 """How often it is looked whether another leads."""

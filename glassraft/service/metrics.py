@@ -8,7 +8,7 @@ from glassraft.events.types import ROLES
 from glassraft.jobqueue.states import FINISHED, STATES
 from glassraft.replica.recorder import KINDS
 from glassraft.replica.replica import Replica
-from glassraft.service.exposition import Metric, by_label, histogram, metric
+from glassraft.service.prometheus import Metric, by_label, histogram, metric
 
 TOTALS = {
     "submitted": "Jobs that were submitted.",

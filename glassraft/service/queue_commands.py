@@ -18,11 +18,12 @@ from glassraft.jobqueue.commands import cluster_settings, commands, schedule_opt
 from glassraft.jobqueue.commands.queue_options import in_drawn_order
 from glassraft.jobqueue.fields import WIDEST, Limits, TooLarge
 from glassraft.jobqueue.machine.versions import THIRD
-from glassraft.replica.arrivals import CommandArrived, NothingReady, TakeArrived, Unserved
+from glassraft.replica.inputs import CommandArrived, NothingReady, TakeArrived, Unserved
 from glassraft.replica.replica import PENDING_S
 from glassraft.replica.schedules import time_zone
-from glassraft.rpc.caller import CALLER
-from glassraft.service.answers import (
+from glassraft.rpc.call_context import CALLER
+from glassraft.service.backend import LONGEST_WAIT_S, QueueBackend, from_json
+from glassraft.service.responses import (
     CommandTicket,
     MakeAnswer,
     TakeTicket,
@@ -32,8 +33,7 @@ from glassraft.service.answers import (
     the_one_item,
     the_one_submitted,
 )
-from glassraft.service.backend import LONGEST_WAIT_S, QueueBackend, from_json
-from glassraft.service.workers_seen import check_about
+from glassraft.service.worker_registry import check_about
 
 
 class QueueCommands:

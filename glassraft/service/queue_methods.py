@@ -4,10 +4,10 @@ from collections.abc import Callable
 from typing import Any
 
 from glassraft.service.backend import QueueBackend
+from glassraft.service.explain_methods import WhyCalls
 from glassraft.service.queue_commands import QueueCommands
 from glassraft.service.queue_reads import QueueReads
-from glassraft.service.why_calls import WhyCalls
-from glassraft.service.worker_calls import WorkerCalls
+from glassraft.service.worker_methods import WorkerCalls
 
 
 def queue_methods(backend: QueueBackend) -> dict[str, Callable[..., Any]]:

@@ -1,7 +1,7 @@
 """What a node tells of its queue: linearizable, or at once and perhaps old.
 
 A read waits until what is applied here holds all that was committed when it came (diss. §6.4), then reads
-the queue's file on its own thread. Next: jobqueue/reading/reader.py, the queries.
+the queue's file on its own thread. Next: jobqueue/queries/reader.py, the queries.
 """
 
 import time
@@ -13,13 +13,13 @@ from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical import as_json
 from glassraft.jobqueue.fields import flag
-from glassraft.jobqueue.reading.reader import QueueReader
+from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.jobqueue.states import FINISHED
-from glassraft.replica.arrivals import ReadArrived, Ticket, Unserved
-from glassraft.replica.overview import no_zone
+from glassraft.replica.cluster_health import no_zone
+from glassraft.replica.inputs import ReadArrived, Ticket, Unserved
 from glassraft.replica.replica import PENDING_S
 from glassraft.replica.schedules import is_known
-from glassraft.rpc.caller import CALLER
+from glassraft.rpc.call_context import CALLER
 from glassraft.rpc.faults import Fault
 from glassraft.service.backend import BYTES_AT_ONCE, LONGEST_WAIT_S, QueueBackend, from_json
 

@@ -1,7 +1,7 @@
 """The methods that a node serves, put together: docs/wire.md describes them for the other side.
 
 Each checks its arguments and brings an arrival to the driver. It waits for what comes of that and says so, or
-returns a future, which the turn answers (rpc/caller.py). The peers' are in peer_calls.py, the queue's in
+returns a future, which the turn answers (rpc/call_context.py). The peers' are in peer_calls.py, the queue's in
 queue_methods.py, an operator's in administration.py; here is what the window and tools ask. node.py serves them.
 """
 
@@ -15,25 +15,25 @@ from itertools import accumulate
 from typing import Any
 
 from glassraft import __version__
-from glassraft.build import build
 from glassraft.events.writer import EventWriter
 from glassraft.replica.driver import Driver
-from glassraft.replica.finished import FinishedJobs
-from glassraft.replica.links import Links
+from glassraft.replica.job_waiters import FinishedJobs
+from glassraft.replica.link_faults import Links
 from glassraft.replica.replica import Replica
 from glassraft.replica.state import wire_state
+from glassraft.rpc.authorization import Guard
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.guard import Guard
+from glassraft.rpc.http_pages import Pages
 from glassraft.rpc.methods import as_fault
-from glassraft.rpc.pages import Pages
 from glassraft.service.administration import Administration
-from glassraft.service.answers import CommandTicket
 from glassraft.service.backend import BYTES_AT_ONCE, Backend
 from glassraft.service.backups import Backups
-from glassraft.service.pages import NodePages
-from glassraft.service.peer_calls import PeerCalls
+from glassraft.service.http_pages import NodePages
 from glassraft.service.queue_methods import queue_methods
+from glassraft.service.raft_methods import PeerCalls
+from glassraft.service.responses import CommandTicket
 from glassraft.storage.queue_store import QueueStore
+from glassraft.util.build_id import build
 
 EVENTS_AT_ONCE = 2_000
 

@@ -17,21 +17,21 @@ import sys
 from contextlib import AbstractContextManager
 from pathlib import Path
 
-from glassraft import printing, reading
-from glassraft.arguments import at_least
-from glassraft.dask import NoDask
 from glassraft.errors import BadArgument
-from glassraft.progress import Progress
-from glassraft.shell import command_line
-from glassraft.simulation import hunt
-from glassraft.simulation.broken import ZOO
 from glassraft.simulation.coverage import table
-from glassraft.simulation.dask import dask_cluster
-from glassraft.simulation.exhaustive import command as exhaustive
-from glassraft.simulation.explore import Findings, Pool, explore, processes
+from glassraft.simulation.dask_executor import dask_cluster
+from glassraft.simulation.exhaustive import cli as exhaustive
+from glassraft.simulation.mutants import runner
+from glassraft.simulation.mutants.raft import ZOO
 from glassraft.simulation.run import plan_of
 from glassraft.simulation.scenario import Scenario, ScenarioError, played
+from glassraft.simulation.seed_runner import Findings, Pool, explore, processes
 from glassraft.simulation.shrink import Case, schedule_text, shrink, transcript
+from glassraft.util import console, text_input
+from glassraft.util.argparse_types import at_least
+from glassraft.util.dask_cluster import NoDask
+from glassraft.util.progress_bar import Progress
+from glassraft.util.shell_quote import command_line
 
 SEEDS = 1_000
 
@@ -74,12 +74,12 @@ def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
         help="a rule of the zoo, or all: how soon each is caught",
     )
     parser.add_argument(
-        "--tries", type=at_least(1), default=hunt.TRIES, metavar="N", help="of which the median counts"
+        "--tries", type=at_least(1), default=runner.TRIES, metavar="N", help="of which the median counts"
     )
     parser.add_argument(
         "--within",
         type=at_least(0),
-        default=hunt.WITHIN,
+        default=runner.WITHIN,
         metavar="N",
         help="seeds that a broken rule may survive",
     )
@@ -97,7 +97,7 @@ def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
 def tell_one(case: Case, record: Path | None) -> int:
     """Play one seed, telling everything or writing it down; 1 if it fails."""
     seed = case.seed
-    printing.tell(f"seed {seed}: {case.settings}")
+    console.tell(f"seed {seed}: {case.settings}")
     if record is not None and not _is_empty(record):
         return 2
     listener = None if record is not None else lambda at, text: print(f"{at:9.4f}  {text}")
@@ -130,7 +130,7 @@ def tell_scenario(file: Path, record: Path | None) -> int:
     if record is not None and not _is_empty(record):
         return 2
     try:
-        blocks = played(reading.text(file), Scenario(record))
+        blocks = played(text_input.text(file), Scenario(record))
     except BadArgument as error:
         print(error, file=sys.stderr)
         return 2
@@ -144,7 +144,7 @@ def tell_scenario(file: Path, record: Path | None) -> int:
 def tell_many(found: Findings, wanted: int) -> int:
     """Print what many seeds came to; 1 if any fails, and 130 if not all that were wanted have been played."""
     if not found.seeds:
-        return printing.INTERRUPTED
+        return console.INTERRUPTED
     print(table(found.coverage, found.seeds))
     rate = found.seeds / found.took_s
     per_seed = (
@@ -163,7 +163,7 @@ def tell_many(found: Findings, wanted: int) -> int:
     if found.seeds < wanted:
         left = wanted - found.seeds
         print(f"interrupted: every property held in these, and {left:,} seeds were not played")
-        return printing.INTERRUPTED
+        return console.INTERRUPTED
     print("every property held")
     return 0
 
@@ -182,7 +182,7 @@ def case_of(seed: int, broken: str | None = None) -> Case:
     """What this seed plays, all rules kept or one broken."""
     if broken is not None:
         rule = ZOO[broken]
-        return Case(seed, hunt.settings_for(rule, seed), hunt.schedule_for(rule, seed), rule.parts)
+        return Case(seed, runner.settings_for(rule, seed), runner.schedule_for(rule, seed), rule.parts)
     plan = plan_of(seed)
     return Case(seed, plan.settings, plan.schedule)
 
@@ -191,8 +191,8 @@ def tell_broken(name: str, tries: int, within: int, jobs: int) -> int:
     """Print how soon broken rules are caught; 1 if one is not."""
     names = list(ZOO) if name == "all" else [name]
     with Progress("hunts", len(names) * tries) as progress:
-        rows = hunt.hunt_all(names, tries, within, jobs, progress.advance)
-    print(hunt.table(rows))
+        rows = runner.hunt_all(names, tries, within, jobs, progress.advance)
+    print(runner.table(rows))
     return 0 if all(row.is_caught for row in rows) else 1
 
 
@@ -201,7 +201,7 @@ def pool_of(options: argparse.Namespace) -> AbstractContextManager[Pool]:
     return dask_cluster(options.executor) if options.executor else processes(options.jobs)
 
 
-@printing.program
+@console.program
 def main(arguments: list[str] | None = None) -> int:
     """Run the command."""
     options = parse_arguments(arguments)

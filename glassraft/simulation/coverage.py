@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import Final
 
-from glassraft.simulation.bound_table import BOUNDS
+from glassraft.simulation.world.tunable_table import BOUNDS
 
 SITUATIONS: Final[Mapping[str, str]] = {
     "clusters_of_1": "clusters of one node at first",

@@ -12,26 +12,27 @@ from pathlib import Path
 from random import Random
 from typing import Final
 
+from glassraft._compat import current_path
 from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.raft.configuration import configuration_text
-from glassraft.simulation import bounds, files
-from glassraft.simulation import schedule as schedules
 from glassraft.simulation import settings as all_settings
-from glassraft.simulation.calls import Answer, Call
-from glassraft.simulation.checks import Broken
-from glassraft.simulation.clients import read_arrival
-from glassraft.simulation.clock import FASTEST, SLOWEST, NodeClock
+from glassraft.simulation.actors.client_call import Answer, Call
+from glassraft.simulation.actors.clients import read_arrival
+from glassraft.simulation.checks.job_model import JobModel, with_ends_of_leases
+from glassraft.simulation.checks.linearizability import Operation, check
+from glassraft.simulation.checks.raft_invariants import Broken
 from glassraft.simulation.coverage import Coverage
-from glassraft.simulation.faults import Drift, Jump
-from glassraft.simulation.job_model import JobModel, with_ends_of_leases
-from glassraft.simulation.linearizability import Operation, check
-from glassraft.simulation.node import Node
-from glassraft.simulation.parts import REAL, Parts
-from glassraft.simulation.queue_disk import QueueDisk
-from glassraft.simulation.schedule import Schedule
+from glassraft.simulation.faults import plan as schedules
+from glassraft.simulation.faults.kinds import Drift, Jump
+from glassraft.simulation.faults.plan import Schedule
 from glassraft.simulation.settings import TASKS, MakeNode, Settings
-from glassraft.simulation.snapshots import MemorySnapshots
-from glassraft.simulation.world import Listener, World
+from glassraft.simulation.world import sqlite_disks, tunables
+from glassraft.simulation.world.clock import FASTEST, SLOWEST, NodeClock
+from glassraft.simulation.world.components import REAL, Parts
+from glassraft.simulation.world.node import Node
+from glassraft.simulation.world.queue_disk import QueueDisk
+from glassraft.simulation.world.snapshots import MemorySnapshots
+from glassraft.simulation.world.world import Listener, World
 from glassraft.storage.identity import Identity
 
 LONG_EVERY: Final = 100
@@ -129,7 +130,7 @@ def plan_of(seed: int) -> Plan:
         periodic=Random(f"{seed} periodic").choice(PERIODIC),
         mixed=Random(f"{seed} mixed").random() < MIXED,
         sees_ends=Random(f"{seed} ends").random() < SEES_ENDS,
-        bounds=bounds.draw(Random(f"{seed} bounds")),
+        bounds=tunables.draw(Random(f"{seed} bounds")),
     )
     small = Random(f"{seed} small")
     if small.random() < SMALL:
@@ -167,13 +168,16 @@ def simulate(
     """Play one seed, or part of its schedule. Never raises what the run itself comes to: that is the failure."""
     plan = plan_of(seed)
     settings = settings or plan.settings
+    settings = replace(
+        settings, bounds={current_path(path): value for path, value in settings.bounds.items()}
+    )
     schedule = plan.schedule if schedule is None else schedule
     with ExitStack() as stack:
-        reached = stack.enter_context(bounds.in_force(settings.bounds))
+        reached = stack.enter_context(tunables.in_force(settings.bounds))
         make_node: MakeNode = node_in_memory
         if plan.on_files and parts is REAL:
-            folder = files.run_folder()
-            stack.callback(files.remove, folder)
+            folder = sqlite_disks.run_folder()
+            stack.callback(sqlite_disks.remove, folder)
             make_node = partial(_make_node_on_files, folder)
         world = World(seed, settings, parts, make_node, record, listener)
         stack.callback(_put_away, world)
@@ -221,9 +225,11 @@ def _make_node_on_files(folder: Path, world: World, id: int, clock: NodeClock, r
 
     addresses = {member: f"sim:{member}" for member in world.members}
     identity = Identity(f"{VERSION}-", "simulation", id, addresses)
-    disk = files.FileDisk(folder, identity, effect, lambda: bool(node.armed))
-    queue = files.FileQueue(disk, effect)
-    node = Node(world, id, clock, random, disk, queue, lambda node: files.FileSnapshots(node, disk, queue))
+    disk = sqlite_disks.FileDisk(folder, identity, effect, lambda: bool(node.armed))
+    queue = sqlite_disks.FileQueue(disk, effect)
+    node = Node(
+        world, id, clock, random, disk, queue, lambda node: sqlite_disks.FileSnapshots(node, disk, queue)
+    )
     return node
 
 

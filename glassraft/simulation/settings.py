@@ -10,12 +10,12 @@ from random import Random
 from typing import TYPE_CHECKING, Final
 
 from glassraft.raft.settings import Settings as RaftSettings
-from glassraft.simulation.bounds import Values
+from glassraft.simulation.world.tunables import Values
 
 if TYPE_CHECKING:
-    from glassraft.simulation.clock import NodeClock
-    from glassraft.simulation.node import Node
-    from glassraft.simulation.world import World
+    from glassraft.simulation.world.clock import NodeClock
+    from glassraft.simulation.world.node import Node
+    from glassraft.simulation.world.world import World
 
 SIZES: Final = (3, 3, 3, 3, 4, 5, 5, 7)
 

@@ -11,12 +11,12 @@ from itertools import pairwise
 from pathlib import Path
 from typing import Final
 
-from glassraft.simulation.faults import Fault
-from glassraft.simulation.parts import REAL, Parts
+from glassraft.simulation.faults.kinds import Fault
+from glassraft.simulation.faults.plan import Schedule, Storm
 from glassraft.simulation.run import Failure, Result, simulate
-from glassraft.simulation.schedule import Schedule, Storm
 from glassraft.simulation.settings import Settings
-from glassraft.simulation.world import Listener
+from glassraft.simulation.world.components import REAL, Parts
+from glassraft.simulation.world.world import Listener
 
 MOST_RUNS: Final = 400
 """Runs that shrinking may take: a minute, mostly."""

@@ -10,7 +10,7 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 
 from glassraft.storage.identity import connect, stamp_header, translated_errors
-from glassraft.syncing import sync_folder
+from glassraft.util.fsync import sync_folder
 
 
 @contextmanager

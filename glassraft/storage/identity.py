@@ -14,9 +14,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from glassraft import host_port
 from glassraft.errors import StorageError
 from glassraft.raft.configuration import Address, Configuration, addresses_in, configuration_text
+from glassraft.util import host_port
 
 APPLICATION_ID = 0x676C7266  # "glrf", in the header of each file
 FORMAT_VERSION = 1

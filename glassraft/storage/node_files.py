@@ -12,7 +12,7 @@ from glassraft.storage.identity import DiskFailed, Identity, WrongFile
 from glassraft.storage.queue_store import QueueStore
 from glassraft.storage.raft_store import RaftStore
 from glassraft.storage.snapshot_file import SnapshotNames, remove
-from glassraft.syncing import make_folder
+from glassraft.util.fsync import make_folder
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,7 +13,7 @@ from threading import Condition, RLock
 
 from glassraft.jobqueue.machine import schema
 from glassraft.jobqueue.machine.machine import Machine, Outcome
-from glassraft.jobqueue.reading.reader import QueueReader
+from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.raft.log import Log
 from glassraft.raft.messages import Entry, LogPosition
 from glassraft.storage.creation import new_database
@@ -28,7 +28,7 @@ from glassraft.storage.identity import (
     translated_errors,
 )
 from glassraft.storage.snapshot_file import remove
-from glassraft.syncing import sync_database
+from glassraft.util.fsync import sync_database
 
 CHECKPOINT_PAGES = 4_000
 

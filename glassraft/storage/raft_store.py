@@ -10,11 +10,11 @@ from contextlib import suppress
 from pathlib import Path
 
 from glassraft.raft.configuration import Address, Configuration, addresses_in, parse_configuration
-from glassraft.raft.events import Persisted
+from glassraft.raft.inputs import Persisted
 from glassraft.raft.log import TAIL_BYTES, TAIL_ENTRIES, Log
 from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition
 from glassraft.raft.ready import HardState, Installation
-from glassraft.storage import succession
+from glassraft.storage import recovery
 from glassraft.storage.creation import new_database
 from glassraft.storage.file_usage import pages_of
 from glassraft.storage.identity import (
@@ -30,7 +30,7 @@ from glassraft.storage.identity import (
     the_row,
     translated_errors,
 )
-from glassraft.syncing import sync_database
+from glassraft.util.fsync import sync_database
 
 SCHEMA = (
     "CREATE TABLE identity (id INTEGER PRIMARY KEY CHECK (id = 1), cluster_id TEXT NOT NULL,"
@@ -83,7 +83,7 @@ class RaftStore:
                 if path.stat().st_size <= CHECK_SIZE_LIMIT:
                     check_soundness(self.connection, path)
                 self.identity = load_identity(self.connection, path)
-                succession.refuse_retired(self.connection, path, self.identity.node_id)
+                recovery.refuse_retired(self.connection, path, self.identity.node_id)
                 identity.check(self.identity, path)
                 hard_state = the_row(self.connection, path, "SELECT term, voted_for FROM hard_state")
                 self.hard_state = HardState(*hard_state)
@@ -270,11 +270,11 @@ class RaftStore:
 
     def retire(self, successor: str) -> None:
         """Store that the cluster goes on without this node, at that address: the file is not opened any more."""
-        self._durably(lambda: succession.retire(self.connection, successor))
+        self._durably(lambda: recovery.retire(self.connection, successor))
 
     def go_on_alone(self, identity: Identity, base: LogPosition, queue_file: str) -> None:
         """Begin a new cluster of this node, whose log goes on after `base`, in one transaction."""
-        self._durably(lambda: succession.go_on_alone(self.connection, identity, base, queue_file))
+        self._durably(lambda: recovery.go_on_alone(self.connection, identity, base, queue_file))
 
     def _write_state(self, hard_state: HardState | None, truncate_from: int | None) -> None:
         execute = self.connection.execute

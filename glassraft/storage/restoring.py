@@ -1,6 +1,6 @@
 """A new node's files, made of a backup: its copy first, while others may still be missing, then the rest at once.
 
-Next: jobqueue/machine/restoring.py, what changes in the queue; process/lobby.py, who calls.
+Next: jobqueue/machine/restoring.py, what changes in the queue; node/bootstrap_server.py, who calls.
 """
 
 from contextlib import closing
@@ -11,7 +11,7 @@ from glassraft.jobqueue.machine.restoring import Beginning, begin_anew
 from glassraft.storage.identity import Identity, check_header, check_soundness, connect, translated_errors
 from glassraft.storage.raft_store import RaftStore
 from glassraft.storage.snapshot_file import last_applied, look_for_room, remove
-from glassraft.syncing import make_folder, sync_file, sync_folder
+from glassraft.util.fsync import make_folder, sync_file, sync_folder
 
 
 class Copied:

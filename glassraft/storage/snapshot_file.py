@@ -24,7 +24,7 @@ from glassraft.storage.identity import (
     the_row,
     translated_errors,
 )
-from glassraft.syncing import sync_file, sync_folder
+from glassraft.util.fsync import sync_file, sync_folder
 
 LEFT_FREE_BYTES = 64 * 1024 * 1024
 """What a snapshot leaves free on the disk: the node goes on writing meanwhile, and would stop where it cannot."""

@@ -5,7 +5,14 @@ its status; supervisor.py all nodes and the worker; leaders.py asks the nodes wh
 cluster.py and by tests alike.
 """
 
-from glassraft.supervisor.leaders import Leader, LeaderWatch, Picture, ask_state, find_leader, wait_for_leader
+from glassraft.supervisor.leader_probe import (
+    Leader,
+    LeaderWatch,
+    Picture,
+    ask_state,
+    find_leader,
+    wait_for_leader,
+)
 from glassraft.supervisor.process import Exit, ManagedProcess, Status, SupervisorError
 from glassraft.supervisor.stop_signals import StopSignals
 from glassraft.supervisor.supervisor import Action, Possible, Supervisor

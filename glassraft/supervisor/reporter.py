@@ -3,11 +3,11 @@
 import threading
 from collections.abc import Sequence
 
-from glassraft import complaints, printing
 from glassraft.config import DEFAULT_PATH, Config
-from glassraft.shell import command_line
-from glassraft.supervisor.leaders import Picture
+from glassraft.supervisor.leader_probe import Picture
 from glassraft.supervisor.process import Exit
+from glassraft.util import console, diagnostics
+from glassraft.util.shell_quote import command_line
 
 SHOWN_ERROR_LINES = 12
 
@@ -17,13 +17,13 @@ OUTPUT = threading.Lock()
 def say(text: str) -> None:
     """On the output."""
     with OUTPUT:
-        complaints.tell(printing.in_lines(text))
+        diagnostics.tell(console.in_lines(text))
 
 
 def complain(text: str) -> None:
     """What went wrong, on the error output."""
     with OUTPUT:
-        complaints.complain(printing.in_lines(f"cluster: {text}"))
+        diagnostics.complain(console.in_lines(f"cluster: {text}"))
 
 
 class Reporter:

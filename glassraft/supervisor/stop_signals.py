@@ -9,7 +9,7 @@ import sys
 from collections.abc import Iterator
 from queue import Empty, SimpleQueue
 
-from glassraft.hangup import hangup
+from glassraft.util.hangup import hangup
 
 POLL_S = 0.1
 

@@ -16,10 +16,10 @@ from pathlib import Path
 from typing import Literal
 
 from glassraft.config import Config, NodeAddress
-from glassraft.places import PROGRAMS
 from glassraft.supervisor.child import CAN_PAUSE, Spawner
-from glassraft.supervisor.keeper import Keeper
 from glassraft.supervisor.process import NO_PAUSE, STOP_GRACE_S, Exit, ManagedProcess, Status, SupervisorError
+from glassraft.supervisor.restarter import Keeper
+from glassraft.util.paths import PROGRAMS
 
 Action = Literal["start", "kill", "pause", "resume", "restart", "stop"]
 Command = Callable[[int], Sequence[str]]

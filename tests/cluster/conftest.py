@@ -9,8 +9,11 @@ from pathlib import Path
 import pytest
 
 from glassraft.config import Config
-from tests.cluster.program import Program
-from tests.live import Ports, write_config
+from tests.cluster.cluster_process import Program
+from tests.node.conftest import run_node
+from tests.support.live_cluster import Ports, write_config
+
+__all__ = ["run_node"]
 
 MakeProgram = Callable[..., Program]
 MakeConfig = Callable[..., Config]

@@ -5,8 +5,8 @@ import json
 import pytest
 
 from glassraft import Fault
-from glassraft.jobqueue.cli import main
-from glassraft.jobqueue.client.client import JobQueue
+from glassraft.cli import main
+from glassraft.client.client import JobQueue
 from glassraft.jobqueue.machine.versions import VERSION
 from tests.conftest import MakeCluster
 

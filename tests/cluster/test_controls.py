@@ -8,13 +8,13 @@ from itertools import combinations
 
 import pytest
 
+from glassraft.client.client import JobQueue
 from glassraft.errors import GlassraftError
 from glassraft.events import Flight, Fold, by_time, read_all
-from glassraft.jobqueue.client.client import JobQueue
+from glassraft.gui.controllers.live import NAPS, SAMPLES, ProcessControls
 from glassraft.rpc.faults import Fault
-from glassraft.window.process_controls import NAPS, SAMPLES, ProcessControls
 from tests.conftest import MakeCluster
-from tests.live import Cluster, eventually
+from tests.support.live_cluster import Cluster, eventually
 
 
 def test_clicks_reach_the_processes(make_cluster: MakeCluster) -> None:

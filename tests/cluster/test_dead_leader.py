@@ -5,7 +5,7 @@ import pytest
 from glassraft.errors import GlassraftError
 from glassraft.events import read_node
 from tests.conftest import MakeCluster
-from tests.live import Cluster, eventually
+from tests.support.live_cluster import Cluster, eventually
 
 TIMEOUT_MS = (4_000, 5_000)
 

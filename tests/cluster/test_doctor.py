@@ -11,10 +11,10 @@ from types import SimpleNamespace
 import pytest
 
 from glassraft import JobQueue
-from glassraft.access.cluster_access import own_access
-from glassraft.access.making import make_certificates
-from glassraft.jobqueue.cli import doctor as doctor_command
-from glassraft.jobqueue.cli.doctor import (
+from glassraft.auth.credentials import own_access
+from glassraft.auth.provisioning import make_certificates
+from glassraft.cli.commands import doctor as doctor_command
+from glassraft.cli.commands.doctor import (
     TO_BE_HEARD,
     TO_LEAD_ELSEWHERE,
     TO_PROLONG,
@@ -30,12 +30,11 @@ from glassraft.jobqueue.cli.doctor import (
 )
 from glassraft.rpc.server import RpcServer
 from glassraft.rpc.tls import for_server
-from glassraft.shell import command_line
 from glassraft.supervisor.supervisor import PROGRAMS
+from glassraft.util.shell_quote import command_line
+from tests.cluster.conftest import MakeConfig
 from tests.conftest import MakeCluster
-from tests.live import Cluster, eventually
-
-from .conftest import MakeConfig
+from tests.support.live_cluster import Cluster, eventually
 
 
 def doctor(config: Path) -> tuple[int, list[dict[str, str]]]:

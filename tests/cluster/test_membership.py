@@ -9,16 +9,16 @@ from collections.abc import Iterator
 import pytest
 
 from glassraft import events
+from glassraft.client.client import JobQueue
 from glassraft.config import NodeAddress
-from glassraft.jobqueue.client.client import JobQueue
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.leader import LeaderCalls
+from glassraft.rpc.leader_client import LeaderCalls
 from glassraft.supervisor import LeaderWatch, Picture
-from glassraft.supervisor.membership import add_server, make_leader, remove_server
+from glassraft.supervisor.admin_client import add_server, make_leader, remove_server
 from tests.cluster.conftest import MakeConfig, MakeProgram
 from tests.conftest import MakeCluster
-from tests.live import Cluster, Ports, eventually
-from tests.node.hand import Hand
+from tests.node.node_process import Hand
+from tests.support.live_cluster import Cluster, Ports, eventually
 
 CHANGE_S = 60.0
 MORE_JOBS = 100

@@ -10,7 +10,7 @@ from glassraft.errors import GlassraftError
 from glassraft.rpc.client import Connection
 from glassraft.rpc.faults import Fault
 from tests.conftest import MakeCluster
-from tests.live import Cluster, eventually
+from tests.support.live_cluster import Cluster, eventually
 
 JOB = '{"task": "primes", "args": [1, 100]}'
 

@@ -2,9 +2,9 @@
 
 import pytest
 
-from glassraft.jobqueue.client.client import JobQueue
+from glassraft.client.client import JobQueue
 from tests.conftest import MakeCluster
-from tests.live import eventually
+from tests.support.live_cluster import eventually
 
 EVERY_MS = 1_000
 

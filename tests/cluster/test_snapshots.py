@@ -7,7 +7,7 @@ import pytest
 from glassraft.events.reader import read_node
 from tests.cluster.test_nodes import Submitter, jobs_of
 from tests.conftest import MakeCluster
-from tests.live import Cluster, eventually
+from tests.support.live_cluster import Cluster, eventually
 
 FEW_KEPT = {"kept_log_entries": 40, "kept_for_snapshot_entries": 400}
 

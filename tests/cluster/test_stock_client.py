@@ -9,7 +9,7 @@ import pytest
 
 from glassraft.rpc.faults import Fault
 from tests.conftest import MakeCluster
-from tests.live import Cluster
+from tests.support.live_cluster import Cluster
 
 LEASE_MS = 30_000
 

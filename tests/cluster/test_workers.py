@@ -7,9 +7,9 @@ import pytest
 
 from glassraft import JobQueue, Worker
 from tests.conftest import MakeCluster
-from tests.jobqueue import sample_tasks
-from tests.jobqueue.workers import at_work, tasks_of
-from tests.live import Cluster, eventually
+from tests.support import sample_tasks
+from tests.support.live_cluster import Cluster, eventually
+from tests.support.workers import at_work, tasks_of
 
 LONG_S = 60.0
 KNOWN = tasks_of(sample_tasks)

@@ -11,9 +11,9 @@ import pytest
 
 import cluster
 import node
-from glassraft.jobqueue.cli.program import parser
+from glassraft.cli.app import parser
 from glassraft.simulation.__main__ import parse_arguments as parse_simulation
-from tests.scripts import ROOT
+from tests.support.scripts import ROOT
 
 PAGES = [
     ROOT / "README.md",

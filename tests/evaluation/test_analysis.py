@@ -5,7 +5,13 @@ import math
 
 import pytest
 
-from glassraft.evaluation.analysis import UNREPORTED, MessageCount, measure, measure_folder, percentiles
+from glassraft.evaluation.harness.analysis import (
+    UNREPORTED,
+    MessageCount,
+    measure,
+    measure_folder,
+    percentiles,
+)
 
 
 def event(node: int, at: float, name: str, **fields: object) -> dict[str, object]:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from glassraft.evaluation.audit import Promises, audit
+from glassraft.evaluation.harness.audit import Promises, audit
 
 
 def job(mark: int, **change: object) -> dict[str, object]:

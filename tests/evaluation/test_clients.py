@@ -4,7 +4,7 @@ import threading
 
 import pytest
 
-from glassraft.evaluation.clients import Clients
+from glassraft.evaluation.harness.clients import Clients
 
 
 def test_each_piece_of_work_is_done_once_by_all_together():

@@ -4,7 +4,7 @@ import sys
 
 import pytest
 
-from glassraft.evaluation import footprint
+from glassraft.evaluation.benchmarks import footprint
 
 
 @pytest.mark.thorough

@@ -5,14 +5,14 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.evaluation.nemesis import command, plan, verdict
-from glassraft.evaluation.nemesis.arena import in_force
-from glassraft.evaluation.nemesis.control import WELL, Control, SkewedClock, tell
+from glassraft.evaluation.nemesis import checker, cli, plan
+from glassraft.evaluation.nemesis.cluster import in_force
+from glassraft.evaluation.nemesis.fault_control import WELL, Control, SkewedClock, tell
 from glassraft.evaluation.nemesis.faults import TO_A_NODE, TO_A_NODE_BESIDE, TO_THE_CLUSTER
-from glassraft.evaluation.nemesis.load import Call, Load
 from glassraft.evaluation.nemesis.report import Happened, Wait, longest_wait_s, table, waits
-from glassraft.events.ways import CUT, WHOLE, Way
-from glassraft.simulation.linearizability import Operation
+from glassraft.evaluation.nemesis.workload import Call, Load
+from glassraft.events.link_faults import CUT, WHOLE, Way
+from glassraft.simulation.checks.linearizability import Operation
 
 # The plan
 
@@ -75,13 +75,13 @@ def op(client, call_at, return_at, kind, argument=None, result=None):
 def test_a_write_without_an_answer_may_show_late_or_never():
     lost = op("a", 0, None, "write", 1)
     written = op("b", 1, 2, "write", 2, 2)
-    assert not list(verdict.of_registers([lost, written, op("c", 3, 4, "read", result=2)]))
-    assert not list(verdict.of_registers([lost, written, op("c", 3, 4, "read", result=1)]))
+    assert not list(checker.of_registers([lost, written, op("c", 3, 4, "read", result=2)]))
+    assert not list(checker.of_registers([lost, written, op("c", 3, 4, "read", result=1)]))
 
 
 def test_a_read_of_what_was_overwritten_before_it_began_is_found():
     old, new = op("a", 0, 1, "write", 1, 1), op("a", 2, 3, "write", 2, 2)
-    [finding] = verdict.of_registers([old, new, op("b", 4, 5, "read", result=1)])
+    [finding] = checker.of_registers([old, new, op("b", 4, 5, "read", result=1)])
     assert finding.at_s == 5
     assert "not linearizable" in finding.text
 
@@ -94,16 +94,16 @@ def test_a_value_that_goes_and_comes_back_was_written_twice():
         op("c", 4, 5, "read", result=2),
         op("c", 6, 7, "read", result=1),
     ]
-    assert len(list(verdict.of_registers([lost, written, *reads]))) == 1
+    assert len(list(checker.of_registers([lost, written, *reads]))) == 1
 
 
 def test_what_was_refused_must_not_show():
     """A refused write is not in the history, so nobody can have written what is read."""
-    assert len(list(verdict.of_registers([op("b", 4, 5, "read", result=1)]))) == 1
+    assert len(list(checker.of_registers([op("b", 4, 5, "read", result=1)]))) == 1
 
 
 def test_a_submission_that_made_two_jobs_is_found():
-    [finding] = verdict.of_effects([("a", 1), ("b", 2), ("c", 1)], 9.0)
+    [finding] = checker.of_effects([("a", 1), ("b", 2), ("c", 1)], 9.0)
     assert str(finding) == "after 9.0 s: submission 1 had its effect twice, as job a and as c"
 
 
@@ -145,7 +145,7 @@ def test_the_table_has_each_kind_with_its_longest_wait():
 )
 def test_what_cannot_be_played_is_refused(wrong, capsys):
     with pytest.raises(SystemExit):
-        command.main(wrong)
+        cli.main(wrong)
     assert wrong[0] in capsys.readouterr().err
 
 
@@ -158,13 +158,13 @@ def no_cluster(monkeypatch):
         run.load = Load(None, "", 1, 0.0)
         run.findings += found
 
-    monkeypatch.setattr(command.Run, "play", play)
+    monkeypatch.setattr(cli.Run, "play", play)
     return found
 
 
 def test_a_broken_promise_ends_with_status_1_and_the_files_are_kept(no_cluster, capsys):
-    no_cluster += [verdict.Finding(None, "jobs: 1 lost: 7"), verdict.Finding(3.25, "n2 ended by itself")]
-    assert command.main(["--seed", "4"]) == 1
+    no_cluster += [checker.Finding(None, "jobs: 1 lost: 7"), checker.Finding(3.25, "n2 ended by itself")]
+    assert cli.main(["--seed", "4"]) == 1
     said = capsys.readouterr()
     *_, first, second, how = said.out.splitlines()
     assert (first, second) == ("after 3.2 s: n2 ended by itself", "jobs: 1 lost: 7")
@@ -174,7 +174,7 @@ def test_a_broken_promise_ends_with_status_1_and_the_files_are_kept(no_cluster, 
 
 
 def test_where_all_is_well_nothing_is_left(no_cluster, capsys):
-    assert command.main(["--seed", "4"]) == 0
+    assert cli.main(["--seed", "4"]) == 0
     said = capsys.readouterr()
     assert "all invariants held" in said.out
     assert not Path(said.err.split()[-1]).exists()
@@ -184,8 +184,6 @@ def test_where_all_is_well_nothing_is_left(no_cluster, capsys):
 def test_a_short_run_on_real_nodes_keeps_every_promise(tmp_path, capsys):
     pytest.importorskip("matplotlib")
     picture = tmp_path / "run.png"
-    assert command.main(["--minutes", "0.1", "--seed", "1", "--plot", str(picture)]) == 0, (
-        capsys.readouterr().out
-    )
+    assert cli.main(["--minutes", "0.1", "--seed", "1", "--plot", str(picture)]) == 0, capsys.readouterr().out
     assert "every acknowledged job has its effect once" in capsys.readouterr().out
     assert picture.stat().st_size > 10_000

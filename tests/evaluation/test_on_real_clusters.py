@@ -9,31 +9,32 @@ import sys
 import pytest
 
 from glassraft.evaluation import __main__ as program
-from glassraft.evaluation import catch_up, latency, local_cluster, plots, scenarios
-from glassraft.evaluation.local_cluster import LocalCluster, free_ports
-from glassraft.evaluation.results import Point
-from glassraft.supervisor import Supervisor
+from glassraft.evaluation.benchmarks import catch_up, latency, load_and_payload
+from glassraft.evaluation.harness import plots
+from glassraft.evaluation.harness.results import Point
+from glassraft.supervisor import Supervisor, local_cluster
+from glassraft.supervisor.local_cluster import LocalCluster, free_ports
 
 FEW = [Point("messages", 12, 64), Point("messages", 30, 64, kill=True), Point("payload", 6, 1024)]
 
 
 @pytest.fixture
 def few_points(monkeypatch):
-    monkeypatch.setattr(scenarios, "points", lambda quick: FEW)
+    monkeypatch.setattr(load_and_payload, "points", lambda quick: FEW)
 
 
 def test_points_of_both_comparisons_each_with_a_kill():
     for quick in (True, False):
-        found = scenarios.points(quick)
+        found = load_and_payload.points(quick)
         assert {point.scenario for point in found if point.kill} == {"messages", "payload"}
         assert len(found) == len(set(found))
 
 
 @pytest.mark.parametrize("count", [0, 1, 16, 1000])
 def test_a_payload_has_exactly_its_size_and_follows_from_the_seed(count):
-    text = scenarios.payload(random.Random(1), count)
+    text = load_and_payload.payload(random.Random(1), count)
     assert len(text) == count
-    assert text == scenarios.payload(random.Random(1), count)
+    assert text == load_and_payload.payload(random.Random(1), count)
 
 
 @pytest.mark.thorough
@@ -59,7 +60,7 @@ def test_without_matplotlib_the_csv_is_written_all_the_same(monkeypatch, tmp_pat
     def none() -> object:
         raise plots.NoMatplotlib("matplotlib is not installed")
 
-    monkeypatch.setattr(scenarios, "points", lambda quick: FEW[:1])
+    monkeypatch.setattr(load_and_payload, "points", lambda quick: FEW[:1])
     monkeypatch.setattr(plots, "pyplot", none)
     assert program.main(["--out", str(tmp_path)]) == 1
     assert (tmp_path / "evaluation.csv").stat().st_size > 0

@@ -2,8 +2,8 @@
 
 import pytest
 
-from glassraft.evaluation import elections, real_elections
-from glassraft.evaluation.elections import Line
+from glassraft.evaluation.benchmarks import real_elections, simulated_elections
+from glassraft.evaluation.benchmarks.simulated_elections import Line
 
 
 def test_a_kill_of_who_led_ends_with_the_first_that_leads_before_the_next() -> None:
@@ -14,7 +14,7 @@ def test_a_kill_of_who_led_ends_with_the_first_that_leads_before_the_next() -> N
 
 def test_real_lines_are_simulated_ones() -> None:
     assert 2 <= len(real_elections.LINES) <= 4
-    assert set(real_elections.LINES) <= {*elections.MORE_RANDOM, *elections.LONGER}
+    assert set(real_elections.LINES) <= {*simulated_elections.MORE_RANDOM, *simulated_elections.LONGER}
 
 
 @pytest.mark.thorough

@@ -8,14 +8,15 @@ import pytest
 
 from glassraft.errors import GlassraftError
 from glassraft.evaluation import __main__ as program
-from glassraft.evaluation import floors, plots, report, scenarios
-from glassraft.evaluation.analysis import percentiles
-from glassraft.evaluation.floors import Floors
-from glassraft.evaluation.report import Section
-from glassraft.evaluation.results import Point
-from glassraft.evaluation.whole import command, comparisons
-from glassraft.evaluation.whole.part import Part
-from glassraft.progress import Advance
+from glassraft.evaluation.benchmarks import load_and_payload, machine_baseline
+from glassraft.evaluation.benchmarks.machine_baseline import Floors
+from glassraft.evaluation.harness import plots, report_document
+from glassraft.evaluation.harness.analysis import percentiles
+from glassraft.evaluation.harness.report_document import Section
+from glassraft.evaluation.harness.results import Point
+from glassraft.evaluation.report import cli, comparison_sections
+from glassraft.evaluation.report.section_runner import Part
+from glassraft.util.progress_bar import Advance
 from tests.evaluation.test_results import RESULTS
 
 MORE = [
@@ -31,12 +32,12 @@ def test_a_report_has_every_run_and_what_is_text_stays_text(tmp_path: Path) -> N
     picture = tmp_path / "messages.png"
     picture.write_bytes(b"\x89PNG")
     sections = [
-        report.machine(FLOORS),
-        comparisons.section(RESULTS, "messages")._replace(picture=picture),
-        comparisons.multiples(RESULTS[:1], FLOORS),
+        report_document.machine(FLOORS),
+        comparison_sections.section(RESULTS, "messages")._replace(picture=picture),
+        comparison_sections.multiples(RESULTS[:1], FLOORS),
         Section("a < b & c", "<script>"),
     ]
-    markdown, page = (file.read_text("utf-8") for file in report.write(sections, tmp_path))
+    markdown, page = (file.read_text("utf-8") for file in report_document.write(sections, tmp_path))
     for text in (markdown, page):
         assert "0.400 ms (p50)" in text
         assert text.count("100 x 64 B") == 3
@@ -62,9 +63,9 @@ def test_what_fails_is_told_and_the_rest_is_measured(
         advance(2, "at work")
         yield Section("The other", "works")
 
-    monkeypatch.setattr(floors, "measure", lambda: FLOORS)
+    monkeypatch.setattr(machine_baseline, "measure", lambda: FLOORS)
     monkeypatch.setattr(
-        command,
+        cli,
         "parts",
         lambda setting: [
             Part("bad", 1, 30.0, fails),
@@ -90,13 +91,13 @@ def test_who_interrupts_has_what_was_measured_until_then(
     def interrupted(*_: object) -> Iterator[Section]:
         raise KeyboardInterrupt
 
-    monkeypatch.setattr(floors, "measure", lambda: FLOORS)
-    monkeypatch.setattr(command, "parts", lambda setting: [Part("long", 1, 30.0, interrupted)])
+    monkeypatch.setattr(machine_baseline, "measure", lambda: FLOORS)
+    monkeypatch.setattr(cli, "parts", lambda setting: [Part("long", 1, 30.0, interrupted)])
     assert program.main(["all", "--out", str(tmp_path)]) == 130
     assert f"{tmp_path} has what was measured" in capsys.readouterr().err
     assert "0.400 ms (p50)" in (tmp_path / "report.md").read_text("utf-8")
 
-    monkeypatch.setattr(floors, "measure", interrupted)
+    monkeypatch.setattr(machine_baseline, "measure", interrupted)
     monkeypatch.setattr(sys, "excepthook", sys.__excepthook__)
     assert program.main(["all", "--out", str(tmp_path / "nothing")]) == 130
     assert capsys.readouterr().err == "interrupted\n"
@@ -109,7 +110,7 @@ def test_a_part_counts_on_the_bar_as_long_as_it_takes() -> None:
         def is_at(self, done: int, note: str = "") -> None:
             seen.append((done, note))
 
-    steps = command.Steps(Bar(), Part("good", 4, 60.0, lambda advance: iter(())), 30.0)
+    steps = cli.Steps(Bar(), Part("good", 4, 60.0, lambda advance: iter(())), 30.0)
     steps.advance(1, "one")
     steps.advance(9)
     assert seen == [(45, "one"), (90, "")]
@@ -119,9 +120,9 @@ def test_a_part_counts_on_the_bar_as_long_as_it_takes() -> None:
 def test_comparisons_disturb_links_and_tell_what_came_of_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(scenarios, "points", lambda quick: [])
-    monkeypatch.setattr(scenarios, "more_points", lambda quick: MORE)
-    monkeypatch.setattr(command, "parts", lambda setting: [comparisons.part(setting)])
+    monkeypatch.setattr(load_and_payload, "points", lambda quick: [])
+    monkeypatch.setattr(load_and_payload, "more_points", lambda quick: MORE)
+    monkeypatch.setattr(cli, "parts", lambda setting: [comparison_sections.part(setting)])
 
     def none() -> object:
         raise plots.NoMatplotlib("matplotlib is not installed")
@@ -133,7 +134,7 @@ def test_comparisons_disturb_links_and_tell_what_came_of_it(
     rows = {
         cells[1].strip(): cells[2:]
         for line in (tmp_path / "report.md").read_text("utf-8").splitlines()
-        if len(cells := line.split("|")) == len(comparisons.COLUMNS) + 2
+        if len(cells := line.split("|")) == len(comparison_sections.COLUMNS) + 2
     }
     assert int(rows["6 x 64 B, 1 node"][7]) == 0  # sent to nobody
     assert int(rows["20 x 64 B, 20 % lost"][8]) > 0

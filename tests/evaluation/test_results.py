@@ -7,9 +7,9 @@ import sys
 
 import pytest
 
-from glassraft.evaluation import plots
-from glassraft.evaluation.analysis import MessageCount, Numbers, Percentiles, percentiles
-from glassraft.evaluation.results import Point, Result, size, table, write_csv
+from glassraft.evaluation.harness import plots
+from glassraft.evaluation.harness.analysis import MessageCount, Numbers, Percentiles, percentiles
+from glassraft.evaluation.harness.results import Point, Result, size, table, write_csv
 
 
 def result(point: Point, jobs: int = 100) -> Result:

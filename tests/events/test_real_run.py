@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from glassraft.evaluation.local_cluster import LocalCluster
 from glassraft.events import Fold, NodeFold, problems, read_all, read_node
 from glassraft.rpc.client import Connection
 from glassraft.supervisor import ask_state, wait_for_leader
+from glassraft.supervisor.local_cluster import LocalCluster
 
 TIMEOUT_S = 20.0
 

@@ -6,9 +6,9 @@ import subprocess
 import pytest
 
 from glassraft.events import EVENTS, problems
-from glassraft.events.document import with_tables
+from glassraft.events.docgen import with_tables
 from glassraft.events.types import COMMON, MESSAGE_FIELDS, TYPES
-from tests.scripts import ROOT
+from tests.support.scripts import ROOT
 
 GOOD = {
     "ts": 1.0, "mono": 2.0, "clock": 3, "node": 1, "seq": 4, "event": "commit", "term": 2,
@@ -18,7 +18,7 @@ GOOD = {
 
 def test_the_page_is_current():
     page = (ROOT / "docs" / "events.md").read_text(encoding="utf-8")
-    assert page == with_tables(page), "run: python -m glassraft.events.document docs/events.md"
+    assert page == with_tables(page), "run: python -m glassraft.events.docgen docs/events.md"
 
 
 def test_a_page_without_the_marks_is_refused():

@@ -7,17 +7,17 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from glassraft import reading
-from glassraft.access.accounts import accounts_in
+from glassraft.auth.accounts import accounts_in
+from glassraft.client.addresses import cluster_named
 from glassraft.config import parse
 from glassraft.errors import BadArgument, ConfigError
 from glassraft.jobqueue import times
-from glassraft.jobqueue.client.addresses import cluster_named
 from glassraft.jobqueue.commands.cron import check_cron
 from glassraft.rpc import codec
 from glassraft.rpc.codec import Malformed, decode_call, decode_reply, encode_call, encode_fault, encode_reply
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.raft_calls import from_call, from_reply
+from glassraft.rpc.raft_codec import from_call, from_reply
+from glassraft.util import text_input
 
 MOST_S = 1.0
 
@@ -86,10 +86,10 @@ PARSERS = {
     "a call": Parser(_call_of_a_peer, CALLS, (Malformed, BadArgument)),
     "a reply": Parser(_reply_of_a_peer, REPLIES, (Malformed, Fault)),
     "JSON": Parser(
-        _of_text(lambda text: reading.parse(text, "f")), _texts(CONFIG, "[1, 2.5e3, null]"), (BadArgument,)
+        _of_text(lambda text: text_input.parse(text, "f")), _texts(CONFIG, "[1, 2.5e3, null]"), (BadArgument,)
     ),
     "JSON lines": Parser(
-        _of_text(lambda text: list(reading.values(text, "f"))),
+        _of_text(lambda text: list(text_input.values(text, "f"))),
         _texts('{"a": 1}\n{"b": [2]}\n', "[1,\n2]"),
         (BadArgument,),
     ),

@@ -6,8 +6,8 @@ from contextlib import suppress
 
 import pytest
 
-from glassraft import printing
 from glassraft.rpc.faults import Fault
+from glassraft.util import console
 from tests.fuzz.mutations import spoilt
 from tests.fuzz.parsers import MOST_S, PARSERS, Parser
 
@@ -20,7 +20,7 @@ def fault_of(parser: Parser, data: bytes) -> str:
     try:
         parser.run(data)
     except parser.refusals as error:
-        if not printing.in_line(str(error)).isprintable():
+        if not console.in_line(str(error)).isprintable():
             return f"its refusal cannot be printed: {error!r}"
     except Exception as error:
         return f"{type(error).__name__}: {error}"

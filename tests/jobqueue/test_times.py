@@ -7,12 +7,12 @@ from datetime import UTC, datetime, timedelta
 
 import pytest
 
+from glassraft.cli import options
+from glassraft.client.cluster_settings import settings_as_wire
+from glassraft.client.queue_settings import settings_in_ms
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import times
-from glassraft.jobqueue.cli import options
-from glassraft.jobqueue.client.client_cluster import settings_as_wire
-from glassraft.jobqueue.client.client_queues import settings_in_ms
-from glassraft.jobqueue.tasks.job_specs import as_wire
+from glassraft.tasks.job_specs import as_wire
 
 HOUR_S = 3_600
 

@@ -8,9 +8,9 @@ import pytest
 
 from glassraft.learning.__main__ import complaints, main
 from glassraft.learning.course import OTHERS, left_out, read_course, read_lesson
-from glassraft.learning.guide import Guide
 from glassraft.learning.lesson import LessonError, Step
-from glassraft.learning.texts import Texts, read_texts
+from glassraft.learning.playground_runner import Guide
+from glassraft.learning.translations import Texts, read_texts
 
 LESSONS = Path(__file__).parents[2] / "lessons"
 FILES = sorted((LESSONS / "classic").glob("*.txt"))

@@ -7,14 +7,14 @@ from pathlib import Path
 import pytest
 
 from glassraft.errors import GlassraftError
+from glassraft.gui.windows import live_lesson
 from glassraft.learning.course import parts_of
-from glassraft.learning.on_processes import OnProcesses
-from glassraft.learning.real_cluster import RealCluster
-from glassraft.window import process_lesson
-from tests.live import eventually
+from glassraft.learning.live_commands import RealCluster
+from glassraft.learning.live_runner import OnProcesses
+from tests.support.live_cluster import eventually
 
 LESSONS = Path(__file__).parents[2] / "lessons"
-FILES = process_lesson.files(LESSONS)
+FILES = live_lesson.files(LESSONS)
 STEP_S = 60.0
 
 
@@ -85,7 +85,7 @@ def test_what_fails_is_said_and_can_be_tried_again(way):
 
 def test_a_lesson_without_processes_names_those_that_have_them():
     with pytest.raises(GlassraftError, match="those that have them are 1, 3, 4"):
-        process_lesson.teach(LESSONS, 99)
+        live_lesson.teach(LESSONS, 99)
 
 
 @pytest.mark.parametrize("scene", ["cluster 2", "cluster", "nodes 3", "cluster 30"])

@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from glassraft.learning.course import read_quiz
-from glassraft.learning.guide import Guide
+from glassraft.learning.playground_runner import Guide
 
 PARTS = read_quiz(Path(__file__).parents[2] / "lessons")
 QUESTIONS = range(1, 9)

@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 from glassraft.config import Config
-from tests.live import Ports, write_config
-from tests.node.hand import Hand
+from tests.node.node_process import Hand
+from tests.support.live_cluster import Ports, write_config
 
 RunNode = Callable[..., Hand]
 

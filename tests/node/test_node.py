@@ -21,9 +21,9 @@ from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.rpc.client import Connection, ConnectionFailed
 from glassraft.rpc.faults import Fault
 from glassraft.storage.identity import read_identity
-from tests.live import Ports, eventually, write_config
 from tests.node.conftest import RunNode
-from tests.node.hand import ROOT, Hand
+from tests.node.node_process import ROOT, Hand
+from tests.support.live_cluster import Ports, eventually, write_config
 
 POSIX = pytest.mark.skipif(sys.platform == "win32", reason="Windows has no such signals")
 PATIENCE_S = 20.0

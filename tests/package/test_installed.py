@@ -13,8 +13,8 @@ from pathlib import Path
 import pytest
 
 from tests.conftest import MakeCluster
-from tests.live import Ports
-from tests.scripts import ROOT
+from tests.support.live_cluster import Ports
+from tests.support.scripts import ROOT
 
 SOURCES = (
     *("glassraft", "lessons", "node.py", "cluster.py", "visualizer.py", "jobs.py"),
@@ -101,8 +101,8 @@ def test_the_library_is_there(programs: Path, tmp_path: Path) -> None:
 
 def test_a_teachers_plan_is_there(programs: Path, tmp_path: Path) -> None:
     script = (
-        "from glassraft.places import PROGRAMS\n"
-        "from glassraft.window.pages.plan import read_plan\n"
+        "from glassraft.util.paths import PROGRAMS\n"
+        "from glassraft.gui.pages.teaching_plan import read_plan\n"
         "print(read_plan(PROGRAMS / 'docs' / 'lessons.md')[0].minutes)\n"
     )
     done = run(programs / "python", "-c", script, folder=tmp_path)

@@ -7,7 +7,7 @@ import tomllib
 
 import pytest
 
-from tests.scripts import ROOT
+from tests.support.scripts import ROOT
 
 PROGRAMS = ("cluster.py", "jobs.py", "node.py", "visualizer.py")
 AS_OLD = "import runpy, sys; sys.version_info = (3, 10, 13); sys.argv = sys.argv[1:]; "
@@ -50,7 +50,7 @@ def test_ctrl_c_while_the_installed_command_loads_is_no_error() -> None:
     code = (
         "import sys, types\n"
         "def interrupt(name, *_):\n"
-        "    if name == 'glassraft.jobqueue.client': raise KeyboardInterrupt\n"
+        "    if name == 'glassraft.client': raise KeyboardInterrupt\n"
         "sys.meta_path.insert(0, types.SimpleNamespace(find_spec=interrupt))\n"
         f"import {module}"
     )

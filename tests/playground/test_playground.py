@@ -6,11 +6,11 @@ from pathlib import Path
 import pytest
 
 from glassraft.events import Fold
-from glassraft.playground.comparing import compared
+from glassraft.playground.diff import compared
+from glassraft.playground.history_tree import runs
 from glassraft.playground.playground import Playground
-from glassraft.playground.runs import runs
 from glassraft.simulation.scenario import ScenarioError, clusters, play
-from tests.scripts import ROOT
+from tests.support.scripts import ROOT
 
 
 @pytest.fixture

@@ -7,14 +7,14 @@ from pathlib import Path
 
 import pytest
 
+from glassraft.client.client import JobQueue
 from glassraft.config import Config
 from glassraft.events import Event, Fold, by_time, read_all
-from glassraft.jobqueue.client.client import JobQueue
-from glassraft.playground.moment import lines_of
+from glassraft.explain import Moment, why_not_committed
 from glassraft.playground.playground import Playground
+from glassraft.playground.state_import import lines_of
 from glassraft.supervisor import Leader
-from glassraft.why import Moment, why_not_committed
-from tests.live import Cluster, Ports, write_config
+from tests.support.live_cluster import Cluster, Ports, write_config
 
 ENTRIES = 2_000
 

@@ -2,11 +2,11 @@
 
 import pytest
 
-from glassraft.raft.events import Propose, Read, Stopping, TimeIs, Transfer
+from glassraft.raft.inputs import Propose, Read, Stopping, TimeIs, Transfer
 from glassraft.raft.messages import AppendEntries, RequestVote, RequestVoteReply, TimeoutNow, TimeoutNowReply
 from glassraft.raft.settings import DEFAULT_SETTINGS
 from tests.raft.cluster import cluster, only_leader
-from tests.raft.single import Done, Single, append_entries, leader, ok, request_vote, vote
+from tests.raft.single_server import Done, Single, append_entries, leader, ok, request_vote, vote
 
 LONGEST_S = DEFAULT_SETTINGS.election_longest_s
 

@@ -10,7 +10,7 @@ from glassraft.raft.configuration import (
     parse_configuration,
 )
 from glassraft.raft.messages import Entry
-from tests.raft.single import Single, append_entries, entry, leader
+from tests.raft.single_server import Single, append_entries, entry, leader
 
 THREE = Configuration((1, 2, 3))
 FOUR = THREE.with_learner(4)

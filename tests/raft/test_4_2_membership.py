@@ -4,12 +4,22 @@ import pytest
 
 from glassraft.raft import membership
 from glassraft.raft.configuration import Configuration
-from glassraft.raft.events import ChangeMembership
+from glassraft.raft.inputs import ChangeMembership
 from glassraft.raft.messages import AppendEntriesReply, Entry, RequestVoteReply
 from glassraft.raft.ready import Placed, Refused
 from glassraft.raft.settings import Settings
 from tests.raft.cluster import cluster
-from tests.raft.single import Done, Single, append_entries, entry, leader, ok, refusal, request_vote, vote
+from tests.raft.single_server import (
+    Done,
+    Single,
+    append_entries,
+    entry,
+    leader,
+    ok,
+    refusal,
+    request_vote,
+    vote,
+)
 
 ADD_4 = ChangeMembership("add 4", "add", 4)
 

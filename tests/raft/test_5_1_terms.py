@@ -3,7 +3,7 @@
 import pytest
 
 from glassraft.raft.messages import AppendEntriesReply, Message, RequestVoteReply
-from tests.raft.single import (
+from tests.raft.single_server import (
     ME,
     Single,
     append_entries,

@@ -5,16 +5,16 @@ from random import Random
 
 import pytest
 
-from glassraft.raft.events import Propose, TimeIs
+from glassraft.raft.inputs import Propose, TimeIs
 from glassraft.raft.messages import AppendEntries, RequestVote, RequestVoteReply
 from glassraft.raft.rules import Rules
 from glassraft.raft.server import Server
-from glassraft.simulation.parts import Parts
+from glassraft.simulation.faults.plan import Storm
 from glassraft.simulation.run import plan_of, simulate
-from glassraft.simulation.scenario.cluster import AS_PRINTED
-from glassraft.simulation.schedule import Storm
+from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
+from glassraft.simulation.world.components import Parts
 from tests.raft.cluster import cluster, only_leader
-from tests.raft.single import Single, append_entries, leader, request_vote, vote
+from tests.raft.single_server import Single, append_entries, leader, request_vote, vote
 
 SETTINGS = replace(AS_PRINTED, heartbeat_s=0.1, election_shortest_s=0.6, election_longest_s=1.2)
 

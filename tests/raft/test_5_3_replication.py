@@ -6,13 +6,13 @@ from random import Random
 import pytest
 
 from glassraft.raft import log
-from glassraft.raft.events import Persisted, Propose, TimeIs, Undelivered
+from glassraft.raft.inputs import Persisted, Propose, TimeIs, Undelivered
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, LogPosition
 from glassraft.raft.ready import HardState, Placed, Refused
 from glassraft.raft.server import Server
-from glassraft.simulation.scenario.cluster import AS_PRINTED
+from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
 from tests.raft.cluster import cluster
-from tests.raft.single import (
+from tests.raft.single_server import (
     Done,
     Single,
     append_entries,

@@ -4,7 +4,7 @@ import pytest
 
 from glassraft.raft.messages import RequestVoteReply
 from tests.raft.cluster import cluster, jobs_at
-from tests.raft.single import Single, ok, refusal, request_vote
+from tests.raft.single_server import Single, ok, refusal, request_vote
 
 # §5.4.1: the later last term, else the longer log, is more up to date
 

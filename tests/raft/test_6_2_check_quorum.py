@@ -2,10 +2,10 @@
 
 import pytest
 
-from glassraft.raft.events import Propose, Read, TimeIs
+from glassraft.raft.inputs import Propose, Read, TimeIs
 from glassraft.raft.settings import DEFAULT_SETTINGS
 from tests.raft.cluster import cluster
-from tests.raft.single import Single, leader, ok, refusal
+from tests.raft.single_server import Single, leader, ok, refusal
 
 LONGEST_S = DEFAULT_SETTINGS.election_longest_s
 

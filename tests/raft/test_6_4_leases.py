@@ -4,11 +4,11 @@ from dataclasses import replace
 
 import pytest
 
-from glassraft.raft.events import Read, TimeIs, Transfer
+from glassraft.raft.inputs import Read, TimeIs, Transfer
 from glassraft.raft.messages import RequestVoteReply, TimeoutNow
 from glassraft.raft.rules import CLOCK_DRIFT
 from glassraft.raft.settings import DEFAULT_SETTINGS, Settings
-from tests.raft.single import Single, ask_pre_vote, leader, ok, request_vote
+from tests.raft.single_server import Single, ask_pre_vote, leader, ok, request_vote
 
 LEASES = replace(DEFAULT_SETTINGS, lease_reads=True)
 LEASE_S = LEASES.election_shortest_s / CLOCK_DRIFT

@@ -5,14 +5,14 @@ from random import Random
 
 from glassraft.jobqueue.commands import commands
 from glassraft.raft.settings import Settings
-from glassraft.replica.arrivals import CommandArrived, Result
-from glassraft.simulation.clock import NodeClock
-from glassraft.simulation.node import Node
-from glassraft.simulation.parts import REAL
+from glassraft.replica.inputs import CommandArrived, Result
 from glassraft.simulation.run import node_in_memory
 from glassraft.simulation.scenario.world import settings_by_hand
-from glassraft.simulation.snapshots import MemorySnapshots
-from glassraft.simulation.world import World
+from glassraft.simulation.world.clock import NodeClock
+from glassraft.simulation.world.components import REAL
+from glassraft.simulation.world.node import Node
+from glassraft.simulation.world.snapshots import MemorySnapshots
+from glassraft.simulation.world.world import World
 
 SCALE = 50
 """A fiftieth of a real node's entries, of what comes in and of what is kept, is the same race."""

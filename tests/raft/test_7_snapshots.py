@@ -9,7 +9,7 @@ import pytest
 from glassraft.raft import log
 from glassraft.raft.assertions import InvariantBroken
 from glassraft.raft.configuration import Configuration
-from glassraft.raft.events import (
+from glassraft.raft.inputs import (
     Propose,
     SnapshotDamaged,
     SnapshotFailed,
@@ -29,9 +29,9 @@ from glassraft.raft.messages import (
 from glassraft.raft.rules import Rules
 from glassraft.raft.server import Server
 from glassraft.raft.settings import Settings
-from glassraft.simulation.broken import SnapshotThrowsTheLogAway
-from glassraft.simulation.scenario.cluster import AS_PRINTED
-from tests.raft.single import Done, Single, append_entries, entries, leader, ok, refusal
+from glassraft.simulation.mutants.raft import SnapshotThrowsTheLogAway
+from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
+from tests.raft.single_server import Done, Single, append_entries, entries, leader, ok, refusal
 
 SMALL = replace(AS_PRINTED, kept_entries=3, kept_for_snapshot=12, compact_entries=2, chunk_bytes=4)
 DATA = b"0123456789"

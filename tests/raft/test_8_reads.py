@@ -1,10 +1,10 @@
 """§8 and dissertation §6.4: clients read what is committed, without a log entry, and never what is old."""
 
-from glassraft.raft.events import Propose, Read
+from glassraft.raft.inputs import Propose, Read
 from glassraft.raft.messages import AppendEntries
 from glassraft.raft.ready import Refused
 from glassraft.raft.server import Server
-from tests.raft.single import Single, append_entries, leader, ok, refusal, request_vote, vote
+from tests.raft.single_server import Single, append_entries, leader, ok, refusal, request_vote, vote
 
 
 def test_a_read_is_answered_after_a_majority_confirmed_the_leader() -> None:

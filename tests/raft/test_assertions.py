@@ -5,7 +5,7 @@ from collections.abc import Callable
 import pytest
 
 from glassraft.raft.assertions import Assertions, InvariantBroken, NoAssertions
-from tests.raft.single import Single, append_entries, entries, leader
+from tests.raft.single_server import Single, append_entries, entries, leader
 
 CHECKS: list[tuple[str, Callable[[Assertions], None], Callable[[Assertions], None]]] = [
     ("term", lambda a: a.term_never_goes_back(3, 3), lambda a: a.term_never_goes_back(3, 2)),

@@ -1,8 +1,8 @@
 """Late and doubled replies count for nothing that they did not see (§5.1, §5.3, diss. §6.4)."""
 
-from glassraft.raft.events import Propose, Read
+from glassraft.raft.inputs import Propose, Read
 from glassraft.raft.messages import AppendEntries
-from tests.raft.single import Single, leader, ok, refusal, vote
+from tests.raft.single_server import Single, leader, ok, refusal, vote
 
 
 def test_refusal_of_a_request_of_an_earlier_term_moves_no_next_index() -> None:

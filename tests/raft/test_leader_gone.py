@@ -2,10 +2,10 @@
 
 from dataclasses import replace
 
-from glassraft.raft.events import LeaderGone
+from glassraft.raft.inputs import LeaderGone
 from glassraft.raft.messages import RequestVote, RequestVoteReply
 from glassraft.raft.settings import DEFAULT_SETTINGS
-from tests.raft.single import Single, append_entries, ask_pre_vote, pre_vote, request_vote
+from tests.raft.single_server import Single, append_entries, ask_pre_vote, pre_vote, request_vote
 
 LONGEST_S = DEFAULT_SETTINGS.election_longest_s
 CANDIDATE = 3

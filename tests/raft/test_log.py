@@ -8,7 +8,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, pr
 
 from glassraft.raft.log import Log
 from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition
-from tests.raft.single import entries, entry
+from tests.raft.single_server import entries, entry
 
 EVERYTHING = {"max_entries": 1 << 30, "max_bytes": 1 << 30}
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from glassraft.raft.events import Event, Persisted, Propose, Read, TimeIs
+from glassraft.raft.inputs import Event, Persisted, Propose, Read, TimeIs
 from glassraft.raft.messages import (
     AppendEntries,
     AppendEntriesReply,
@@ -12,7 +12,7 @@ from glassraft.raft.messages import (
 )
 from glassraft.raft.ready import HardState, Ready
 from tests.raft.cluster import cluster
-from tests.raft.single import Single, append_entries, entries, leader, ok, request_vote, vote
+from tests.raft.single_server import Single, append_entries, entries, leader, ok, request_vote, vote
 
 
 def ready_after(single: Single, *events: Event) -> Ready:

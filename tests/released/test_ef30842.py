@@ -14,11 +14,11 @@ import pytest
 
 from glassraft import JobQueue
 from glassraft.config import load
-from glassraft.events.fold import Fold
 from glassraft.events.merge import read_all
+from glassraft.events.replay import Fold
 from tests.cluster.test_membership import grow
 from tests.conftest import MakeCluster
-from tests.live import Cluster, Ports, eventually, released_block
+from tests.support.live_cluster import Cluster, Ports, eventually, released_block
 
 ARCHIVE = Path(__file__).with_name("ef30842.tar.xz")
 

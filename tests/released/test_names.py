@@ -1,10 +1,21 @@
-"""What programs import of release ef30842 is where it was."""
+"""Module paths, names and `python -m` entry points of the released versions keep working."""
 
 import importlib
+import pickle
+import pkgutil
+import subprocess
+import sys
+from pathlib import Path
 
 import pytest
 
-NAMES = {
+import glassraft
+from glassraft._compat import MODULES, current_path
+from glassraft.simulation.scenario import play
+from glassraft.simulation.world.tunable_table import BOUNDS
+from tests.support.scripts import ROOT
+
+EF30842 = {
     "glassraft": "AsyncJob AsyncJobQueue BadArgument Batch Bulk Cancel ConfigError CurrentJob Fault GiveUp "
     "GlassraftError Job JobFailed JobLogFilter JobQueue NoCluster NoJob NoQueue NoQuorum "
     "NotFinished OutcomeUnknown PartlySubmitted Progress ResultsGone Snooze StorageError Task "
@@ -20,9 +31,87 @@ NAMES = {
     "submitted",
     "glassraft.jobqueue.client": "JobFailed JobQueue NoCluster NoQuorum NotFinished OutcomeUnknown PartlySubmitted",
 }
+"""The exported names of release ef30842, by module."""
+
+RELEASED = {
+    line.partition(" ")[0]: line.partition(" ")[2]
+    for line in Path(__file__).with_name("56c858f_names.txt").read_text("utf-8").splitlines()
+}
+"""Every module of release 56c858f, with its public names."""
+
+NEEDS_OPTIONAL_PACKAGE = ("tkinter", "_tkinter", "pysyncobj")
 
 
-@pytest.mark.parametrize(("module", "names"), NAMES.items(), ids=NAMES)
-def test_programs_can_import_what_they_could(module: str, names: str) -> None:
-    there = importlib.import_module(module)
-    assert [name for name in names.split() if not hasattr(there, name)] == []
+def import_or_skip(module):
+    try:
+        return importlib.import_module(module)
+    except ModuleNotFoundError as error:
+        if error.name in NEEDS_OPTIONAL_PACKAGE:
+            pytest.skip(f"{error.name} is not installed")
+        raise
+
+
+def run_python(*arguments):
+    return subprocess.run([sys.executable, *arguments], cwd=ROOT, capture_output=True, text=True, timeout=120)
+
+
+@pytest.mark.parametrize(
+    ("module", "names"), [*EF30842.items(), *RELEASED.items()], ids=[*EF30842, *RELEASED]
+)
+def test_released_names_can_be_imported(module, names):
+    imported = import_or_skip(module)
+    assert [name for name in names.split() if not hasattr(imported, name)] == []
+
+
+@pytest.mark.parametrize("old", MODULES)
+def test_old_path_is_the_same_module_object(old):
+    current = import_or_skip(f"glassraft.{MODULES[old]}")
+    parent, _, child = f"glassraft.{old}".rpartition(".")
+    namespace = {}
+    exec(f"from {parent} import {child}", namespace)
+    assert namespace[child] is importlib.import_module(f"glassraft.{old}") is current
+    assert current.__spec__.name == current.__name__ == f"glassraft.{MODULES[old]}"
+
+
+def test_no_alias_hides_a_current_module():
+    """Importing an old path sets an attribute on its parent, which may be a current package."""
+    current = {
+        each.name.removeprefix("glassraft.")
+        for each in pkgutil.walk_packages(glassraft.__path__, "glassraft.")
+    }
+    for old, new in MODULES.items():
+        parent, _, child = old.rpartition(".")
+        attribute = f"{MODULES.get(parent, parent)}.{child}".lstrip(".")
+        assert old not in current
+        assert attribute == new or attribute not in current, old
+
+
+def test_old_submodule_can_be_imported_from_its_package_in_a_new_process():
+    program = (
+        "from glassraft.window import tape\n"
+        "from glassraft.jobqueue.client import client_batches, JobQueue\n"
+        "import glassraft.simulation.coups.reading\n"
+        "print(tape.__name__, client_batches.__name__, glassraft.simulation.coups.reading.__name__)"
+    )
+    assert run_python("-c", program).stdout.split() == [
+        "glassraft.gui.state.event_history",
+        "glassraft.client.batches",
+        "glassraft.simulation.faults.targeted.reads",
+    ]
+
+
+def test_unknown_names_and_modules_still_fail():
+    with pytest.raises(ImportError, match="cannot import name 'nothing'"):
+        exec("from glassraft.window import nothing")
+    with pytest.raises(ModuleNotFoundError):
+        importlib.import_module("glassraft.window.nothing")
+
+
+def test_pickle_with_an_old_module_path_loads():
+    assert pickle.loads(b"cglassraft.jobqueue.tasks.outcomes\nGiveUp\n.") is glassraft.GiveUp
+
+
+def test_scenario_accepts_the_released_names_of_tunables():
+    options = Path(__file__).with_name("56c858f_tunables.txt").read_text("utf-8").split()
+    assert {current_path(option.partition("=")[0]) for option in options} <= set(BOUNDS)
+    assert "n1 leads term 1" in play(f"cluster 3 {' '.join(options)}\ntimeout n1\n")

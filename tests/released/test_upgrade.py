@@ -12,10 +12,10 @@ from pathlib import Path
 import pytest
 
 from glassraft import JobQueue
+from glassraft.cli import main
 from glassraft.config import Config
-from glassraft.jobqueue.cli import main
 from glassraft.supervisor import Supervisor
-from tests.live import Cluster, Ports, eventually, submitting, write_config
+from tests.support.live_cluster import Cluster, Ports, eventually, submitting, write_config
 
 RELEASE = "ef30842"
 TODAY = Path(__file__).resolve().parents[2]

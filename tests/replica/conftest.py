@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.replica.parts import Bench
+from tests.replica.fakes import Bench
 
 
 @pytest.fixture

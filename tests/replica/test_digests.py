@@ -3,10 +3,10 @@
 import pytest
 
 from glassraft.raft.messages import AppendEntries, LogPosition
-from glassraft.replica.arrivals import TimePassed
 from glassraft.replica.digests import PATIENCE_S, REMEMBERED, Digests, QueuesDiffer
+from glassraft.replica.inputs import TimePassed
 from glassraft.replica.replica import Replica
-from tests.replica.parts import Bench, accepted, opening, submission
+from tests.replica.fakes import Bench, accepted, opening, submission
 
 OTHER = "0" * 64
 

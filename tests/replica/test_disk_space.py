@@ -6,10 +6,10 @@ from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.commands.cluster_settings import check_set_cluster
 from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, LogPosition, TimeoutNow
-from glassraft.replica.arrivals import Applied, Arrival, CommandArrived, TimePassed, Unserved
 from glassraft.replica.disk_space import LOOK_EVERY_S, DiskSpace, Room
-from glassraft.replica.node_reports import COUNTS_FOR_S, Standing, Standings
-from tests.replica.parts import Bench, Waiter, accepted, opening
+from glassraft.replica.inputs import Applied, Arrival, CommandArrived, TimePassed, Unserved
+from glassraft.replica.peer_status import COUNTS_FOR_S, Standing, Standings
+from tests.replica.fakes import Bench, Waiter, accepted, opening
 
 MIB = 1024**2
 GIB = 1024**3

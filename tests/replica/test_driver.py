@@ -10,10 +10,10 @@ import pytest
 
 from glassraft.raft.messages import AppendEntries
 from glassraft.replica import driver as drivers
-from glassraft.replica.arrivals import Applied, Arrival, CommandArrived, Look, TimePassed, Unserved
 from glassraft.replica.driver import BATCH_ARRIVALS, TURNS_FOR_OTHERS, Driver
-from tests.live import eventually
-from tests.replica.parts import Bench, MemoryDisk, RealClock, Waiter, accepted
+from glassraft.replica.inputs import Applied, Arrival, CommandArrived, Look, TimePassed, Unserved
+from tests.replica.fakes import Bench, MemoryDisk, RealClock, Waiter, accepted
+from tests.support.live_cluster import eventually
 
 ENOUGH_S = 20.0
 

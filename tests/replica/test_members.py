@@ -10,9 +10,9 @@ from glassraft.raft.configuration import (
     parse_configuration,
 )
 from glassraft.raft.messages import AppendEntries, Entry, LogPosition
-from glassraft.replica.arrivals import Applied, ChangeArrived, ShutDown, Unserved
+from glassraft.replica.inputs import Applied, ChangeArrived, ShutDown, Unserved
 from glassraft.replica.replica import Replica
-from tests.replica.parts import Bench, Waiter, opening
+from tests.replica.fakes import Bench, Waiter, opening
 
 PLACES = {id: ("127.0.0.1", 7400 + id) for id in range(1, 6)}
 

@@ -14,17 +14,17 @@ import pytest
 
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Entry, LogPosition, RequestVote
 from glassraft.replica import peers
-from glassraft.replica.arrivals import Arrival, MessageArrived, MessageLost, Origin
-from glassraft.replica.links import Links
+from glassraft.replica.inputs import Arrival, MessageArrived, MessageLost, Origin
+from glassraft.replica.link_faults import Links
 from glassraft.replica.peers import SMALL_BYTES, Peer, PeerNetwork
-from glassraft.rpc.access import Access
+from glassraft.rpc.client_credentials import Access
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.raft_calls import Context, from_call, to_reply
+from glassraft.rpc.raft_codec import Context, from_call, to_reply
 from glassraft.rpc.server import RpcServer, ServerLimits
 from glassraft.rpc.sockets import SEND_BUFFER_BYTES, send_at_once
-from glassraft.service.peer_calls import PeerCalls
-from tests.live import Ports, eventually
-from tests.replica.parts import accepted
+from glassraft.service.raft_methods import PeerCalls
+from tests.replica.fakes import accepted
+from tests.support.live_cluster import Ports, eventually
 
 CLUSTER = "c0ffee"
 PATIENCE_S = 20.0

@@ -14,11 +14,11 @@ from glassraft.jobqueue.commands import schedule_options
 from glassraft.jobqueue.machine.schedules import Schedule
 from glassraft.raft.messages import AppendEntriesReply
 from glassraft.replica import schedules
-from glassraft.replica.arrivals import TimePassed
+from glassraft.replica.inputs import TimePassed
 from glassraft.replica.schedules import Firings, firing, last_times, time_zone, with_first_due
-from tests.jobqueue.queue_driver import QueueDriver, new_queue
-from tests.replica.parts import Bench
-from tests.replica.test_takes import proposed
+from tests.replica.fakes import Bench
+from tests.replica.test_long_polls import proposed
+from tests.support.queue_driver import QueueDriver, new_queue
 
 MINUTE_MS = 60_000
 DUE_MS = 1_790_000_040_000

@@ -11,7 +11,7 @@ import pytest
 
 from glassraft.jobqueue.machine.machine import Machine
 from glassraft.raft.configuration import Configuration
-from glassraft.raft.events import SnapshotDamaged, SnapshotFailed, SnapshotVerified, StateMachineSynced
+from glassraft.raft.inputs import SnapshotDamaged, SnapshotFailed, SnapshotVerified, StateMachineSynced
 from glassraft.raft.messages import (
     AppendEntries,
     AppendEntriesReply,
@@ -22,15 +22,15 @@ from glassraft.raft.messages import (
 from glassraft.raft.progress import SnapshotTransfer
 from glassraft.raft.ready import Chunk
 from glassraft.raft.settings import Settings
-from glassraft.replica.arrivals import Arrival, SnapshotTaken, WorkFailed
-from glassraft.replica.overview import LOOK_EVERY_S
+from glassraft.replica.cluster_health import LOOK_EVERY_S
+from glassraft.replica.inputs import Arrival, SnapshotTaken, WorkFailed
 from glassraft.replica.snapshots import OwnThread, SnapshotKeeper
 from glassraft.storage import node_files, snapshot_file
 from glassraft.storage.identity import DamagedFile, DiskFailed, Identity
 from glassraft.storage.node_files import NodeFiles
 from glassraft.storage.raft_store import RaftStore
 from glassraft.storage.snapshot_file import SnapshotNames
-from tests.replica.parts import SETTINGS, Bench, submission
+from tests.replica.fakes import SETTINGS, Bench, submission
 
 IDENTITY = Identity("c0ffee", "test", 1, {1: "127.0.0.1:7401", 2: "127.0.0.1:7402", 3: "127.0.0.1:7403"})
 VOTERS = Configuration((1, 2, 3))

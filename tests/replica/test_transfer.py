@@ -6,7 +6,7 @@ import pytest
 
 from glassraft.errors import BadArgument
 from glassraft.raft.messages import AppendEntries, LogPosition, TimeoutNow, TimeoutNowReply
-from glassraft.replica.arrivals import (
+from glassraft.replica.inputs import (
     Applied,
     HandedOver,
     ReadArrived,
@@ -16,9 +16,9 @@ from glassraft.replica.arrivals import (
     Unserved,
 )
 from glassraft.rpc.faults import Fault
-from tests.live import eventually
-from tests.replica.parts import Bench, Waiter, opening
-from tests.service.desk import Desk
+from tests.replica.fakes import Bench, Waiter, opening
+from tests.service.service_harness import Desk
+from tests.support.live_cluster import eventually
 
 
 def hand_over(bench: Bench, target: int | None = 3) -> Waiter:

@@ -10,14 +10,14 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.machine import OPERATIONS, Repertoire, UnknownCommand
 from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.raft.settings import Settings
-from glassraft.replica.arrivals import Applied, CommandArrived, Result, Unserved
-from glassraft.simulation.node import Node
-from glassraft.simulation.parts import REAL
-from glassraft.simulation.queue_disk import QueueDisk
+from glassraft.replica.inputs import Applied, CommandArrived, Result, Unserved
 from glassraft.simulation.queue_model import model
 from glassraft.simulation.run import node_in_memory
 from glassraft.simulation.scenario.world import settings_by_hand
-from glassraft.simulation.world import World
+from glassraft.simulation.world.components import REAL
+from glassraft.simulation.world.node import Node
+from glassraft.simulation.world.queue_disk import QueueDisk
+from glassraft.simulation.world.world import World
 
 
 def greet(book: Any, arguments: dict[str, Any]) -> dict[str, Any]:

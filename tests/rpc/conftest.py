@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from glassraft.errors import BadArgument
-from glassraft.rpc.caller import CALLER, Caller
+from glassraft.rpc.call_context import CALLER, Caller
 from glassraft.rpc.client import Connection
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.server import RpcServer, ServerLimits

@@ -15,9 +15,9 @@ import pytest
 from glassraft.rpc import sockets
 from glassraft.rpc.client import Connection, ConnectionFailed, Silence
 from glassraft.rpc.codec import encode_reply
-from glassraft.rpc.http import OUR_REQUEST, answer_bytes
-from tests.forks import in_a_fork
-from tests.live import Ports, eventually
+from glassraft.rpc.fast_http import OUR_REQUEST, answer_bytes
+from tests.support.forks import in_a_fork
+from tests.support.live_cluster import Ports, eventually
 
 PATIENCE_S = 20.0
 

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from glassraft.rpc.codec import encode_call
-from glassraft.rpc.http import request_bytes
+from glassraft.rpc.fast_http import request_bytes
 
 PATIENCE_S = 20.0
 CALL = encode_call("Echo", ["said"])

@@ -18,11 +18,11 @@ import pytest
 from glassraft.errors import ConfigError
 from glassraft.rpc.client import Connection
 from glassraft.rpc.codec import encode_call
+from glassraft.rpc.fast_http import request_bytes
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.http import request_bytes
 from glassraft.rpc.server import RpcServer
 from glassraft.rpc.sockets import AddressMissing
-from tests.live import eventually
+from tests.support.live_cluster import eventually
 
 PATIENCE_S = 20.0
 HOUR_S = 3_600.0

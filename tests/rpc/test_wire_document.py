@@ -11,7 +11,7 @@ import pytest
 from glassraft.rpc.faults import FAULTS
 from glassraft.rpc.methods import ServedMethod
 from glassraft.service.service import Service
-from tests.live import Cluster
+from tests.support.live_cluster import Cluster
 
 DOCUMENT = (Path(__file__).parents[2] / "docs" / "wire.md").read_text("utf-8")
 SERVICE = Service(1, "c")

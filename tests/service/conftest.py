@@ -4,9 +4,9 @@ from collections.abc import Iterator
 
 import pytest
 
-from tests.live import eventually
-from tests.replica.parts import RealClock
-from tests.service.desk import Desk
+from tests.replica.fakes import RealClock
+from tests.service.service_harness import Desk
+from tests.support.live_cluster import eventually
 
 
 @pytest.fixture

@@ -12,16 +12,16 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.fields import TooLarge
 from glassraft.jobqueue.machine.versions import SECOND
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, LogPosition
-from glassraft.replica.arrivals import MessageLost, Origin, TimePassed, Unserved
-from glassraft.replica.links import Links
+from glassraft.replica.inputs import MessageLost, Origin, TimePassed, Unserved
+from glassraft.replica.link_faults import Links
 from glassraft.replica.peers import PeerNetwork
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.raft_calls import Context, to_call
-from glassraft.service import answers, queue_reads
+from glassraft.rpc.raft_codec import Context, to_call
+from glassraft.service import queue_reads, responses
 from glassraft.service import service as services
-from tests.live import eventually
-from tests.replica.parts import opening, submission
-from tests.service.desk import CLUSTER, JOB, SESSION, Client, Desk, named
+from tests.replica.fakes import opening, submission
+from tests.service.service_harness import CLUSTER, JOB, SESSION, Client, Desk, named
+from tests.support.live_cluster import eventually
 
 
 @pytest.fixture
@@ -268,7 +268,7 @@ def test_an_answer_that_cannot_be_made_is_its_callers_error(
     def breaks(*_: object) -> None:
         raise KeyError("a bug")
 
-    monkeypatch.setattr(answers, "as_json", breaks)
+    monkeypatch.setattr(responses, "as_json", breaks)
     with pytest.raises(KeyError, match="a bug"):
         lone.call("SubmitMany", "", 1, 1, f"[{JOB}]")
     assert not lone.failures

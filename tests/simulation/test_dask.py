@@ -6,10 +6,10 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.dask import NoDask
 from glassraft.simulation import __main__ as command
-from glassraft.simulation.dask import dask_cluster
-from tests.scripts import run_script
+from glassraft.simulation.dask_executor import dask_cluster
+from glassraft.util.dask_cluster import NoDask
+from tests.support.scripts import run_script
 
 has_dask = importlib.util.find_spec("distributed") is not None
 

@@ -2,14 +2,14 @@
 
 import pytest
 
-from glassraft.raft.events import TimeIs
+from glassraft.raft.inputs import TimeIs
 from glassraft.simulation import __main__ as command
-from glassraft.simulation.broken import ZOO
 from glassraft.simulation.exhaustive.cluster import Bounds
-from glassraft.simulation.exhaustive.frozen import Frozen, Kind, freeze, thaw
 from glassraft.simulation.exhaustive.history import FIGURE_3
 from glassraft.simulation.exhaustive.search import search
-from glassraft.simulation.exhaustive.share import Plan
+from glassraft.simulation.exhaustive.server_state import Frozen, Kind, freeze, thaw
+from glassraft.simulation.exhaustive.shard import Plan
+from glassraft.simulation.mutants.raft import ZOO
 
 KIND = Kind(members=(1, 2, 3))
 SMALL = Bounds(nodes=3, terms=2, entries=0, crashes=0)

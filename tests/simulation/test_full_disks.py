@@ -1,8 +1,8 @@
 """Machines short of disk, simulated: each holds up only itself while the others have room."""
 
-from glassraft.simulation.faults import DiskFills
+from glassraft.simulation.faults.kinds import DiskFills
+from glassraft.simulation.faults.plan import Storm
 from glassraft.simulation.run import Result, plan_of, simulate
-from glassraft.simulation.schedule import Storm
 
 
 def play(*full: str) -> Result:

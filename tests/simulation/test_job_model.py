@@ -2,8 +2,8 @@
 
 import pytest
 
-from glassraft.simulation.job_model import REFUSED, JobModel, Submission, with_ends_of_leases
-from glassraft.simulation.linearizability import Operation, Violation, check
+from glassraft.simulation.checks.job_model import REFUSED, JobModel, Submission, with_ends_of_leases
+from glassraft.simulation.checks.linearizability import Operation, Violation, check
 
 
 class History:

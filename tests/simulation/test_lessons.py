@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
+from glassraft.gui.lesson_catalog import lessons_in
 from glassraft.simulation.scenario import Block, clusters, played
-from glassraft.window.lessons import lessons_in
 
 LESSONS = Path(__file__).parents[2] / "lessons"
 

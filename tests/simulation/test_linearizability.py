@@ -8,7 +8,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from glassraft.simulation.linearizability import Operation, check, check_key, first_unexplained
+from glassraft.simulation.checks.linearizability import Operation, check, check_key, first_unexplained
 
 
 class Register:

@@ -5,11 +5,11 @@ import signal
 import subprocess
 import sys
 
-from tests.live import eventually
+from tests.support.live_cluster import eventually
 
 SCRIPT = """
 import os, time
-from glassraft.simulation.explore import processes
+from glassraft.simulation.seed_runner import processes
 if __name__ == "__main__":
     with processes(2) as pool:
         print(pool.executor.submit(os.getpid).result(), flush=True)

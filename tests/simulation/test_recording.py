@@ -5,8 +5,8 @@ from pathlib import Path
 import pytest
 
 from glassraft.events import Fold, problems, read_all
-from glassraft.simulation import world as worlds
 from glassraft.simulation.run import simulate
+from glassraft.simulation.world import world as worlds
 
 
 @pytest.mark.parametrize("seed", [5, 11])

@@ -5,10 +5,10 @@ import re
 import pytest
 
 from glassraft.simulation import __main__ as command
-from glassraft.simulation.broken import ZOO
-from glassraft.simulation.exhaustive.shortest import FOLDER, SEARCHED, lesson, shortest
-from glassraft.simulation.exhaustive.telling import bounds_text
-from glassraft.simulation.scenario.apart import (
+from glassraft.simulation.exhaustive.report import bounds_text
+from glassraft.simulation.exhaustive.search_bounds import FOLDER, SEARCHED, lesson, shortest
+from glassraft.simulation.mutants.raft import ZOO
+from glassraft.simulation.scenario.differential import (
     Heading,
     broken_in,
     line_by_line,

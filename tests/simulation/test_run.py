@@ -16,12 +16,12 @@ from glassraft.raft.rules import Rules
 from glassraft.simulation import __main__ as program
 from glassraft.simulation import run
 from glassraft.simulation.coverage import SITUATIONS
-from glassraft.simulation.faults import AddServer, Crash, MajorityDown, RemoveServer
-from glassraft.simulation.parts import Parts
+from glassraft.simulation.faults.kinds import AddServer, Crash, MajorityDown, RemoveServer
+from glassraft.simulation.faults.plan import Storm
 from glassraft.simulation.run import plan_of, simulate
 from glassraft.simulation.scenario import Scenario
-from glassraft.simulation.schedule import Storm
-from tests.scripts import ROOT
+from glassraft.simulation.world.components import Parts
+from tests.support.scripts import ROOT
 
 CHUNKS = 8
 SEEDS = int(os.environ.get("GLASSRAFT_SEEDS", "40"))

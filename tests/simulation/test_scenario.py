@@ -4,14 +4,14 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.events.fold import Fold
 from glassraft.events.merge import by_time, read_all
+from glassraft.events.replay import Fold
 from glassraft.events.types import problems
 from glassraft.raft import server
 from glassraft.simulation import __main__ as command
-from glassraft.simulation.faults import EFFECTS
+from glassraft.simulation.faults.kinds import EFFECTS
 from glassraft.simulation.scenario import Scenario, ScenarioError, clusters, glossary, parse, play, played
-from glassraft.simulation.scenario.cluster import FIELDS, OTHERS
+from glassraft.simulation.scenario.commands.cluster import FIELDS, OTHERS
 
 RAFT = Path(__file__).parents[2] / "lessons" / "paper"
 DOCS = Path(__file__).parents[2] / "docs" / "correctness.md"

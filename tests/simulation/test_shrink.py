@@ -2,8 +2,8 @@
 
 import pytest
 
-from glassraft.simulation.broken import ZOO
-from glassraft.simulation.hunt import hunt, schedule_for, settings_for
+from glassraft.simulation.mutants.raft import ZOO
+from glassraft.simulation.mutants.runner import hunt, schedule_for, settings_for
 from glassraft.simulation.run import plan_of
 from glassraft.simulation.shrink import Case, shrink, transcript
 

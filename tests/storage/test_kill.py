@@ -12,10 +12,10 @@ import pytest
 from glassraft.raft.messages import EMPTY_LOG, LogPosition
 from glassraft.storage.node_files import NodeFiles
 from glassraft.storage.queue_store import QueueStore
-from tests.scripts import ROOT
 from tests.storage.conftest import Place
-from tests.storage.installer import STEPS
+from tests.storage.install_loop import STEPS
 from tests.storage.samples import but
+from tests.support.scripts import ROOT
 
 SAVES = 60
 
@@ -35,7 +35,9 @@ def lines_until_killed(program: str, folder: Path, seed: str, kill_after: int) -
 
 def saves_until_killed(folder: Path, seed: str, kill_after: int) -> list[tuple[int, int, int]]:
     """(term, vote, last index) of each save that returned before the process was killed."""
-    saves = [tuple(map(int, line.split())) for line in lines_until_killed("saver", folder, seed, kill_after)]
+    saves = [
+        tuple(map(int, line.split())) for line in lines_until_killed("save_loop", folder, seed, kill_after)
+    ]
     return [(term, vote, last) for term, vote, last in saves]
 
 
@@ -87,7 +89,7 @@ def test_an_installation_is_done_or_not_done_wherever_it_is_killed(
 ) -> None:
     """With a second connection open on the old file."""
     QueueStore.create(tmp_path / "node-2.queue.db", but(node_id=2))
-    command = [sys.executable, "-m", "tests.storage.installer", str(tmp_path), "seed", step]
+    command = [sys.executable, "-m", "tests.storage.install_loop", str(tmp_path), "seed", step]
     killed = subprocess.run(command, cwd=ROOT, stdout=subprocess.PIPE, text=True, check=False)
     assert killed.returncode == -signal.SIGKILL
     begun = [int(line.split()[1]) for line in killed.stdout.splitlines() if line.startswith("begins")]
@@ -103,7 +105,7 @@ def test_an_installation_is_done_or_not_done_after_a_kill(made: Place, tmp_path:
     random = Random(seed)
     before = 0
     for life in range(2):
-        said = lines_until_killed("installer", tmp_path, f"{seed} {life}", random.randrange(1, 9))
+        said = lines_until_killed("install_loop", tmp_path, f"{seed} {life}", random.randrange(1, 9))
         has = [int(line.split()[1]) for line in said if line.startswith("has")]
         begun = int(said[-1].split()[1])
         files = made.open()

@@ -10,14 +10,14 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from glassraft import syncing
-from glassraft.raft.events import Persisted
+from glassraft.raft.inputs import Persisted
 from glassraft.raft.log import TAIL_BYTES, TAIL_ENTRIES
 from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition
 from glassraft.raft.ready import HardState
 from glassraft.storage import raft_store as raft_stores
 from glassraft.storage.identity import DiskFailed
 from glassraft.storage.raft_store import CHECKPOINT_PAGES, PAGE_BYTES, READ_BYTES, RaftStore
+from glassraft.util import fsync
 from tests.storage.conftest import Place
 from tests.storage.samples import IDENTITY, save, submissions
 
@@ -27,8 +27,8 @@ def test_what_a_killed_process_wrote_is_synced_before_it_counts(
 ) -> None:
     """The server promises what it finds without another save."""
     synced: list[Path] = []
-    monkeypatch.setattr(syncing, "sync_file", synced.append)
-    monkeypatch.setattr(syncing, "sync_folder", synced.append)
+    monkeypatch.setattr(fsync, "sync_file", synced.append)
+    monkeypatch.setattr(fsync, "sync_folder", synced.append)
     made.open_raft()
     assert synced == [made.raft.with_name("node-1.raft.db-wal"), made.raft.parent]
 

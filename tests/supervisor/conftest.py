@@ -7,7 +7,7 @@ import pytest
 
 from glassraft.config import Config, parse
 from glassraft.supervisor import Supervisor
-from tests.supervisor.stand_ins import SERVE, Ends, MakeSupervisor, save
+from tests.supervisor.fake_nodes import SERVE, Ends, MakeSupervisor, save
 
 
 @pytest.fixture

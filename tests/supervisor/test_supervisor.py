@@ -12,9 +12,9 @@ import pytest
 
 from glassraft.config import Config
 from glassraft.supervisor import Supervisor, SupervisorError
-from tests.cluster.program import is_running
-from tests.live import eventually
-from tests.supervisor.stand_ins import SERVE, Ends, MakeSupervisor
+from tests.cluster.cluster_process import is_running
+from tests.supervisor.fake_nodes import SERVE, Ends, MakeSupervisor
+from tests.support.live_cluster import eventually
 
 posix = pytest.mark.skipif(sys.platform == "win32", reason="Windows has no signals")
 

@@ -7,10 +7,10 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from typing import Final
 
-from glassraft.evaluation.nemesis.arena import Arena
-from glassraft.evaluation.nemesis.control import GIB
+from glassraft.evaluation.nemesis.cluster import Arena
+from glassraft.evaluation.nemesis.fault_control import GIB
 from glassraft.evaluation.nemesis.plan import Stroke
-from glassraft.events.ways import CUT, Way
+from glassraft.events.link_faults import CUT, Way
 
 LITTLE_FREE: Final = GIB // 2
 """Less than a node wants to keep free."""

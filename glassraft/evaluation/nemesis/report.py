@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
-from glassraft.evaluation.nemesis.load import Call
+from glassraft.evaluation.nemesis.workload import Call
 
 
 class Happened(NamedTuple):

@@ -4,11 +4,11 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final
 
-from glassraft.evaluation import plots
-from glassraft.evaluation.nemesis.load import SUBMIT, Call
+from glassraft.evaluation.harness import plots
 from glassraft.evaluation.nemesis.plan import HARMS, NUISANCES
-from glassraft.evaluation.nemesis.register import READ, WRITE
+from glassraft.evaluation.nemesis.register_model import READ, WRITE
 from glassraft.evaluation.nemesis.report import Happened
+from glassraft.evaluation.nemesis.workload import SUBMIT, Call
 
 COLOURS: Final = {READ: plots.BLUE, WRITE: plots.GREEN, SUBMIT: plots.GREY}
 

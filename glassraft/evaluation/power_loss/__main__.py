@@ -14,13 +14,13 @@ from pathlib import Path
 from random import Random
 from typing import Final
 
-from glassraft.arguments import at_least
-from glassraft.evaluation.power_loss import promises, trials
-from glassraft.evaluation.power_loss.recording import NotRecorded
+from glassraft.evaluation.harness.entry_point import program
+from glassraft.evaluation.power_loss import durability_checks, trials
+from glassraft.evaluation.power_loss.strace import NotRecorded
 from glassraft.evaluation.power_loss.trials import Recordings, Trial
-from glassraft.evaluation.program import program
-from glassraft.progress import Progress
-from glassraft.simulation import files
+from glassraft.simulation.world import sqlite_disks
+from glassraft.util.argparse_types import at_least
+from glassraft.util.progress_bar import Progress
 
 RUNS: Final = 3
 SECONDS: Final = 3.0
@@ -37,9 +37,9 @@ SHOWN: Final = 10
 def main(arguments: Sequence[str] | None = None) -> int:
     """0 where every node went on with what it had promised."""
     options = _parse(arguments)
-    promises.short_logs()
+    durability_checks.short_logs()
     tried, broken = 0, 0
-    folder = files.run_folder()
+    folder = sqlite_disks.run_folder()
     try:
         for seed in range(options.seed, options.seed + options.runs):
             for trial in _play(seed, options, folder / f"{seed}"):
@@ -51,7 +51,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         print(f"power_loss: {error}", file=sys.stderr)
         return 1
     finally:
-        files.remove(folder)
+        sqlite_disks.remove(folder)
     verdict = f"{broken:,} times a node broke a promise" if broken else "each node went on as promised"
     print(f"{tried:,} power failures: {verdict}")
     return 1 if broken else 0

@@ -10,9 +10,9 @@ from random import Random
 from typing import NamedTuple
 
 from glassraft.errors import GlassraftError
-from glassraft.evaluation.power_loss.disk import Disk, Sync
-from glassraft.evaluation.power_loss.promises import found_in, place_of
-from glassraft.evaluation.power_loss.recording import Recording, Said
+from glassraft.evaluation.power_loss.disk_model import Disk, Sync
+from glassraft.evaluation.power_loss.durability_checks import found_in, place_of
+from glassraft.evaluation.power_loss.strace import Recording, Said
 from glassraft.storage import node_files
 from glassraft.storage.identity import Identity, translated_errors
 from glassraft.storage.node_files import NodeFiles

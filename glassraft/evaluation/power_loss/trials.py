@@ -12,10 +12,10 @@ from pathlib import Path
 from random import Random
 from typing import Final, NamedTuple
 
-from glassraft.evaluation.power_loss import promises, replay
-from glassraft.evaluation.power_loss.disk import Disk, Sync, Write
-from glassraft.evaluation.power_loss.recording import Recording, record
+from glassraft.evaluation.power_loss import durability_checks, replay
+from glassraft.evaluation.power_loss.disk_model import Disk, Sync, Write
 from glassraft.evaluation.power_loss.replay import Broken, Moment
+from glassraft.evaluation.power_loss.strace import Recording, record
 from glassraft.jobqueue import backup_file
 from glassraft.storage import node_files, snapshot_file
 
@@ -121,7 +121,9 @@ def _back_up(folder: Path, recording: Recording) -> Path:
     """A backup of the node that is there."""
     identity = replay.identity_in(recording)
     copy = folder / "copy"
-    with closing(node_files.open_files(promises.place_of(folder, identity).raft_file, identity)) as files:
+    with closing(
+        node_files.open_files(durability_checks.place_of(folder, identity).raft_file, identity)
+    ) as files:
         made = snapshot_file.make(files.queue.path, copy)
     return backup_file.write(folder / "backup", [copy.read_bytes()], made.sha256, 0, "").path
 

@@ -13,30 +13,21 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, Final
 
-from glassraft.answer import Answer
 from glassraft.errors import GlassraftError
+from glassraft.explanation import Answer
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.commands.cluster_settings import ClusterSettings
-from glassraft.jobqueue.machine import (
-    batches,
-    bulk,
-    by_hand,
-    cluster,
-    due,
-    partitions,
-    pruning,
-    running,
-    schedules,
-    sessions,
-    submitting,
-    waiting,
-)
-from glassraft.jobqueue.machine.book import Book, Refusal, ScheduleEvent
-from glassraft.jobqueue.machine.matching import Matching
-from glassraft.jobqueue.machine.queues import drop_queue, may_start, set_queue
-from glassraft.jobqueue.machine.rates import MINUTE_MS
+from glassraft.jobqueue.machine import cluster_settings, schedules, sessions, timers
+from glassraft.jobqueue.machine.dispatch import partitions, wait_reasons
+from glassraft.jobqueue.machine.dispatch.matching import Matching
+from glassraft.jobqueue.machine.dispatch.queues import drop_queue, may_start, set_queue
+from glassraft.jobqueue.machine.jobs import admin, attempts, bulk, submit
+from glassraft.jobqueue.machine.jobs.rates import MINUTE_MS
+from glassraft.jobqueue.machine.retention import pruning
 from glassraft.jobqueue.machine.schedules import Schedule
+from glassraft.jobqueue.machine.store import Book, Refusal, ScheduleEvent
 from glassraft.jobqueue.machine.versions import VERSION
+from glassraft.jobqueue.machine.workflows import batches
 
 LEASE_TICK_MS: Final = 1_000
 """While jobs are leased, so long may pass without a command: less than a change of leader takes anyway."""
@@ -91,22 +82,22 @@ _Operation = Callable[[Book, dict[str, Any]], "dict[str, Any] | Refusal"]
 
 # One that is added here also goes into REPERTOIRE.since, or nodes of the version before would stop at it.
 OPERATIONS: Final[Mapping[str, _Operation]] = {
-    "Submit": submitting.submit,
-    "Take": running.take,
-    "Extend": running.extend,
-    "Complete": running.complete,
-    "Fail": running.fail,
-    "Release": running.release,
+    "Submit": submit.submit,
+    "Take": attempts.take,
+    "Extend": attempts.extend,
+    "Complete": attempts.complete,
+    "Fail": attempts.fail,
+    "Release": attempts.release,
     "Cancel": bulk.cancel,
     "Retry": bulk.retry,
     "Purge": bulk.purge,
-    "Update": by_hand.update,
+    "Update": admin.update,
     "OpenBatch": batches.open_batch,
     "CloseBatch": batches.close_batch,
     "SetQueue": set_queue,
     "DropQueue": drop_queue,
-    "SetCluster": cluster.set_cluster,
-    "SetMachineVersion": cluster.set_machine_version,
+    "SetCluster": cluster_settings.set_cluster,
+    "SetMachineVersion": cluster_settings.set_machine_version,
     "SetSchedule": schedules.set_schedule,
     "DropSchedule": schedules.drop_schedule,
     "RunSchedule": schedules.run_schedule,
@@ -264,13 +255,13 @@ class Machine:
         """Each state with its number of jobs."""
         return self._book.counts.by_state()
 
-    def why_waiting(self, job: int, seen: waiting.Seen) -> Answer | None:
+    def why_waiting(self, job: int, seen: wait_reasons.Seen) -> Answer | None:
         """Why a job is not taken, or that it does not wait; None where there is none, as find_missing explains."""
-        return waiting.why_waiting(self._book, self.matching, job, seen)
+        return wait_reasons.why_waiting(self._book, self.matching, job, seen)
 
     def find_missing(self, job: int, last_index: int) -> str:
         """Why there is no job of this id, where the log ends at `last_index`."""
-        return waiting.find_missing(self._book, job, last_index)
+        return wait_reasons.find_missing(self._book, job, last_index)
 
     def was_answered(self, session: str, number: int) -> bool:
         """Whether a command of this session would be answered, or refused, without being run."""
@@ -328,7 +319,7 @@ class Machine:
         book.now_ms = max(book.now_ms, command["t"])
         book.counts.minute = book.now_ms // MINUTE_MS
         ids_needed = _ids_needed(op, command["a"])
-        due.advance(book, ids_needed)
+        timers.advance(book, ids_needed)
         sessions.expire(book)
         pruning.prune(book, ids_needed if op == "Submit" else 0, is_tick=op == "Tick")
         if not session:

@@ -12,9 +12,9 @@ from typing import Any, Final, NamedTuple
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical import canonical
-from glassraft.jobqueue.machine.book import Book, Refusal
-from glassraft.jobqueue.machine.running import ask_to_stop, end_unstarted
-from glassraft.jobqueue.machine.submitting import submit_items
+from glassraft.jobqueue.machine.jobs.attempts import ask_to_stop, end_unstarted
+from glassraft.jobqueue.machine.jobs.submit import submit_items
+from glassraft.jobqueue.machine.store import Book, Refusal
 from glassraft.jobqueue.machine.versions import THIRD
 from glassraft.jobqueue.states import CANCELLED, FINISHED, RUNNING
 

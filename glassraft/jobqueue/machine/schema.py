@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Final
 
-from glassraft.jobqueue.machine.origin import first_version
+from glassraft.jobqueue.machine.initial_state import first_version
 from glassraft.jobqueue.machine.versions import VERSION
 
 FORMAT: Final = 13

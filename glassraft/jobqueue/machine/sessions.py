@@ -11,9 +11,9 @@ from typing import Any, Final
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.fields import HOUR_MS, SECOND_MS
-from glassraft.jobqueue.machine.book import Book, Refusal
+from glassraft.jobqueue.machine.store import Book, Refusal
 from glassraft.jobqueue.machine.versions import THIRD
-from glassraft.json_encoder import make_encoder
+from glassraft.util.json_encoder import make_encoder
 
 MARKS_KEPT: Final = 10_000
 """How many sessions are remembered between two commands; the tables have all."""

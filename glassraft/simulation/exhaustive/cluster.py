@@ -8,14 +8,14 @@ from dataclasses import replace
 from typing import Generic, NamedTuple, TypeVar
 
 from glassraft.raft.messages import Message
-from glassraft.simulation.exhaustive.frozen import Frozen, Kind
 from glassraft.simulation.exhaustive.history import History, Past, Servers, State
-from glassraft.simulation.exhaustive.mail import Mail
-from glassraft.simulation.exhaustive.names import Look, Names
-from glassraft.simulation.exhaustive.numbers import Ask, Numbers
-from glassraft.simulation.exhaustive.steps import Steps
-from glassraft.simulation.parts import REAL, Parts
-from glassraft.simulation.scenario.cluster import AS_PRINTED
+from glassraft.simulation.exhaustive.interning import Ask, Numbers
+from glassraft.simulation.exhaustive.message_set import Mail
+from glassraft.simulation.exhaustive.server_state import Frozen, Kind
+from glassraft.simulation.exhaustive.symmetry import Look, Names
+from glassraft.simulation.exhaustive.transitions import Steps
+from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
+from glassraft.simulation.world.components import REAL, Parts
 
 
 class Bounds(NamedTuple):

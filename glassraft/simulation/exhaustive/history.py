@@ -10,8 +10,8 @@ from itertools import combinations
 from typing import Final, NamedTuple
 
 from glassraft.raft.messages import Entry
-from glassraft.simulation.exhaustive.frozen import Frozen
-from glassraft.simulation.exhaustive.numbers import Numbers
+from glassraft.simulation.exhaustive.interning import Numbers
+from glassraft.simulation.exhaustive.server_state import Frozen
 
 FIGURE_3: Final = (
     "Election Safety",

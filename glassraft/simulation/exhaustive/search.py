@@ -9,10 +9,10 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from glassraft.progress import Progress
 from glassraft.simulation.exhaustive.cluster import Cluster
-from glassraft.simulation.exhaustive.processes import Crew, crew
-from glassraft.simulation.exhaustive.share import Level, Packed, Plan, Share, share_of
+from glassraft.simulation.exhaustive.shard import Level, Packed, Plan, Share, share_of
+from glassraft.simulation.exhaustive.shard_pool import Crew, crew
+from glassraft.util.progress_bar import Progress
 
 MOST_STATES: Final = 5_000_000
 """So many are kept at most."""

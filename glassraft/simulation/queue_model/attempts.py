@@ -13,7 +13,9 @@ from typing import Any, Final
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.fields import HOUR_MS
-from glassraft.jobqueue.machine import book, dependencies, running
+from glassraft.jobqueue.machine import store
+from glassraft.jobqueue.machine.jobs import attempts
+from glassraft.jobqueue.machine.workflows import dependencies
 from glassraft.jobqueue.states import (
     CANCELLED,
     DEAD,
@@ -27,7 +29,7 @@ from glassraft.jobqueue.states import (
     WAITING,
 )
 from glassraft.simulation.queue_model.job import Job
-from glassraft.simulation.queue_model.submitting import DONE, PENDING, PENDING_TO_RUN, Item, Submitting
+from glassraft.simulation.queue_model.submit import DONE, PENDING, PENDING_TO_RUN, Item, Submitting
 
 LEASE_OVER: Final = "lease over"
 """In a job's history, where it was time that ended the attempt."""
@@ -51,13 +53,13 @@ class Attempts(Submitting):
         for queue in arguments["queues"]:
             ours = [job for job in told if job.queue == queue]
             jobs += self._next_jobs(queue, arguments["count"] - len(jobs), arguments.get("chosen"), ours)
-        while len(jobs) > 1 and sum(job.size for job in jobs) > running.MAX_TAKEN_BYTES:
+        while len(jobs) > 1 and sum(job.size for job in jobs) > attempts.MAX_TAKEN_BYTES:
             jobs.pop()
         self.limits.started(jobs, self.index, self.now_ms)
         for job in jobs:
             job.token, job.attempt, job.extended = self.index, job.attempt + 1, False
             job.goes_to(RUNNING)
-            grace_ms = running.TIMEOUT_GRACE_MS
+            grace_ms = attempts.TIMEOUT_GRACE_MS
             job.lease_cap_ms = self.lease_now_ms + job.timeout_ms + grace_ms if job.timeout_ms else None
             job.lease_until_ms = self._lease_end(job, arguments["lease_ms"])
         return jobs
@@ -80,7 +82,7 @@ class Attempts(Submitting):
             like_them = [job for job in line if job.task in tasks]
             line = like_them if tells_apart else [job for job in chosen if job in line]
         elif not tells_apart:
-            line = line[: most + book.SKIPPED]
+            line = line[: most + store.SKIPPED]
         line = [job for job in line if not self.is_too_late(job)]
         if not tells_apart:
             return line[:most]
@@ -162,7 +164,7 @@ class Attempts(Submitting):
         job.releases += 1
         job.never_started = 0
         since_ms = (job.unknown_since_ms or self.now_ms) if is_unknown else None
-        is_given_up = job.releases >= running.MAX_RELEASES
+        is_given_up = job.releases >= attempts.MAX_RELEASES
         if since_ms is not None:
             is_given_up = self.now_ms - since_ms >= self.cluster.unknown_task_for_ms
         state = SCHEDULED if delay_ms else READY
@@ -198,7 +200,7 @@ class Attempts(Submitting):
         if job.extended:
             return self.failed(job, LEASE_OVER)
         job.never_started += 1
-        is_dead = job.never_started >= running.MAX_NEVER_STARTED
+        is_dead = job.never_started >= attempts.MAX_NEVER_STARTED
         state = self._ends_late(job) if self.is_too_late(job) else DEAD if is_dead else READY
         return self.leave(job, state, LEASE_OVER)
 

@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.machine import history
+from glassraft.jobqueue.machine.jobs import history
 from glassraft.jobqueue.states import FINISHED, NOWHERE, RUNNING
 
 

@@ -8,7 +8,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Final, TypeAlias
 
-from glassraft.jobqueue.machine import book, partition_marks, partition_settings, partitions
+from glassraft.jobqueue.machine import store
+from glassraft.jobqueue.machine.dispatch import partition_cache, partition_settings, partitions
 from glassraft.simulation.queue_model.job import Job
 
 TOKEN: Final = 1_000
@@ -238,5 +239,10 @@ class Limits:
 
 def _lags() -> bool:
     """Whether bounds are so small that a partition or a job which may start is found out some commands later."""
-    at_once = (partitions.OPENED_AT_ONCE, partitions.SWEPT_AT_ONCE, partition_marks.MAX_BUCKETS, book.SKIPPED)
+    at_once = (
+        partitions.OPENED_AT_ONCE,
+        partitions.SWEPT_AT_ONCE,
+        partition_cache.MAX_BUCKETS,
+        store.SKIPPED,
+    )
     return min(at_once) < 100

@@ -11,14 +11,15 @@ from typing import Any, Final
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import cluster_settings, commands
-from glassraft.jobqueue.machine import bulk, schedules
+from glassraft.jobqueue.machine import schedules
+from glassraft.jobqueue.machine.jobs import bulk
 from glassraft.jobqueue.machine.machine import Outcome
 from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.jobqueue.states import READY, RUNNING, STATES
 from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.sessions import Sessions
-from glassraft.simulation.queue_model.submitting import Answer, Batch, Item
-from glassraft.simulation.queue_model.sweeping import Bulk, Sweeping
+from glassraft.simulation.queue_model.submit import Answer, Batch, Item
+from glassraft.simulation.queue_model.timers import Bulk, Sweeping
 
 Arguments = Mapping[str, Any]
 

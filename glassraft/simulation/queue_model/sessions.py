@@ -7,7 +7,7 @@ from typing import Any
 
 from glassraft.jobqueue.fields import HOUR_MS
 from glassraft.jobqueue.machine import sessions
-from glassraft.simulation.queue_model.submitting import Answer
+from glassraft.simulation.queue_model.submit import Answer
 
 
 @dataclass

@@ -3,9 +3,9 @@
 `play` plays a transcript, `Scenario` one line after the other. scenario.py comes first.
 """
 
-from glassraft.simulation.scenario.scenario import CHOICE, SEEN, Scenario, glossary
+from glassraft.simulation.scenario.interpreter import CHOICE, SEEN, Scenario, glossary
+from glassraft.simulation.scenario.syntax import ScenarioError
 from glassraft.simulation.scenario.transcript import Block, clusters, parse, play, played
-from glassraft.simulation.scenario.vocabulary import ScenarioError
 
 __all__ = [
     "CHOICE",

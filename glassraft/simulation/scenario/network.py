@@ -12,12 +12,12 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from glassraft.raft.messages import Message
-from glassraft.replica.arrivals import MessageArrived, MessageLost, Origin
-from glassraft.simulation.network import Network
+from glassraft.replica.inputs import MessageArrived, MessageLost, Origin
+from glassraft.simulation.world.network import Network
 
 if TYPE_CHECKING:
-    from glassraft.simulation.node import Node
     from glassraft.simulation.scenario.world import ScenarioWorld
+    from glassraft.simulation.world.node import Node
 
 Pick = Callable[[Message], bool]
 """Chooses messages."""

@@ -6,8 +6,8 @@ of a file act on one cluster, until a line makes another one.
 
 from dataclasses import dataclass, field
 
-from glassraft.simulation.scenario.scenario import Scenario
-from glassraft.simulation.scenario.vocabulary import ScenarioError
+from glassraft.simulation.scenario.interpreter import Scenario
+from glassraft.simulation.scenario.syntax import ScenarioError
 
 OUTCOME = "---"
 

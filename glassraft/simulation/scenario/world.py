@@ -12,22 +12,22 @@ from random import Random
 from typing import Final, Protocol
 
 from glassraft.errors import GlassraftError
-from glassraft.events.ways import CUT
+from glassraft.events.link_faults import CUT
 from glassraft.jobqueue.machine.machine import Outcome
 from glassraft.raft.messages import Entry, LogPosition, Message
 from glassraft.raft.ready import Note
 from glassraft.raft.settings import Settings as RaftSettings
-from glassraft.replica.arrivals import Arrival, Confirmed, Origin, Result
 from glassraft.replica.cluster_clock import ClusterClock
-from glassraft.simulation.checks import Broken, Checks
-from glassraft.simulation.clock import NodeClock
-from glassraft.simulation.node import ArmedCut, Cut, Node
-from glassraft.simulation.parts import Parts
+from glassraft.replica.inputs import Arrival, Confirmed, Origin, Result
+from glassraft.simulation.checks.raft_invariants import Broken, Checks
 from glassraft.simulation.run import node_in_memory
 from glassraft.simulation.scenario.network import NetworkByHand
 from glassraft.simulation.settings import Settings
-from glassraft.simulation.snapshots import MemorySnapshots
-from glassraft.simulation.world import FIRST_PORT, World
+from glassraft.simulation.world.clock import NodeClock
+from glassraft.simulation.world.components import Parts
+from glassraft.simulation.world.node import ArmedCut, Cut, Node
+from glassraft.simulation.world.snapshots import MemorySnapshots
+from glassraft.simulation.world.world import FIRST_PORT, World
 
 ENOUGH_DELIVERIES: Final = 100_000
 """A scenario that is not quiet after so many messages never will be."""

@@ -9,12 +9,12 @@ from random import Random
 
 import pytest
 
-from glassraft.evaluation.power_loss import promises, trials
+from glassraft.evaluation.power_loss import durability_checks, trials
 from glassraft.evaluation.power_loss.__main__ import main
-from glassraft.evaluation.power_loss.disk import NAMES, Link, Sync
-from glassraft.evaluation.power_loss.recording import Recording
+from glassraft.evaluation.power_loss.disk_model import NAMES, Link, Sync
+from glassraft.evaluation.power_loss.strace import Recording
 from glassraft.evaluation.power_loss.trials import Recordings
-from glassraft.simulation import files
+from glassraft.simulation.world import sqlite_disks
 from glassraft.storage import queue_store, raft_store
 
 
@@ -30,12 +30,12 @@ pytestmark = pytest.mark.skipif(not may_trace(), reason="needs strace, and the r
 @pytest.fixture(scope="module")
 def folder() -> Iterator[Path]:
     """In memory, where there is such a place."""
-    made = files.run_folder()
+    made = sqlite_disks.run_folder()
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(raft_store, "CHECKPOINT_PAGES", promises.CHECKPOINT_PAGES)
-        patch.setattr(queue_store, "CHECKPOINT_PAGES", promises.CHECKPOINT_PAGES)
+        patch.setattr(raft_store, "CHECKPOINT_PAGES", durability_checks.CHECKPOINT_PAGES)
+        patch.setattr(queue_store, "CHECKPOINT_PAGES", durability_checks.CHECKPOINT_PAGES)
         yield made
-    files.remove(made)
+    sqlite_disks.remove(made)
 
 
 @pytest.fixture(scope="module")

@@ -1,0 +1,1 @@
+"""The subcommands, one group per module."""

@@ -1,0 +1,157 @@
+"""The commands of those who run jobs: worker, tasks."""
+
+import argparse
+import csv
+import logging
+import sys
+from collections.abc import Mapping, Sequence
+from functools import partial
+from typing import Final
+
+from glassraft.cli import options as args
+from glassraft.cli.format import jobs
+from glassraft.cli.format.output import show
+from glassraft.cli.options import Commands, seconds
+from glassraft.cli.sizes import size
+from glassraft.cli.task_modules import TASKS_VARIABLE, add_task_modules, load_tasks
+from glassraft.config import WorkerSettings, load
+from glassraft.errors import BadArgument
+from glassraft.jobqueue.fields import typed_name
+from glassraft.tasks.current import JobLogFilter
+from glassraft.tasks.registry import TASKS
+from glassraft.util import console, dask_cluster
+from glassraft.util.hangup import go_on_unread
+from glassraft.worker import GRACE_S, Worker, stop_with_parent
+from glassraft.worker.worker import PROCESSES, THREADS
+
+SUPERVISED_GRACE_S: Final = 2.0
+"""A worker that another program started is given little time to stop."""
+LOG_LEVELS: Final = ("debug", "info", "warning", "error")
+
+
+def add_commands(commands: Commands) -> None:
+    """worker, tasks."""
+    made = commands.add("tasks", _tasks, "list the tasks that this program can run")
+    add_task_modules(made)
+    made = commands.add("worker", _worker, "run jobs here until stopped")
+    add_task_modules(made)
+    made.add_argument(
+        "--slots", type=int, metavar="N", help="jobs at a time; 0: one a processor (config.json's, or 2)"
+    )
+    made.add_argument(
+        "--executor",
+        default=PROCESSES,
+        metavar="KIND",
+        help=f"where jobs run: {PROCESSES} (default), {THREADS}, or {dask_cluster.SCHEME}HOST:PORT",
+    )
+    made.add_argument(
+        "--queues",
+        action="append",
+        metavar="A,B",
+        help="served in this order, again for more; A=3,B=1: in one drawn by weight each time; "
+        "'\"a,b\"' is one (default, and those of its tasks)",
+    )
+    made.add_argument(
+        "--max-jobs-per-process",
+        type=int,
+        default=0,
+        metavar="N",
+        help="then another takes its place (no limit)",
+    )
+    made.add_argument(
+        "--max-memory",
+        type=size,
+        default=0,
+        metavar="SIZE",
+        help="such as 500MiB: a process that holds more after a job is replaced (no limit)",
+    )
+    made.add_argument("--name", default="", help="unique; made of host and process if not given")
+    made.add_argument(
+        "--grace", type=seconds, metavar="S", help=f"for jobs to finish at a stop ({GRACE_S:g} s)"
+    )
+    made.add_argument(
+        "--log-level",
+        choices=LOG_LEVELS,
+        default="info",
+        help="what is told, also of what tasks log; warning: only what goes wrong (info)",
+    )
+    made.add_argument("--supervised", action="store_true", help="stop when standard input ends")
+
+
+def _tasks(options: argparse.Namespace) -> None:
+    load_tasks(options)
+    known = [{"task": each.name, "call": each.call, "about": each.summary} for each in TASKS.values()]
+    show(options, known, jobs.tasks)
+
+
+def _worker(options: argparse.Namespace) -> None:
+    load_tasks(options)
+    config = args.config_of(options)
+    slots = options.slots
+    if slots is None:
+        slots = load(config).worker.slots if config else WorkerSettings().slots
+    if not TASKS:
+        raise BadArgument(f"this program knows no tasks: name a module with --tasks or {TASKS_VARIABLE}")
+    log = partial(log_to_stdout, options.log_level)
+    log()
+    with args.queue_of(options) as queue:
+        worker = Worker(
+            queue,
+            queues=None if options.queues is None else served_queues(options.queues),
+            slots=slots,
+            name=options.name,
+            executor=options.executor,
+            initializer=log,
+            max_jobs_per_process=options.max_jobs_per_process,
+            max_memory=options.max_memory,
+        )
+        if options.supervised:
+            stop_with_parent(worker.stop_now)
+        at_a_time = "1 job" if worker.slots == 1 else f"{worker.slots} jobs"
+        print(f"worker {worker.name} runs {at_a_time} at a time from {', '.join(worker.queues)}", flush=True)
+        worker.run(_grace_s(options))
+
+
+def served_queues(texts: Sequence[str]) -> Sequence[str] | Mapping[str, int]:
+    """A,B or A=3,B=1, all that were given together; a name with a comma stands in double quotes, "a,b".
+
+    What ends in `=` and a whole number is a weight, so eu=west is a name.
+    """
+    parts = [typed_name(part) for row in csv.reader(texts, skipinitialspace=True) for part in row]
+    weights = [part.rpartition("=") for part in parts]
+    weighted = {name.strip(): int(weight) for name, _, weight in weights if weight.isdecimal() and name}
+    if not weighted:
+        return parts
+    if len(weighted) < len(parts):
+        raise BadArgument(
+            f"--queues takes names, or a whole weight for each such as A=3,B=1, not {', '.join(parts)}"
+        )
+    return weighted
+
+
+def log_to_stdout(level: str = "info") -> None:
+    """In the worker, and in each of its processes: what tasks log shows for which job it was."""
+    for name, logger in logging.root.manager.loggerDict.items():
+        if name.startswith("glassraft") and isinstance(logger, logging.Logger):
+            logger.disabled = False  # as logging.config leaves it, where a module of tasks sets logging up
+    go_on_unread()
+    handler = logging.StreamHandler(sys.stdout)
+    handler.addFilter(JobLogFilter())
+    handler.setFormatter(_Lines(datefmt="%H:%M:%S"))
+    logging.basicConfig(level=level.upper(), handlers=[handler])
+
+
+class _Lines(logging.Formatter):
+    """The time, in a task also its job, and the message."""
+
+    def formatMessage(self, record: logging.LogRecord) -> str:
+        """As logging.Formatter, which adds tracebacks; JobLogFilter has told of the job."""
+        job = getattr(record, "job", "-")
+        where = "" if job == "-" else f"{job} {vars(record)['task']} (try {vars(record)['tried']}): "
+        return f"{self.formatTime(record, self.datefmt)} {where}{console.in_lines(record.message)}"
+
+
+def _grace_s(options: argparse.Namespace) -> float:
+    if options.grace is not None:
+        return float(options.grace)
+    return SUPERVISED_GRACE_S if options.supervised else GRACE_S

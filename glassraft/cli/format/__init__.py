@@ -1,0 +1,1 @@
+"""Formatting of command output."""

@@ -1,0 +1,77 @@
+"""A task with its arguments on the command line, checked where this program knows the task.
+
+Next: submitting.py, from_file.py and schedules.py, which make jobs of it.
+"""
+
+import argparse
+import sys
+from collections.abc import Collection, Mapping, Sequence
+from typing import Any
+
+from glassraft.cli.task_arguments import read_arguments
+from glassraft.cli.task_modules import add_task_modules, load_tasks
+from glassraft.errors import BadArgument
+from glassraft.jobqueue.fields import typed_name, typed_text
+from glassraft.tasks.registry import TASKS
+from glassraft.util import text_input
+
+
+def add_call(made: argparse.ArgumentParser, nargs: str | None = None) -> None:
+    """A task with its arguments."""
+    made.add_argument(
+        "task", type=typed_name, metavar="TASK", nargs=nargs, help="its name; `tasks` lists them"
+    )
+    made.add_argument(
+        "args",
+        nargs="*",
+        type=typed_text,
+        metavar="ARG",
+        help="as its signature says; else JSON where it is JSON, or text",
+    )
+    made.add_argument("--kwargs", type=typed_text, metavar="JSON", help="arguments by name, as a JSON object")
+    made.add_argument("--unchecked", action="store_true", help="submit even what this program does not know")
+    add_task_modules(made)
+
+
+def call_of(options: argparse.Namespace) -> tuple[list[Any], dict[str, Any]]:
+    """The arguments of the task that is to be called, checked unless that is not wanted."""
+    kwargs = _kwargs(options.kwargs)
+    load_tasks(options)
+    known = None if options.unchecked else TASKS.get(options.task)
+    arguments = read_arguments(options.args, known and known.function)
+    if not options.unchecked:
+        check_call(options.task, arguments, kwargs)
+    return arguments, kwargs
+
+
+def _kwargs(text: str | None) -> dict[str, Any]:
+    if text is None:
+        return {}
+    value = text_input.parse(text, "--kwargs")
+    if not isinstance(value, dict):
+        raise BadArgument(f"--kwargs takes a JSON object such as '{{\"seed\": 7}}', not {text!r}")
+    return value
+
+
+def check_call(name: str, arguments: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
+    """Raises BadArgument for a call that this program knows to fail. One that knows no task checks nothing."""
+    if not TASKS:
+        return
+    if name not in TASKS:
+        known = ", ".join(sorted(TASKS))
+        raise BadArgument(
+            f"there is no task {name!r} here; those known are {known}. --tasks FILE.py names its file, "
+            "and --unchecked submits it without"
+        )
+    TASKS[name].check_call(arguments, kwargs)
+
+
+def tell_of_unknown(tasks: Collection[str]) -> None:
+    """What @task says of a task's jobs counts only where the task is known: whoever names another is told."""
+    unknown = sorted(set(tasks) - TASKS.keys())
+    if unknown:
+        what = f"the task {unknown[0]!r} is" if len(unknown) == 1 else f"{len(unknown)} of the tasks are"
+        print(
+            f"{what} not known here, so no option that its @task gives counts; --tasks names its file",
+            file=sys.stderr,
+        )

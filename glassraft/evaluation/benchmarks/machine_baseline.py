@@ -1,0 +1,154 @@
+"""What this machine's parts cost, below which no durable call can be: `python -m
+glassraft.evaluation.benchmarks.machine_baseline`.
+
+An fsync, a commit of SQLite and an empty call by the standard library's XML-RPC. Whatever is measured in the same run
+is told in multiples of them, too, since those say more about the code than milliseconds do.
+"""
+
+import contextlib
+import multiprocessing
+import os
+import sqlite3
+import sys
+import time
+import xmlrpc.client
+from collections.abc import Callable, Iterator, Sequence
+from multiprocessing.connection import Connection
+from pathlib import Path
+from socketserver import ThreadingMixIn
+from tempfile import TemporaryDirectory
+from typing import Final, NamedTuple
+from xmlrpc.server import SimpleXMLRPCRequestHandler, SimpleXMLRPCServer
+
+from glassraft.evaluation.harness.analysis import Percentiles, percentiles
+from glassraft.evaluation.harness.entry_point import program
+
+SAMPLES: Final = 300
+ROW: Final = "x" * 200
+START_TIMEOUT_S: Final = 30.0
+
+
+class Floors(NamedTuple):
+    """Milliseconds that each of them takes."""
+
+    fsync: Percentiles
+    sqlite_commit: Percentiles
+    empty_call: Percentiles
+
+    def multiples(self, ms: float) -> str:
+        """How many fsyncs, commits and empty calls (p50) take as long."""
+        multiples = [ms / each.p50 for each in self]
+        return " / ".join(f"{each:.1f}" if each < 10 else f"{each:,.0f}" for each in multiples)
+
+
+NAMES: Final = ("an fsync of 200 B", "a commit of SQLite, synced", "an empty XML-RPC call")
+"""Of the floors, in their order."""
+
+
+def measure(samples: int = SAMPLES) -> Floors:
+    """All of them, on the disk on which the measured clusters have their files."""
+    with TemporaryDirectory(prefix="glassraft-evaluation-") as beside:
+        return Floors(
+            percentiles(fsyncs_ms(Path(beside), samples)),
+            percentiles(sqlite_commits_ms(Path(beside), samples)),
+            percentiles(empty_calls_ms(samples)),
+        )
+
+
+def fsyncs_ms(folder: Path, samples: int) -> list[float]:
+    """A short write at the end of a file, and its fsync."""
+    with (folder / "floor.txt").open("ab", buffering=0) as file:
+
+        def append(_: int) -> None:
+            file.write(ROW.encode())
+            os.fsync(file.fileno())
+
+        return times_ms(append, samples)
+
+
+def sqlite_commits_ms(folder: Path, samples: int) -> list[float]:
+    """Bare commits of one row with WAL and synchronous=FULL: what one durable write costs here."""
+    file = folder / "floor.db"
+    file.unlink(missing_ok=True)
+    with contextlib.closing(sqlite3.connect(file, isolation_level=None)) as connection:
+        connection.execute("PRAGMA journal_mode=WAL")
+        connection.execute("PRAGMA synchronous=FULL")
+        connection.execute("CREATE TABLE log (idx INTEGER PRIMARY KEY, command TEXT)")
+
+        def commit(number: int) -> None:
+            connection.execute("BEGIN IMMEDIATE")
+            connection.execute("INSERT INTO log VALUES (?, ?)", (number, ROW))
+            connection.execute("COMMIT")
+
+        return times_ms(commit, samples)
+
+
+def empty_calls_ms(samples: int) -> list[float]:
+    """Calls that do nothing, over one connection to another process."""
+    with _empty_server() as port, xmlrpc.client.ServerProxy(f"http://127.0.0.1:{port}") as server:
+        return times_ms(lambda _: server.nothing(), samples)
+
+
+def times_ms(do: Callable[[int], object], count: int) -> list[float]:
+    """How long each of so many takes."""
+    times = []
+    for number in range(count):
+        began = time.perf_counter()
+        do(number)
+        times.append((time.perf_counter() - began) * 1000)
+    return times
+
+
+@contextlib.contextmanager
+def _empty_server() -> Iterator[int]:
+    """The port of a server in a process of its own, which ends with the block."""
+    spawning = multiprocessing.get_context("spawn")
+    ours, its = spawning.Pipe()
+    process = spawning.Process(target=_serve, args=(its,), daemon=True)
+    process.start()
+    its.close()  # so that its end is seen
+    try:
+        if not ours.poll(START_TIMEOUT_S):
+            raise TimeoutError(f"the server of empty calls did not start within {START_TIMEOUT_S:g} s")
+        try:
+            port = ours.recv()
+        except EOFError:
+            raise ChildProcessError("the server of empty calls ended at once") from None
+        yield port
+    finally:
+        process.terminate()
+        process.join()
+
+
+class _KeptOpen(SimpleXMLRPCRequestHandler):
+    protocol_version = "HTTP/1.1"
+
+
+class _Server(ThreadingMixIn, SimpleXMLRPCServer):
+    daemon_threads = True
+
+
+def _serve(tell: Connection) -> None:
+    with _Server(("127.0.0.1", 0), _KeptOpen, logRequests=False) as server:
+        server.register_function(lambda: True, "nothing")
+        tell.send(server.server_address[1])
+        server.serve_forever()
+
+
+def rows(floors: Floors) -> Iterator[Sequence[str]]:
+    """A line for each, without a head."""
+    for name, times in zip(NAMES, floors, strict=True):
+        yield name, *(f"{level:.3f} ms" for level in (times.p50, times.p95, times.p99))
+
+
+@program
+def main() -> int:
+    """0 once they are printed."""
+    print(f"{'':<28}{'p50':>12}{'p95':>12}{'p99':>12}")
+    for name, *levels in rows(measure()):
+        print(f"{name:<28}{''.join(f'{level:>12}' for level in levels)}")
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

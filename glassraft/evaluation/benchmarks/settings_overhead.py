@@ -1,0 +1,90 @@
+"""What some settings cost: `python -m glassraft.evaluation.benchmarks.settings_overhead`.
+
+Event files, entries for all at once, secrets and TLS. Clusters of the same kind, one after the other in short
+turns, so that whatever else the machine does meets all of them alike. Certificates need the program openssl.
+"""
+
+import argparse
+import contextlib
+import sys
+from collections.abc import Iterator, Mapping, Sequence
+from typing import Any, Final
+
+from glassraft.evaluation.benchmarks.latency import Amount, Bench, Figures
+from glassraft.evaluation.harness.entry_point import program
+from glassraft.supervisor.local_cluster import LocalCluster
+from glassraft.util.argparse_types import at_least
+from glassraft.util.progress_bar import Advance, Progress
+
+NODES: Final = 3
+RUNS: Final = 60
+SHORT: Final = Amount(warm_up=50, sequential=100, concurrent=480, batches=2)
+"""Of a run. A machine's pace changes by more from one second to the next than most of these settings cost."""
+
+KINDS: Final[Mapping[str, Mapping[str, Any]]] = {
+    "as it is": {},
+    "without event files": {"log_events": False},
+    "all entries to all at once": {"settings": {"raft": {"fewer_messages": False}}},
+    "secrets": {"protection": "secrets"},
+    "secrets and TLS": {"protection": "tls"},
+}
+"""Each with what its cluster has; the others are compared with the first."""
+
+
+def measure(runs: int, advance: Advance, amount: Amount = SHORT) -> dict[str, Figures]:
+    """Each kind's figures: medians of so many runs."""
+    with contextlib.ExitStack() as stack:
+        clusters = {name: stack.enter_context(LocalCluster(NODES, **kind)) for name, kind in KINDS.items()}
+        benches = {
+            name: stack.enter_context(contextlib.closing(Bench(cluster, amount)))
+            for name, cluster in clusters.items()
+        }
+        for _ in range(runs):
+            for name, each in benches.items():
+                each.run()
+                advance(1, f"cost: {name}")
+        return {name: each.figures() for name, each in benches.items()}
+
+
+def steps(runs: int) -> int:
+    """How far `measure` advances."""
+    return runs * len(KINDS)
+
+
+def rows(found: Mapping[str, Figures]) -> Iterator[Sequence[str]]:
+    """A line for each kind after a head: each figure, and its ratio to the first's."""
+    base = next(iter(found.values()))
+    yield "", "one client, p50", "ratio", "16 threads", "ratio", "batches", "ratio"
+    for name, each in found.items():
+        yield (
+            name,
+            f"{each.sequential_ms.p50:.2f} ms",
+            f"{each.sequential_ms.p50 / base.sequential_ms.p50:.2f}",
+            f"{each.concurrent_per_s:,.0f}/s",
+            f"{each.concurrent_per_s / base.concurrent_per_s:.2f}",
+            f"{each.batch_jobs_per_s:,.0f}/s",
+            f"{each.batch_jobs_per_s / base.batch_jobs_per_s:.2f}",
+        )
+
+
+def report(found: Mapping[str, Figures]) -> str:
+    """The table for the terminal."""
+    return "\n".join(
+        f"{name:27}" + "".join(f"{cell:>{8 if at % 2 else 18}}" for at, cell in enumerate(cells))
+        for name, *cells in rows(found)
+    )
+
+
+@program
+def main(arguments: Sequence[str] | None = None) -> int:
+    """0 where everything was measured."""
+    parser = argparse.ArgumentParser(description="Measure what some settings cost.")
+    parser.add_argument("--runs", type=at_least(1), default=RUNS, metavar="N", help=f"(default {RUNS})")
+    runs = parser.parse_args(arguments).runs
+    with Progress("costs", steps(runs)) as progress:
+        print(report(measure(runs, progress.advance)))
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

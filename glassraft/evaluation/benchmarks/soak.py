@@ -1,0 +1,254 @@
+"""The same load for long, and whether anything grows or slows down: `python -m glassraft.evaluation.benchmarks.soak`.
+
+Three nodes and four workers. Clients submit batches of jobs that do nothing and wait until they are done, all the
+time. Counted are the jobs of each minute, the processor time that the nodes spent on each, and the memory of each node
+at its end. A machine's own pace may change by a fifth within minutes, so in the end the cluster takes short turns with
+new ones: that tells what age has cost it. Linux only: time and memory are read from /proc.
+"""
+
+import argparse
+import math
+import statistics
+import sys
+import time
+from collections.abc import Iterator, Mapping, Sequence
+from contextlib import contextmanager
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from glassraft.client.client import JobQueue
+from glassraft.config.model import Limits
+from glassraft.errors import GlassraftError
+from glassraft.evaluation.benchmarks.end_to_end import NODES, THROUGHPUT, WORKERS, warm_up
+from glassraft.evaluation.benchmarks.footprint import memory_mb, processor_s
+from glassraft.evaluation.harness.analysis import middle_half
+from glassraft.evaluation.harness.clients import Clients, UntilTold
+from glassraft.evaluation.harness.effect_store import NO_OP
+from glassraft.evaluation.harness.entry_point import program
+from glassraft.evaluation.harness.plots import BLUE, GREEN, ORANGE, PINK, drawing
+from glassraft.evaluation.harness.workers import WorkerProcesses
+from glassraft.supervisor.local_cluster import LocalCluster
+from glassraft.util.argparse_types import above_0
+from glassraft.util.progress_bar import Advance, Progress
+
+MINUTES: Final = 30.0
+LEAST_MINUTES: Final = 0.2
+"""In less no job may be done before the first slice ends, and nothing can be compared with it."""
+
+CLIENTS: Final = 4
+BATCH: Final = 100
+FINISH_TIMEOUT_S: Final = 60.0
+LONGEST_SLICE_S: Final = 60.0
+SLICES: Final = 6
+"""At least so many, where it takes less than as many minutes."""
+
+TURN_S: Final = 1.0
+LEAD_IN_S: Final = 0.25
+"""Not counted before each turn: in it a queue removes the jobs that got old enough during the other's."""
+TURNS_A_MINUTE: Final = 6
+MOST_TURNS: Final = 180
+TURNS_WHILE_NEW: Final = 60
+"""After so many a cluster has had its first minute, and another takes its place."""
+
+
+class Slice(NamedTuple):
+    """A minute, or less where it took not long in all."""
+
+    ended_s: float
+    """Since the load began."""
+    jobs_per_s: float
+    processor_ms: float
+    """Of all nodes, for each job."""
+    memory_mb: Mapping[int, float]
+    """By node."""
+
+
+class Steady(NamedTuple):
+    """What was measured."""
+
+    slices: Sequence[Slice]
+    beside_new: Sequence[float]
+    """In each of the turns at the end: its jobs a second, as a multiple of a new cluster's."""
+
+
+def steps(minutes: float) -> int:
+    """Of `measure`: each takes a second or so."""
+    return round(60 * minutes) + 2 * _turns(minutes)
+
+
+def _turns(minutes: float) -> int:
+    return max(1, min(MOST_TURNS, round(TURNS_A_MINUTE * minutes)))
+
+
+def measure(minutes: float, advance: Advance, workers: int = WORKERS) -> Steady:
+    """Raises GlassraftError where a batch was not done in time."""
+    with _at_work(workers) as (cluster, old):
+        with _load(old) as (clients, done):
+            slices = list(_slices(cluster, clients, done, 60 * minutes, advance))
+        beside_new: list[float] = []
+        while left := _turns(minutes) - len(beside_new):
+            with _at_work(workers) as (_, new):
+                turns = range(min(left, TURNS_WHILE_NEW))
+                beside_new += [_turn(old, advance) / _turn(new, advance) for _ in turns]
+        return Steady(slices, beside_new)
+
+
+@contextmanager
+def _at_work(workers: int) -> Iterator[tuple[LocalCluster, JobQueue]]:
+    limits = {"event_file_bytes": Limits().event_file_bytes}  # as users have it: it goes on for long
+    with (
+        LocalCluster(NODES, limits=limits) as cluster,
+        JobQueue(cluster.config.path) as queue,
+        WorkerProcesses(cluster, workers, THROUGHPUT),
+    ):
+        warm_up(queue)
+        yield cluster, queue
+
+
+@contextmanager
+def _load(queue: JobQueue) -> Iterator[tuple[Clients, Sequence[int]]]:
+    """Its clients, and the sizes of the batches that are done so far. All that were begun are, after the block."""
+    done: list[int] = []
+    work = UntilTold()
+
+    def submit(_: None) -> None:
+        jobs = queue.submit_many([(NO_OP, [])] * BATCH)
+        queue.wait(jobs[-1:], FINISH_TIMEOUT_S)  # then hardly one is left, and one call asks for all
+        if len(queue.wait(jobs, FINISH_TIMEOUT_S)) < BATCH:
+            raise GlassraftError(f"{BATCH} jobs were not done within {FINISH_TIMEOUT_S:g} s")
+        done.append(BATCH)
+
+    clients = Clients(CLIENTS, work, submit)
+    try:
+        yield clients, done
+    finally:
+        work.stop()
+    clients.join()
+
+
+def _turn(queue: JobQueue, advance: Advance) -> float:
+    """Jobs a second."""
+    with _load(queue):
+        time.sleep(LEAD_IN_S)
+    began = time.monotonic()
+    with _load(queue) as (_, done):
+        time.sleep(TURN_S)
+    per_s = sum(done) / (time.monotonic() - began)
+    advance(1, "beside a new cluster")
+    return per_s
+
+
+def _slices(
+    cluster: LocalCluster, clients: Clients, done: Sequence[int], seconds: float, advance: Advance
+) -> Iterator[Slice]:
+    """One after another; they end early where a client gave up."""
+    began = time.monotonic()
+    slice_s = min(LONGEST_SLICE_S, seconds / SLICES)
+    count = round(seconds / slice_s)
+    pids = cluster.pids()
+    counted, last_s, told_s, spent_s = 0, 0.0, 0, sum(map(processor_s, pids.values()))
+    for number in range(1, count + 1):
+        while (now_s := time.monotonic() - began) < number * slice_s:
+            if clients.failed:
+                return
+            advance(int(now_s) - told_s, "steady load")
+            told_s = int(now_s)
+            time.sleep(min(1.0, number * slice_s - now_s))
+        jobs = sum(done)
+        memory = {id: memory_mb(pid) for id, pid in pids.items()}
+        until_s = sum(map(processor_s, pids.values()))
+        each_ms = (until_s - spent_s) * 1000 / max(1, jobs - counted)
+        yield Slice(now_s, (jobs - counted) / (now_s - last_s), each_ms, memory)
+        counted, last_s, spent_s = jobs, now_s, until_s
+
+
+def told(measured: Steady) -> str:
+    """What has changed, in two sentences."""
+    first, last = measured.slices[0], measured.slices[-1]
+    turns = measured.beside_new
+    least, most = middle_half(turns)
+    return (
+        f"At the end the throughput is {_ratio(last.jobs_per_s, first.jobs_per_s):.2f} times the first, "
+        f"the nodes' processor time for a job {_ratio(last.processor_ms, first.processor_ms):.2f} times, "
+        f"and their memory {_ratio(sum(last.memory_mb.values()), sum(first.memory_mb.values())):.2f} times. "
+        f"Beside a new cluster, whatever the machine's pace, it gets {statistics.median(turns):.2f} times as many jobs "
+        f"done (the median by turns; their middle half {least:.2f} to {most:.2f})."
+    )
+
+
+def _ratio(later: float, first: float) -> float:
+    return later / first if first else math.inf
+
+
+def rows(slices: Sequence[Slice]) -> Sequence[Sequence[str]]:
+    """A line a slice, after a head."""
+    nodes = [f"n{id}, MB" for id in slices[0].memory_mb]
+    return [
+        ("until", "jobs/s", "ms a job", *nodes),
+        *(
+            (
+                _clock(each.ended_s),
+                f"{each.jobs_per_s:,.0f}",
+                f"{each.processor_ms:.2f}",
+                *(f"{mb:.1f}" for mb in each.memory_mb.values()),
+            )
+            for each in slices
+        ),
+    ]
+
+
+def _clock(seconds: float) -> str:
+    return f"{int(seconds) // 60}:{int(seconds) % 60:02}"
+
+
+def draw(slices: Sequence[Slice], path: Path) -> None:
+    """Throughput above, memory below. Raises NoMatplotlib."""
+    with drawing(path, 2, 1, figsize=(8.2, 5.0), sharex=True) as (_, (rate, memory)):
+        is_long = slices[-1].ended_s > 2 * LONGEST_SLICE_S
+        at = [each.ended_s / (60 if is_long else 1) for each in slices]
+        rate.plot(at, [each.jobs_per_s for each in slices], "o-", color=GREEN, markersize=4)
+        rate.set_title("Jobs submitted, taken and completed a second")
+        for id, colour in zip(slices[0].memory_mb, (BLUE, ORANGE, PINK), strict=False):
+            memory.plot(
+                at,
+                [each.memory_mb[id] for each in slices],
+                "o-",
+                color=colour,
+                markersize=4,
+                label=f"n{id}",
+            )
+        memory.set_title("Memory of each node, MB")
+        memory.set_xlabel("minutes" if is_long else "seconds")
+        memory.legend(loc="upper left", bbox_to_anchor=(1.0, 1.0))
+        for axes in (rate, memory):
+            axes.set_ylim(0, 1.1 * axes.get_ylim()[1])
+            axes.yaxis.set_major_formatter(lambda value, _position: f"{value:,.0f}")
+            axes.grid(axis="y", color="#E3E6EA", linewidth=0.8)
+
+
+def minutes(text: str) -> float:
+    """An argument: how long the load goes on."""
+    number = above_0(text)
+    if number < LEAST_MINUTES:
+        raise argparse.ArgumentTypeError(f"{LEAST_MINUTES:g} minutes at least, not {text}")
+    return number
+
+
+@program
+def main(arguments: Sequence[str] | None = None) -> int:
+    """0 where every job was done."""
+    parser = argparse.ArgumentParser(
+        prog="python -m glassraft.evaluation.benchmarks.soak", description="The same load for long."
+    )
+    parser.add_argument("--minutes", type=minutes, default=MINUTES, help=f"(default {MINUTES:g})")
+    options = parser.parse_args(arguments)
+    with Progress("steady load", steps(options.minutes)) as progress:
+        measured = measure(options.minutes, progress.advance)
+    for row in rows(measured.slices):
+        print("".join(f"{cell:>10}" for cell in row))
+    print(told(measured))
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

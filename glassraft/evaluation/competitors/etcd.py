@@ -1,0 +1,102 @@
+"""etcd: a replicated log and map, no job queue. Submitting is a put of a new key, by its gRPC."""
+
+import http.client
+import itertools
+import json
+import subprocess
+from contextlib import ExitStack
+from typing import Any, ClassVar, Final
+
+from glassraft.evaluation.competitors.base import CALL_S, Client, Replicated, wait_until
+from glassraft.evaluation.competitors.processes import Process
+from glassraft.supervisor.local_cluster import free_ports
+
+PUT: Final = "/etcdserverpb.KV/Put"
+KEY, VALUE = b"\x0a", b"\x12"
+"""The first fields of a PutRequest, as protobuf writes them."""
+
+
+class _Client:
+    _numbers = itertools.count()
+
+    def __init__(self, port: int) -> None:
+        import grpc
+
+        own = [("grpc.use_local_subchannel_pool", 1)]  # else all clients of a process share a connection
+        self._channel: Any = grpc.insecure_channel(f"127.0.0.1:{port}", own)
+        self._put: Any = self._channel.unary_unary(PUT)  # bytes in, bytes out
+
+    def submit(self, payload: bytes) -> None:
+        key = b"job%d" % next(self._numbers)
+        request = KEY + _length(len(key)) + key + VALUE + _length(len(payload)) + payload
+        self._put(request, timeout=CALL_S)
+
+    def close(self) -> None:
+        self._channel.close()
+
+
+def _length(number: int) -> bytes:
+    """As protobuf writes it: seven bits a byte, the lowest first."""
+    out = bytearray()
+    while number > 127:
+        out.append(number & 127 | 128)
+        number >>= 7
+    return bytes([*out, number])
+
+
+class Etcd(Replicated):
+    """Three nodes."""
+
+    name: ClassVar = "etcd"
+    settings: ClassVar = (
+        "3 nodes, each syncs before it answers; defaults (election timeout 1,000 ms); a put by gRPC, "
+        f"which waits {CALL_S:g} s before it asks another node"
+    )
+    programs: ClassVar = ("etcd",)
+    packages: ClassVar = ("grpc",)
+    install: ClassVar = "apt-get install etcd-server; pip install grpcio"
+
+    def start(self, stack: ExitStack) -> None:
+        ports, peers = free_ports(self.nodes), free_ports(self.nodes)
+        cluster = ",".join(f"n{number}=http://127.0.0.1:{port}" for number, port in enumerate(peers))
+        self._nodes = []
+        for number, (port, peer) in enumerate(zip(ports, peers, strict=True)):
+            own, between = f"http://127.0.0.1:{port}", f"http://127.0.0.1:{peer}"
+            command = ["etcd", "--name", f"n{number}", "--data-dir", str(self.folder / f"n{number}")]
+            command += ["--listen-client-urls", own, "--advertise-client-urls", own]
+            command += ["--listen-peer-urls", between, "--initial-advertise-peer-urls", between]
+            command += ["--initial-cluster", cluster, "--log-level", "error"]
+            node = Process(command, self.folder / f"n{number}.log")
+            stack.callback(node.stop)
+            self._nodes.append((node, port))
+        wait_until(self._find_leader, "etcd elects a leader")
+
+    def _find_leader(self) -> bool:
+        """Put the leader first."""
+        self._nodes.sort(key=lambda node: not _leads(node[1]))
+        return _leads(self._nodes[0][1])
+
+    @property
+    def version(self) -> str:
+        told = subprocess.run(["etcd", "--version"], capture_output=True, text=True, check=True).stdout
+        return told.splitlines()[0].rpartition(" ")[2]
+
+    def client(self, node: int = 0) -> Client:
+        return _Client(self._nodes[node][1])
+
+    def pids(self) -> list[int]:
+        return [process.pid for process, _ in self._nodes]
+
+    def kill_leader(self) -> None:
+        self._nodes[0][0].kill()
+
+
+def _leads(port: int) -> bool:
+    """Whether the node of this port leads, as it tells by its JSON."""
+    connection = http.client.HTTPConnection("127.0.0.1", port, timeout=5.0)
+    try:
+        connection.request("POST", "/v3/maintenance/status", "{}")
+        status = json.loads(connection.getresponse().read())
+    finally:
+        connection.close()
+    return bool(status.get("leader", "") == status["header"]["member_id"])

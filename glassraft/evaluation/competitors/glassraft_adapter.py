@@ -1,0 +1,139 @@
+"""Glassraft itself: as its peers are measured, and as its own library does the work."""
+
+import threading
+from collections.abc import Iterable, Sequence
+from contextlib import ExitStack
+from pathlib import Path
+from typing import Any, ClassVar, Final
+
+from glassraft import __version__
+from glassraft.client.client import JobQueue
+from glassraft.evaluation.competitors import base
+from glassraft.evaluation.competitors.base import Client, Replicated
+from glassraft.supervisor.local_cluster import LocalCluster
+from glassraft.tasks.registry import task
+from glassraft.worker.worker import THREADS, Worker
+
+QUEUE: Final = "peers"
+WAIT_S: Final = 0.2
+"""How long a Take waits for a job."""
+SLOTS: Final = 16
+"""So many jobs the library's Worker runs at a time."""
+
+
+@task(name="peers.nothing")
+def nothing(payload: str) -> None:
+    """Whatever it is given."""
+
+
+class _Client:
+    def __init__(self, queue: JobQueue) -> None:
+        self._queue = queue
+
+    def submit(self, payload: bytes) -> None:
+        self._queue.submit(nothing.options(queue=QUEUE), payload.decode())
+
+    def close(self) -> None:
+        self._queue.close()
+
+
+class _Worker:
+    def __init__(self, queue: JobQueue) -> None:
+        self._queue = queue
+
+    def work(self) -> bool:
+        jobs = self._queue.take("peers", [QUEUE], 1, wait=WAIT_S)
+        for job in jobs:
+            self._queue.complete(job["id"], job["token"])
+        return bool(jobs)
+
+    def close(self) -> None:
+        self._queue.close()
+
+
+class _CountingQueue(JobQueue):
+    """Knows how many jobs were completed by it."""
+
+    def __init__(self, cluster: Path) -> None:
+        super().__init__(cluster)
+        self.completed = threading.Semaphore(0)
+
+    def complete_many(self, items: Iterable[Sequence[Any]]) -> Any:
+        answers = super().complete_many(items)
+        self.completed.release(len(answers))
+        return answers
+
+    def close(self) -> None:
+        """Not for the others: whose it is ends it."""
+
+
+class _LibraryWorker:
+    """The Worker that users run, which takes for all of its threads together."""
+
+    def __init__(self, queue: _CountingQueue) -> None:
+        self._completed = queue.completed
+        self._worker = Worker(queue, {nothing.name: nothing}, queues=[QUEUE], slots=SLOTS, executor=THREADS)
+        self._thread = threading.Thread(target=self._worker.run)
+        self._thread.start()
+
+    def work(self) -> bool:
+        return self._completed.acquire(timeout=WAIT_S)
+
+    def close(self) -> None:
+        self._worker.stop()
+        self._thread.join()
+
+
+class Glassraft(Replicated):
+    """Three nodes with the default settings."""
+
+    name: ClassVar = "Glassraft"
+    settings: ClassVar = (
+        "3 nodes, each syncs before it answers; defaults (election timeout 600 to 1,200 ms, for which nodes that see "
+        "the leader's process end do not wait)"
+    )
+
+    def start(self, stack: ExitStack) -> None:
+        self._cluster = stack.enter_context(LocalCluster(self.nodes))
+
+    @property
+    def version(self) -> str:
+        return __version__
+
+    def client(self, node: int = 0) -> Client:
+        return _Client(self._queue())
+
+    def worker(self) -> base.Worker:
+        return _Worker(self._queue())
+
+    def _queue(self) -> JobQueue:
+        return JobQueue(self._cluster.config.path)
+
+    def pids(self) -> list[int]:
+        return [*self._cluster.pids().values()]
+
+    def kill_leader(self) -> None:
+        self._cluster.kill_leader()
+
+
+class OneQueue(Glassraft):
+    """The same cluster, used as a program would."""
+
+    name: ClassVar = "Glassraft, one queue"
+    settings: ClassVar = (
+        "as above, but all threads share one JobQueue, so that what they submit at the same time travels together, and "
+        f"the library's Worker takes and completes, {SLOTS} jobs at a time"
+    )
+
+    def start(self, stack: ExitStack) -> None:
+        super().start(stack)
+        self._shared = _CountingQueue(self._cluster.config.path)
+        stack.callback(JobQueue.close, self._shared)
+        self._at_work: _LibraryWorker | None = None
+
+    def worker(self) -> base.Worker:
+        self._at_work = self._at_work or _LibraryWorker(self._shared)
+        return self._at_work
+
+    def _queue(self) -> JobQueue:
+        return self._shared

@@ -1,0 +1,59 @@
+"""Huey with its SQLite storage: one file, which its clients and workers open themselves. Not replicated."""
+
+from contextlib import ExitStack
+from importlib.metadata import version
+from typing import Any, ClassVar
+
+from glassraft.evaluation.competitors.base import Client, Peer, Worker
+
+
+class _User:
+    """Both a client and a worker; each thread has a connection to the file."""
+
+    def __init__(self, huey: Any, no_op: Any) -> None:
+        self._huey, self._no_op = huey, no_op
+
+    def submit(self, payload: bytes) -> None:
+        self._no_op(payload)
+
+    def work(self) -> bool:
+        task = self._huey.dequeue()
+        if task is None:
+            return False
+        self._huey.execute(task)
+        return True
+
+    def close(self) -> None:
+        """Its thread's end does it."""
+
+
+class Huey(Peer):
+    """One file."""
+
+    name: ClassVar = "Huey"
+    settings: ClassVar = (
+        "1 SQLite file, not replicated, each commit synced (fsync=True), used by threads of one process. It removes a "
+        "job when it is taken: one whose worker dies is lost"
+    )
+    packages: ClassVar = ("huey",)
+    install: ClassVar = "pip install huey"
+
+    def start(self, stack: ExitStack) -> None:
+        import huey
+
+        self._huey: Any = huey.SqliteHuey(filename=str(self.folder / "huey.db"), fsync=True, results=False)
+
+        def no_op(payload: bytes) -> None:
+            """The job."""
+
+        self._no_op: Any = self._huey.task()(no_op)
+
+    @property
+    def version(self) -> str:
+        return version("huey")
+
+    def client(self, node: int = 0) -> Client:
+        return _User(self._huey, self._no_op)
+
+    def worker(self) -> Worker:
+        return _User(self._huey, self._no_op)

@@ -1,0 +1,75 @@
+"""PySyncObj: Raft for a program's own objects. Its nodes are programs (pysyncobj_node.py) with a queue among them."""
+
+import sys
+import xmlrpc.client
+from contextlib import ExitStack
+from importlib.metadata import version
+from typing import Any, ClassVar
+
+from glassraft.evaluation.competitors.base import CALL_S, Client, Replicated, Worker, wait_until
+from glassraft.evaluation.competitors.processes import Process
+from glassraft.supervisor.local_cluster import free_ports
+
+
+class _Caller:
+    """Both a client and a worker, by the XML-RPC of a node's program."""
+
+    def __init__(self, port: int) -> None:
+        self._node: Any = _connect(port)
+
+    def submit(self, payload: bytes) -> None:
+        self._node.put(xmlrpc.client.Binary(payload), CALL_S)
+
+    def work(self) -> bool:
+        number = self._node.take()
+        return number is not None and bool(self._node.complete(number))
+
+    def close(self) -> None:
+        self._node("close")()
+
+
+def _connect(port: int) -> Any:
+    return xmlrpc.client.ServerProxy(f"http://127.0.0.1:{port}", allow_none=True)
+
+
+class PySyncObj(Replicated):
+    """Three nodes."""
+
+    name: ClassVar = "PySyncObj"
+    settings: ClassVar = (
+        "3 nodes with a journal, which it never syncs; without batches (by default each call waits 0.1 s for others); "
+        "else defaults (election timeout 400 to 1,400 ms). It has no clients, so each node has an XML-RPC server, and "
+        f"clients wait {CALL_S:g} s before they ask another"
+    )
+    packages: ClassVar = ("pysyncobj",)
+    install: ClassVar = "pip install pysyncobj"
+
+    def start(self, stack: ExitStack) -> None:
+        between, ports = free_ports(self.nodes), free_ports(self.nodes)
+        program = "glassraft.evaluation.competitors.pysyncobj_node"
+        self._nodes = []
+        for number, port in enumerate(ports):
+            addresses = (between[number], *(each for each in between if each != between[number]))
+            command = [sys.executable, "-m", program, str(port), str(self.folder), *map(str, addresses)]
+            node = Process(command, self.folder / f"{number}.log")
+            stack.callback(node.stop)
+            self._nodes.append((node, port))
+        wait_until(lambda: all(_connect(port).is_ready() for port in ports), "PySyncObj elects a leader")
+        self._nodes.sort(key=lambda node: not _connect(node[1]).leads())
+
+    @property
+    def version(self) -> str:
+        return version("pysyncobj")
+
+    def client(self, node: int = 0) -> Client:
+        return _Caller(self._nodes[node][1])
+
+    def worker(self) -> Worker:
+        return _Caller(self._nodes[0][1])
+
+    def pids(self) -> list[int]:
+        return [process.pid for process, _ in self._nodes]
+
+    def kill_leader(self) -> None:
+        leaders = [node for node, port in self._nodes if _connect(port).leads()]
+        leaders[0].kill()

@@ -1,0 +1,103 @@
+"""RQ, on one Redis that syncs each write. Not replicated."""
+
+import subprocess
+from contextlib import ExitStack
+from importlib.metadata import version
+from typing import Any, ClassVar
+
+from glassraft.evaluation.competitors.base import Client, Peer, Worker, wait_until
+from glassraft.evaluation.competitors.processes import Process
+from glassraft.supervisor.local_cluster import free_ports
+
+
+def no_op(payload: bytes) -> None:
+    """The job."""
+
+
+class _Client:
+    def __init__(self, port: int) -> None:
+        import rq
+
+        self._redis = _connect(port)
+        self._queue: Any = rq.Queue(connection=self._redis)
+
+    def submit(self, payload: bytes) -> None:
+        self._queue.enqueue(no_op, payload, result_ttl=0)
+
+    def close(self) -> None:
+        self._redis.close()
+
+
+class _Worker:
+    """RQ's own worker without a process for each job, a step at a time."""
+
+    def __init__(self, port: int) -> None:
+        import rq
+        from rq.timeouts import TimerDeathPenalty
+
+        self._redis = _connect(port)
+        self._worker: Any = rq.SimpleWorker([rq.Queue(connection=self._redis)], connection=self._redis)
+        self._worker.death_penalty_class = TimerDeathPenalty  # the other one needs the main thread
+        self._worker.register_birth()
+
+    def work(self) -> bool:
+        found = self._worker.dequeue_job_and_maintain_ttl(None)
+        if found is None:
+            return False
+        self._worker.execute_job(*found)
+        return True
+
+    def close(self) -> None:
+        self._worker.register_death()
+        self._redis.close()
+
+
+def _connect(port: int) -> Any:
+    import redis
+
+    return redis.Redis(port=port)
+
+
+class Rq(Peer):
+    """One Redis."""
+
+    name: ClassVar = "RQ"
+    settings: ClassVar = (
+        "1 Redis, not replicated, which syncs each write (appendfsync always); workers that start no process for a job "
+        "(SimpleWorker), which RQ does by default"
+    )
+    programs: ClassVar = ("redis-server",)
+    packages: ClassVar = ("redis", "rq")
+    install: ClassVar = "apt-get install redis-server; pip install rq"
+
+    def start(self, stack: ExitStack) -> None:
+        [self._port] = free_ports(1)
+        command = [
+            "redis-server",
+            "--port",
+            str(self._port),
+            "--bind",
+            "127.0.0.1",
+            "--dir",
+            str(self.folder),
+        ]
+        command += ["--appendonly", "yes", "--appendfsync", "always", "--save", ""]
+        self._node = Process(command, self.folder / "log")
+        stack.callback(self._node.stop)
+        wait_until(lambda: _connect(self._port).ping(), "Redis serves")
+
+    @property
+    def version(self) -> str:
+        told = subprocess.run(
+            ["redis-server", "--version"], capture_output=True, text=True, check=True
+        ).stdout
+        return f"{version('rq')}, Redis {told.partition('v=')[2].split()[0]}"
+
+    def client(self, node: int = 0) -> Client:
+        return _Client(self._port)
+
+    def worker(self) -> Worker:
+        return _Worker(self._port)
+
+    def pids(self) -> list[int]:
+        return [self._node.pid]

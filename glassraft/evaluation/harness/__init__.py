@@ -1,0 +1,1 @@
+"""Code that the benchmarks share: clients, workers, audits, results and plots."""

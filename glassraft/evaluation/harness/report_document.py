@@ -1,0 +1,136 @@
+"""One report of all that was measured: report.md with its pictures beside it, and report.html, which has all in itself.
+
+Next: whole/, which fills it.
+"""
+
+import base64
+import html
+import os
+import platform
+import sqlite3
+import time
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from glassraft import __version__
+from glassraft.evaluation.benchmarks.machine_baseline import Floors
+from glassraft.evaluation.benchmarks.machine_baseline import rows as floor_rows
+from glassraft.util.build_id import build
+
+
+class Section(NamedTuple):
+    """A heading, what it is about, a table, a picture and every single figure, each as far as there is one.
+
+    Without a title it goes on with the section before.
+    """
+
+    title: str
+    text: str
+    rows: Sequence[Sequence[str]] = ()
+    picture: Path | None = None
+    raw: str = ""
+
+
+def machine(floors: Floors) -> Section:
+    """Where it was measured, and what its parts cost."""
+    rows = (
+        ("", ""),
+        ("Glassraft", f"{__version__}, build {build()}"),
+        (
+            "Python",
+            f"{platform.python_implementation()} {platform.python_version()}, SQLite {sqlite3.sqlite_version}",
+        ),
+        (
+            "machine",
+            f"{platform.system()} {platform.release()}, {platform.machine()}, {os.cpu_count()} processors",
+        ),
+        ("measured", time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime())),
+        *((name, f"{p50} (p50), {p99} (p99)") for name, p50, _, p99 in floor_rows(floors)),
+    )
+    text = (
+        "Real processes that share one machine. The last lines are floors: what is durable, or is called, takes as "
+        "long at least."
+    )
+    return Section("Glassraft, measured", text, rows)
+
+
+def paths(folder: Path) -> Sequence[Path]:
+    """The Markdown and the page."""
+    return folder / "report.md", folder / "report.html"
+
+
+def write(sections: Sequence[Section], folder: Path) -> Sequence[Path]:
+    """Both files, in this folder. Raises OSError where one cannot be written."""
+    files = paths(folder)
+    files[0].write_text(to_markdown(sections) + "\n", "utf-8")
+    files[1].write_text(
+        PAGE.format(body="\n".join(part for each in sections for part in _html(each))), "utf-8"
+    )
+    return files
+
+
+def to_markdown(sections: Sequence[Section]) -> str:
+    """What report.md says, pictures by their names."""
+    return "\n\n".join(part for each in sections for part in _markdown(each))
+
+
+def _markdown(section: Section) -> Iterator[str]:
+    if section.title:
+        yield f"## {section.title}"
+    yield section.text
+    if section.rows:
+        head, *rows = section.rows
+        lines = [head, ["---"] * len(head), *rows]
+        yield "\n".join(f"| {' | '.join(line)} |" for line in lines)
+    if section.picture is not None:
+        yield f"![{section.title}]({section.picture.name})"
+    if section.raw:
+        yield f"<details><summary>{RAW}</summary>\n\n```\n{section.raw.rstrip()}\n```\n\n</details>"
+
+
+def _html(section: Section) -> Iterator[str]:
+    if section.title:
+        yield f"<h2>{html.escape(section.title)}</h2>"
+    yield f"<p>{html.escape(section.text)}</p>"
+    if section.rows:
+        head, *rows = section.rows
+        yield "<table>"
+        yield f"<tr>{''.join(f'<th>{html.escape(cell)}</th>' for cell in head)}</tr>" if any(head) else ""
+        yield from (f"<tr>{''.join(map(_cell, row))}</tr>" for row in rows)
+        yield "</table>"
+    if section.picture is not None:
+        data = base64.b64encode(section.picture.read_bytes()).decode()
+        yield f'<img alt="{html.escape(section.title)}" src="data:image/png;base64,{data}">'
+    if section.raw:
+        yield f"<details><summary>{RAW}</summary><pre>{html.escape(section.raw)}</pre></details>"
+
+
+def _cell(text: str) -> str:
+    """Sentences are wrapped, figures are not."""
+    kind = ' class="sentence"' if len(text) > LONGEST_FIGURE else ""
+    return f"<td{kind}>{html.escape(text)}</td>"
+
+
+LONGEST_FIGURE: Final = 60
+RAW: Final = "every figure"
+
+
+PAGE: Final = """<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width">
+<title>Glassraft, measured</title>
+<style>
+body {{ font: 16px/1.5 system-ui, sans-serif; max-width: 72rem; margin: 2rem auto; padding: 0 1rem; color: #1c2733; }}
+h2 {{ margin-top: 2.5rem; }}
+table {{ border-collapse: collapse; font-variant-numeric: tabular-nums; display: block; overflow-x: auto; }}
+th, td {{ padding: .25rem .6rem; text-align: right; border-bottom: 1px solid #e3e6ea; white-space: nowrap; }}
+th:first-child, td:first-child {{ text-align: left; }}
+td.sentence {{ text-align: left; white-space: normal; min-width: 24rem; }}
+img {{ max-width: 100%; margin-top: 1rem; }}
+pre {{ overflow-x: auto; font-size: .8rem; }}
+</style>
+{body}
+</html>
+"""

@@ -1,0 +1,85 @@
+"""Worker processes for a measurement, which can be killed with -9 and started again.
+
+Each is `python -m glassraft.evaluation.harness.effect_store worker`: the worker that users run, with sink.py's tasks.
+"""
+
+import contextlib
+import subprocess
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+from typing import Self
+
+from glassraft.supervisor.local_cluster import LocalCluster
+
+STOP_TIMEOUT_S = 10.0
+
+
+class WorkerProcesses:
+    """`count` workers of a cluster, started once entered and gone after the block. A context manager."""
+
+    def __init__(self, cluster: LocalCluster, count: int, options: Sequence[str] = ()) -> None:
+        """`options` are those of the command `worker`."""
+        self._cluster = cluster
+        self._output = cluster.folder / "workers.txt"
+        self._options = options
+        self.numbers = range(1, count + 1)
+        """By which they are told apart."""
+        self._running: dict[int, subprocess.Popen[bytes]] = {}
+
+    def __enter__(self) -> Self:
+        with contextlib.ExitStack() as stack:
+            stack.callback(self._stop)
+            for number in self.numbers:
+                self._start(number)
+            self._open = stack.pop_all()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self._open.close()
+
+    def kill_and_restart(self, number: int) -> None:
+        """Kill one with -9, and start another under its name."""
+        self._running[number].kill()
+        _wait_for_end(self._running[number])
+        self._start(number)
+
+    def _start(self, number: int) -> None:
+        command = [
+            sys.executable,
+            "-m",
+            "glassraft.evaluation.harness.effect_store",
+            "worker",
+            "--supervised",
+        ]
+        nodes = ",".join(map(str, self._cluster.supervisor.config.nodes))  # those that have joined, too
+        command += ["--cluster", nodes, "--name", f"w{number}", *self._options]
+        with self._output.open("ab") as output:
+            self._running[number] = subprocess.Popen(
+                command, cwd=_ROOT, stdin=subprocess.PIPE, stdout=output, stderr=output
+            )
+
+    def _stop(self) -> None:
+        for process in self._running.values():  # all at once: one that waits for a job takes seconds
+            _end_input(process)
+        for process in self._running.values():
+            _wait_for_end(process)
+
+
+_ROOT = Path(__file__).parents[3]
+"""Where the package is imported from."""
+
+
+def _end_input(process: subprocess.Popen[bytes]) -> None:
+    assert process.stdin is not None
+    process.stdin.close()
+
+
+def _wait_for_end(process: subprocess.Popen[bytes]) -> None:
+    """A worker stops when its input ends; one that does not is killed."""
+    _end_input(process)
+    try:
+        process.wait(STOP_TIMEOUT_S)
+    except subprocess.TimeoutExpired:
+        process.kill()
+        process.wait()

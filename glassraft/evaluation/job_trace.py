@@ -1,0 +1,116 @@
+"""A job's whole life, from the nodes' log files: `python -m glassraft.evaluation.job_trace JOB`.
+
+From the log entry that its id names: who appended and committed it and when its client had its answer; then each
+step of the job, as each node applied it. In an order that never shows an effect before its cause.
+"""
+
+import argparse
+import sys
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, Final
+
+from glassraft.errors import GlassraftError
+from glassraft.evaluation.harness.entry_point import program
+from glassraft.events.merge import read_all
+from glassraft.jobqueue import ids
+from glassraft.jobqueue.machine.initial_state import first_entry
+
+APPLIED: Final = "applied"
+
+
+@dataclass(slots=True)
+class Line:
+    """What happened, at whose nodes: those that did the same one after another share a line."""
+
+    ts: float
+    text: str
+    nodes: list[int] = field(default_factory=list)
+
+
+def life(events: Iterable[Mapping[str, Any]], job: str) -> Iterator[Line]:
+    """What the events say of the job. BadArgument where `job` is no id. Pure."""
+    number = ids.from_text(job)
+    name, entry = ids.to_text(number), number // ids.POSITIONS
+    last: Line | None = None
+    for event in events:
+        if "cluster_id" in event:
+            entry = number // ids.POSITIONS - first_entry(event["cluster_id"])
+        try:
+            said = list(_said(event, name, entry))
+        except (
+            LookupError,
+            TypeError,
+            ValueError,
+        ):  # it is not whole, and python -m glassraft.events names it
+            continue
+        for text in said:
+            if last is not None and last.text == text and event["node"] not in last.nodes:
+                last.nodes.append(event["node"])
+                continue
+            if last is not None:
+                yield last
+            last = Line(event["ts"], text, [event["node"]])
+    if last is not None:
+        yield last
+
+
+def _said(event: Mapping[str, Any], job: str, entry: int) -> Iterator[str]:
+    what = event["event"]
+    if what == "append":
+        for index, term, _, op in event["entries"]:
+            if index == entry:
+                yield f"appended {index}@{term} {op}"
+    elif what == "commit" and event["was"] < entry <= event["index"]:
+        yield f"committed {entry}"
+    elif what == "answer" and event.get("index") == entry:
+        yield f"answered {event['method']} after {event['ms']:.2f} ms: {event['outcome']}"
+    elif what == "apply":
+        first, last = event["first"], event["last"]
+        where = f"entry {first}" if first == last else f"entries {first} to {last}"
+        for moved, before, after in event["jobs"]:
+            if moved == job:
+                yield f"{APPLIED} {where}: {before or '(new)'} -> {after or '(gone)'}"
+
+
+def report(lines: Sequence[Line]) -> str:
+    """The lines for the terminal: seconds since the first, the nodes, and what they did."""
+    began = lines[0].ts
+    named = [", ".join(f"n{node}" for node in line.nodes) for line in lines]
+    width = max(map(len, named))
+    return "\n".join(
+        f"{line.ts - began:10.4f} s  {nodes:<{width}}  {line.text}"
+        for line, nodes in zip(lines, named, strict=True)
+    )
+
+
+@program
+def main(arguments: Sequence[str] | None = None) -> int:
+    """0 where the logs know of the job, 1 where they do not, 2 where they cannot be read."""
+    parser = argparse.ArgumentParser(
+        prog="python -m glassraft.evaluation.job_trace",
+        description="A job's life, from the nodes' log files.",
+    )
+    parser.add_argument("job", metavar="JOB", help="its id, such as m2d17bgg7esc00")
+    parser.add_argument("--logs", type=Path, default=Path("logs"), metavar="DIR", help="(logs)")
+    options = parser.parse_args(arguments)
+    unread: list[str] = []
+    try:
+        lines = list(life(read_all(options.logs, unread=unread), options.job))
+    except (GlassraftError, OSError) as error:
+        print(f"life: {error}", file=sys.stderr)
+        return 2
+    for what in unread:
+        print(f"life: not read: {what}", file=sys.stderr)
+    if not any(
+        line.text.startswith(APPLIED) for line in lines
+    ):  # its entry's number may have carried another
+        print(f"life: the log files in {options.logs} say nothing of {options.job}", file=sys.stderr)
+        return 1
+    print(report(lines))
+    return 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,92 @@
+"""Few against many, small against large: the runs of scenarios.py, a section a comparison."""
+
+import io
+from collections.abc import Iterator, Mapping, Sequence
+from functools import partial
+from typing import Final
+
+from glassraft.evaluation.benchmarks import load_and_payload
+from glassraft.evaluation.benchmarks.machine_baseline import Floors
+from glassraft.evaluation.harness import plots
+from glassraft.evaluation.harness.plots import TITLES
+from glassraft.evaluation.harness.report_document import Section
+from glassraft.evaluation.harness.results import Result, Scenario, write_rows
+from glassraft.evaluation.report.section_runner import Part, Setting
+from glassraft.util.progress_bar import Advance
+
+ABOUT: Final[Mapping[Scenario, str]] = {
+    "messages": "So many jobs are submitted, one a command. Here and in the next comparisons a commit takes from its "
+    "entry's append on the leader to its commit there, and a call from its arrival to its answer, as the nodes' event "
+    "files have it; times are in milliseconds. In the last run the leader is killed with -9 after a third "
+    "of them: what was under way to it, and what it had sent, is lost, and its clients wait for another.",
+    "payload": "The same number of jobs, with larger arguments: each byte is escaped, sent, parsed, synced and stored "
+    "on every node.",
+    "nodes": "A commit waits for a majority: with more nodes the leader sends more, and all share this machine.",
+    "clients": "Clients that come at the same time share a round of messages and a sync of each disk, up to what the "
+    "processors can do.",
+    "loss": "Of the messages between nodes so many are lost on purpose, each way. What is lost is sent again with the "
+    "next heartbeat, so a commit waits for it only where a majority misses it.",
+    "delay": "Each message between nodes is so late on purpose: a commit takes a round trip, twice the delay, and "
+    "another one where a message with entries was under way as the job came, since a follower gets one at a time.",
+}
+
+TIMES: Final = ("commit p50", "p95", "p99", "call p50", "p95", "p99")
+"""In milliseconds."""
+
+COLUMNS: Final = ("run", "jobs/s", *TIMES, "messages sent", "lost", "elections")
+
+RUN_S: Final = 5.0
+
+
+def part(setting: Setting) -> Part:
+    """All comparisons, a step a run."""
+    points = load_and_payload.points(setting.is_quick) + load_and_payload.more_points(setting.is_quick)
+
+    def run(advance: Advance) -> Iterator[Section]:
+        for scenario in dict.fromkeys(point.scenario for point in points):
+            results = []
+            for point in points:
+                if point.scenario == scenario:
+                    note = partial(_note, advance)
+                    results.append(load_and_payload.run(point, setting.nodes, setting.seed, note))
+                    advance()
+            picture = setting.draw(scenario, partial(plots.draw, results, scenario))
+            yield section(results, scenario)._replace(picture=picture)
+            yield multiples(results, setting.floors)
+
+    return Part("comparisons", len(points), (3.0 if setting.is_quick else RUN_S) * len(points), run)
+
+
+def _note(advance: Advance, steps: int = 1, note: str = "") -> None:
+    """What a run says of itself; it is a step when it is over."""
+    advance(0, note)
+
+
+def section(results: Sequence[Result], scenario: Scenario) -> Section:
+    """One comparison's runs."""
+    its = [result for result in results if result.point.scenario == scenario]
+    file = io.StringIO(newline="")
+    write_rows(its, file)
+    return Section(TITLES[scenario], ABOUT[scenario], (COLUMNS, *map(_row, its)), raw=file.getvalue())
+
+
+def multiples(results: Sequence[Result], floors: Floors) -> Section:
+    """The same latencies, by what the machine's parts cost."""
+    rows = [(str(result.point), *map(floors.multiples, _times(result))) for result in results]
+    return Section(
+        "",
+        "These latencies as multiples of an fsync / a commit of SQLite / an empty call.",
+        (("run", *TIMES), *rows),
+    )
+
+
+def _times(result: Result) -> Sequence[float]:
+    kinds = (result.numbers.commit_ms, result.numbers.call_ms)
+    return [value for kind in kinds for value in (kind.p50, kind.p95, kind.p99)]
+
+
+def _row(result: Result) -> tuple[str, ...]:
+    numbers, total = result.numbers, result.total()
+    counts = (f"{total.sent:,}", f"{total.lost:,}", str(numbers.elections))
+    times = [f"{value:.2f}" for value in _times(result)]
+    return (str(result.point), f"{numbers.jobs_per_s:,.0f}", *times, *counts)

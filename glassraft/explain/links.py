@@ -1,0 +1,21 @@
+"""Why a message does not come through (§5.5)."""
+
+from glassraft.explain.cluster_state import Moment
+from glassraft.explain.node_names import Answer, Condition, answer
+
+
+def why_not_reached(moment: Moment, src: int, dst: int) -> Answer:
+    """Why the one node cannot reach the other, or hears no answer."""
+    state = "" if dst in moment.running else "paused" if dst in moment.paused else "gone"
+    conditions = {
+        Condition(f"n{dst} runs", not state, state, "§5.5"): f"n{src} goes on trying until n{dst} is back.",
+        Condition(
+            f"n{src} is not cut off from it", not moment.is_cut(src, dst), section="§5.5"
+        ): f"Nothing passes from n{src} to n{dst} until that link is healed.",
+        Condition(
+            "its answers are not cut off either", not moment.is_cut(dst, src), section="§5.5"
+        ): f"n{dst} gets what n{src} sends, but nothing passes back until that link is healed.",
+    }
+    lost = f"The message or its answer was lost on the way, or is late. n{src} sends it again."
+    ending = next((said for each, said in conditions.items() if not each.holds), lost)
+    return answer(f"Why can n{src} not reach n{dst}?", list(conditions), ending)

@@ -1,0 +1,1 @@
+"""The code that turns keys, clicks and menu choices into actions on a cluster."""

@@ -1,0 +1,105 @@
+"""What the clicks do in the window that cluster.py opens. Next: controls.py, what every window is given."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+
+from glassraft.auth.credentials import own_access
+from glassraft.client.client import JobQueue
+from glassraft.errors import GlassraftError
+from glassraft.gui.controllers.base import CLICK_TIMEOUT_S, Action, Link, NodeChange
+from glassraft.node.preflight import is_used
+from glassraft.rpc.leader_client import LeaderCalls
+from glassraft.supervisor import Supervisor
+from glassraft.supervisor.admin_client import make_leader, remove_server, set_links
+from glassraft.supervisor.supervisor import Action as ProcessAction
+
+SAMPLES = [
+    ("primes", [1, 200_000]),
+    ("word_count", [__file__]),
+    ("pi", [300_000]),
+    ("mandelbrot", ["", 320, 240]),
+    ("collatz", [50_000]),
+    ("sorting_race", [1_000]),
+    ("flaky", [0.5]),
+    ("nap", [1.0]),
+]
+"""What a click on "Submit jobs" submits: one of each of jobs.py's tasks."""
+NAPS = [("nap", [2.0])] * 12
+"""And so many naps: there is time to kill a leader while jobs run."""
+
+WITH_PROCESSES: Mapping[Action, ProcessAction] = {
+    "kill": "kill",
+    "restart": "start",
+    "pause": "pause",
+    "resume": "resume",
+    "make_leader": "kill",  # for both it must run
+}
+"""What must be possible with a node's process for what is done to the node."""
+
+
+class ProcessControls:
+    """Controls that reach a supervisor's processes and their cluster, until they are closed."""
+
+    def __init__(self, supervisor: Supervisor) -> None:
+        self._supervisor = supervisor
+        self._access = own_access(supervisor.config)
+        addresses = list(supervisor.config.addresses().values())
+        self._calls = LeaderCalls(addresses, timeout_s=CLICK_TIMEOUT_S, access=self._access)
+        self._queue = JobQueue(self._calls)
+        self.close = self._queue.close
+        self.why = self._queue.why
+        self.log_path = supervisor.config.log_file
+
+    def can(self, action: Action, id: int) -> tuple[bool, str]:
+        """Whether the action is possible now, and the reason if not."""
+        if action in ("set_links", "disturb_links"):
+            return self._supervisor.config.allow_faults, "config.json does not say allow_faults"
+        if action not in WITH_PROCESSES:
+            return True, ""
+        if id not in self._supervisor.config.members():
+            return action == "make_leader", "it was started elsewhere"
+        possible = self._supervisor.can(WITH_PROCESSES[action], id)
+        return bool(possible), possible.reason
+
+    def change(self, what: NodeChange, id: int) -> None:
+        """Do this to the node."""
+        match what:
+            case "kill":
+                self._supervisor.kill(id)
+            case "restart":
+                self._supervisor.start(id)
+            case "pause":
+                self._supervisor.pause(id)
+            case "resume":
+                self._supervisor.resume(id)
+            case "make_leader":
+                make_leader(self._calls, id)
+            case "remove":
+                remove_server(self._calls, id, CLICK_TIMEOUT_S)
+
+    def add_node(self) -> str:
+        """Start another server on this machine, which joins the cluster."""
+        config = self._supervisor.config
+        running = [id for id, status in self._supervisor.statuses().items() if status == "running"]
+        if not running:
+            raise GlassraftError("no node runs that could take it in")
+        node = config.with_nodes(len(config.nodes) + 1).nodes[-1]
+        # Passing over the files of one that was removed, and ports that somebody has.
+        while config.raft_file(node.id).exists() or is_used(node):
+            node = replace(node, id=node.id + 1, port=node.port + 1)
+        self._supervisor.join(node, running[0])
+        return f"{node.name} was started, and votes once it has caught up"
+
+    def set_links(
+        self, links: Sequence[Link], *, cut: bool, one_way: bool = False, delay_ms: int = 0, loss: int = 0
+    ) -> None:
+        """Cut links between nodes, disturb them, or make them whole."""
+        addresses = self._supervisor.config.addresses()
+        set_links(
+            addresses, links, cut=cut, one_way=one_way, delay_ms=delay_ms, loss=loss, access=self._access
+        )
+
+    def submit_samples(self) -> str:
+        """Submit a handful of the sample jobs, and say how many."""
+        jobs = self._queue.submit_many([*SAMPLES, *NAPS])
+        return f"{len(jobs)} sample jobs submitted"

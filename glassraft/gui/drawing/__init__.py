@@ -1,0 +1,1 @@
+"""Drawing primitives: shapes, colours, layout and rasterization."""

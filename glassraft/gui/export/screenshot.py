@@ -1,0 +1,108 @@
+"""One moment of a finished run as a picture in a file, as the window shows it: without a window, a display or a hand.
+
+svg.py and png.py draw it. Next: visualizer.py, whose options say what is wanted.
+"""
+
+import math
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from functools import partial
+from pathlib import Path
+from typing import Final
+
+from glassraft.errors import GlassraftError
+from glassraft.gui.drawing import layout
+from glassraft.gui.drawing.layout import Box
+from glassraft.gui.drawing.shapes import Measure, Picture
+from glassraft.gui.drawing.theme import LIGHT, Theme
+from glassraft.gui.event_sources.base import NOT_ALL, RecordedSource
+from glassraft.gui.export import png, svg
+from glassraft.gui.scene import Stage, framed
+from glassraft.gui.scene.context import Offer
+from glassraft.gui.state.event_history import Tape
+from glassraft.gui.state.model import Model
+from glassraft.gui.state.playback import Playback
+from glassraft.gui.state.traffic import NOT_KNOWN, arrivals_in
+from glassraft.gui.state.view_state import Tab, View
+
+TOLERANCE_S: Final = 0.001
+"""Moments are read off the window in milliseconds."""
+
+
+Draw = Callable[[Measure], Sequence[tuple[Box, Picture]]]
+"""Draws all panels, each in its place, with texts of that width."""
+
+
+@dataclass(frozen=True, slots=True)
+class Still:
+    """What is wanted: which moment, in seconds from the run's beginning (None: its end), and how it looks."""
+
+    at_s: float | None = None
+    size: tuple[int, int] = layout.WISHED
+    theme: Theme = LIGHT
+    tab: Tab = "story"
+
+
+def save(folder: Path, label: str, wanted: Still, files: Sequence[Path], *, plays: bool = False) -> None:
+    """Write the picture into each of these files: an SVG or a PNG, as the name ends.
+
+    `plays`: messages take as long as they did, as in a window that plays a scenario. Raises GlassraftError where the
+    run or the moment is not there, a file cannot be written, or a PNG lacks a font.
+    """
+    source = RecordedSource(folder)
+    try:
+        playback = _playback(source, wanted.at_s, plays=plays)
+    finally:
+        source.stop()
+    unread = source.tell_unread()
+    label += NOT_ALL if unread else ""
+    for file in files:
+        draw = partial(_panels, playback, wanted, label, unread)
+        write(file, f"Glassraft: {label}", wanted.size, wanted.theme, draw)
+
+
+def write(file: Path, title: str, size: tuple[int, int], theme: Theme, draw: Draw) -> None:
+    """Write a picture: an SVG or a PNG, as the name ends. Raises GlassraftError where that cannot be."""
+    match file.suffix.lower():
+        case ".png":
+            data = png.png(size, theme.window, draw(png.measure))
+        case ".svg":
+            data = svg.svg(title, size, theme.window, draw(svg.measure)).encode()
+        case _:
+            raise GlassraftError(f"cannot write {file}: the name of a picture ends in .svg or .png")
+    try:
+        file.write_bytes(data)
+    except OSError as error:
+        raise GlassraftError(f"cannot write {file}: {error.strerror or error}") from error
+
+
+def _playback(source: RecordedSource, at_s: float | None, *, plays: bool) -> Playback:
+    """The run, read to its end and shown at that moment."""
+    tape = Tape()
+    model, events = Model(source.ids, tape), source.events()
+    while not model.load(events, budget_s=math.inf):
+        pass
+    arrivals = arrivals_in(source.events()) if plays else NOT_KNOWN
+    playback = Playback(model, tape, live=False, arrivals=arrivals)
+    if at_s is not None:
+        zero = model.zero or 0.0
+        if not 0 <= at_s <= model.now - zero + TOLERANCE_S:
+            raise GlassraftError(f"the run goes from 0 to {model.now - zero:.3f} s: there is no {at_s:g} s")
+        if tape.begins is not None and zero + at_s < tape.begins - TOLERANCE_S:
+            raise GlassraftError(
+                f"the run is so long that only what comes after {tape.begins - zero:.0f} s is kept"
+            )
+        playback.go_to(zero + at_s)
+    return playback
+
+
+def _panels(
+    playback: Playback, wanted: Still, label: str, notice: str, measure: Measure
+) -> list[tuple[Box, Picture]]:
+    view, offer = View(tab=wanted.tab, notice=notice), Offer(live=False, label=label)
+    found = []
+    for name, box in layout.panels(*wanted.size, len(playback.present.ids)).items():
+        size = box.width, box.height
+        stage = Stage(playback.model, view, wanted.theme, measure, *size, offer=offer, playback=playback)
+        found.append((box, framed(name, stage)))
+    return found

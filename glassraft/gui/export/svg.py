@@ -1,0 +1,109 @@
+"""Panels' pictures as one SVG text, which needs neither a display nor a font here.
+
+Texts stay texts. How wide they are is taken from a table, and each is told its width, so that nothing overlaps
+whatever font the reader has. Next: still.py.
+"""
+
+import re
+from collections.abc import Iterator, Sequence
+from html import escape
+from typing import Final
+
+from glassraft.gui.drawing.layout import Box
+from glassraft.gui.drawing.outlines import Outline, filled
+from glassraft.gui.drawing.shapes import Picture, Text, fitted
+from glassraft.gui.drawing.theme import FAMILIES, FONTS
+
+_WIDTHS: Final = {
+    222: "ijl",
+    278: " !,./:;I[\\]ft·",
+    333: "()-`r{|}",
+    389: "*\"'^",
+    500: "Jcksvxyz",
+    556: "#$0123456789?L_abdeghnopqu",
+    584: "+<=>~",
+    611: "FTZ",
+    667: "&ABEKPSVXY",
+    722: "CDHNRUw",
+    778: "GOQ",
+    833: "Mm",
+    944: "%W@…",
+}
+"""Of a common sans-serif, in thousandths of the font's size."""
+
+_SANS: Final = {character: width for width, characters in _WIDTHS.items() for character in characters}
+_MEDIUM: Final = 1.07
+"""So much wider are the weights that are used here."""
+
+_MONO: Final = 0.6
+_NO_XML: Final = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+_BASELINE: Final = 0.35
+"""So far under the middle of a text, in parts of the font's size."""
+
+_ANCHORS: Final = {"w": "start", "e": "end"}
+
+
+def measure(text: str, font: str) -> float:
+    """The width of a text, logical pixels."""
+    size = FONTS[font].size
+    if FONTS[font].family == "mono":
+        return _MONO * size * len(text)
+    return sum(_SANS.get(character, 600) for character in text) / 1000 * _MEDIUM * size
+
+
+def svg(title: str, size: tuple[int, int], ground: str, panels: Sequence[tuple[Box, Picture]]) -> str:
+    """The whole picture, on a ground of that colour."""
+    width, height = size
+    lines = [
+        f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" '
+        f'viewBox="0 0 {width} {height}" xml:space="preserve">',
+        f"<title>{_escaped(title)}</title>",
+        f"<style>{''.join(_fonts())}</style>",
+        f'<rect width="{width}" height="{height}" fill="{ground}"/>',
+    ]
+    for box, picture in panels:
+        lines.append(f'<svg x="{box.x0:g}" y="{box.y0:g}" width="{box.width:g}" height="{box.height:g}">')
+        for shape in sorted(picture.shapes, key=lambda shape: shape.layer):
+            if isinstance(shape, Text):
+                lines.append(_text(shape))
+            else:
+                lines += [
+                    f'<path fill="{colour}" d="{_path(outline)}"/>' for colour, outline in filled(shape)
+                ]
+        lines.append("</svg>")
+    return "\n".join([*lines, "</svg>", ""])
+
+
+def _fonts() -> Iterator[str]:
+    weights = {"normal": 400, "medium": 500, "semibold": 600, "bold": 700}
+    generic = {"sans": "sans-serif", "mono": "monospace"}
+    for name, font in FONTS.items():
+        families = ",".join([*(f"'{family}'" for family in FAMILIES[font.family]), generic[font.family]])
+        yield f".{_class(name)}{{font:{weights[font.weight]} {font.size}px {families}}}"
+
+
+def _class(font: str) -> str:
+    return font.replace(" ", "-")
+
+
+def _text(shape: Text) -> str:
+    text = fitted(shape, measure)
+    if not text.strip():
+        return ""
+    y = shape.y + _BASELINE * FONTS[shape.font].size
+    return (
+        f'<text class="{_class(shape.font)}" x="{shape.x:.2f}" y="{y:.2f}" fill="{shape.colour}" '
+        f'text-anchor="{_ANCHORS.get(shape.anchor, "middle")}" '
+        f'textLength="{measure(text, shape.font):.1f}" lengthAdjust="spacingAndGlyphs">{_escaped(text)}</text>'
+    )
+
+
+def _escaped(text: str) -> str:
+    """Whatever a user wrote, as text and nothing else; what XML cannot have is shown as a gap."""
+    return escape(_NO_XML.sub("\ufffd", text))
+
+
+def _path(outline: Outline) -> str:
+    return "".join(
+        "M" + " ".join(f"{round(x, 2):g},{round(y, 2):g}" for x, y in curve) + "Z" for curve in outline
+    )

@@ -1,0 +1,1 @@
+"""The text that describes and explains events."""

@@ -1,0 +1,171 @@
+"""A broken rule at work: its run on the left, the same run intact on the right, and where they part."""
+
+import re
+from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from typing import Final
+
+from glassraft.gui.drawing.layout import LOG_ROW, LOG_ROW_LOW, Box, ring
+from glassraft.gui.drawing.shapes import Circle, Layer, Picture, Shape, Spot, Text, placed
+from glassraft.gui.pages.context import Sheet, header, height, panel, paragraph
+from glassraft.gui.pages.home import Opens
+from glassraft.gui.scene import Stage, framed
+from glassraft.gui.scene.buttons import button
+from glassraft.gui.scene.context import Offer
+from glassraft.gui.state.playground_state import Watching
+from glassraft.gui.state.view_state import View, What
+from glassraft.learning import ui_strings
+from glassraft.learning.broken_rules import Rule
+from glassraft.learning.comparison import Duel
+
+MARGIN: Final = 16.0
+GAP: Final = 11.0
+SAID, SAID_LOW = 150.0, 128.0
+"""So high is what is said below; the lower where there is less room than ROOMY."""
+
+ROOMY: Final = 700.0
+LOW: Final = 560.0
+"""In a window lower than that the logs have no room."""
+NODES: Final = re.compile(r"\bn(\d+)\b")
+
+
+class DuelPage:
+    """One broken rule."""
+
+    def __init__(self, rule: Rule, duel: Duel, opens: Opens, *, moves: bool = True) -> None:
+        """Without `moves` each step is shown as it ended."""
+        self._is_lively = moves
+        self._rule, self._duel, self._opens = rule, duel, opens
+        self._sides = [Watching(duel.broken), Watching(duel.intact)]
+        self._views = [View(), View()]
+
+    def choose(self, what: What) -> None:
+        """On, back, or to another page."""
+        match what:
+            case ("on",) | ("key", " " | "\r"):
+                self.go_on()
+            case ("back",):
+                self._take(self._duel.go_back)
+            case _:
+                self._opens.go(what)
+
+    def go_on(self) -> None:
+        """The next step happens, and is seen on both sides; while something moves, be done with that first."""
+        if any(side.playback.plays for side in self._sides):
+            for side in self._sides:
+                side.playback.to_present()
+        elif self._duel.step is None:
+            self._opens.go(("rules",))
+        else:
+            began = [side.model.now for side in self._sides]
+            self._take(self._duel.go_on)
+            for side, moment in zip(self._sides, began, strict=True):
+                if self._is_lively and side.model.now > moment:
+                    side.replay(moment)
+
+    def _take(self, way: Callable[[], None]) -> None:
+        way()
+        for side in self._sides:
+            if side.playground.here is not side.here:
+                side.look()
+
+    def advance(self, passed_s: float) -> bool:
+        """Let both go on."""
+        for side in self._sides:
+            side.playback.advance(passed_s)
+        return any(side.playback.plays for side in self._sides)
+
+    def header(self, sheet: Sheet) -> Picture:
+        """The way back."""
+        say = sheet.say
+        place = f"{say(ui_strings.LEARN)}  /  {say(ui_strings.BREAK)}  /  {self._rule.title}"
+        return header(sheet, place, ((("rules",), say(ui_strings.RULES_PAGE)),))
+
+    def body(self, sheet: Sheet) -> tuple[Picture, float]:
+        """Both clusters with their logs, and below what is said."""
+        width = (sheet.width - 2 * MARGIN - GAP) / 2
+        nodes = len(self._sides[0].model.ids)
+        said_height, row = (SAID, LOG_ROW) if sheet.height >= ROOMY else (SAID_LOW, LOG_ROW_LOW)
+        logs = 80 + row * nodes if sheet.height >= LOW else -GAP
+        cluster = max(230.0, sheet.height - said_height - logs - 2 * GAP - MARGIN)
+        shapes: list[Shape] = []
+        for at, (side, view) in enumerate(zip(self._sides, self._views, strict=True)):
+            x = MARGIN + at * (width + GAP)
+            stage = Stage(
+                side.playback.model,
+                view,
+                sheet.theme,
+                sheet.measure,
+                width,
+                cluster,
+                offer=Offer(live=False),
+                playback=side.playback,
+                title=sheet.say(ui_strings.INTACT if at else ui_strings.BROKEN),
+            )
+            view.commits = {id: node.commit_index for id, node in side.playback.model.fold.nodes.items()}
+            shapes += placed(framed("cluster", stage), f"cluster {at}", x, 0).shapes
+            if logs > 0:
+                picture = framed("logs", replace(stage, height=logs))
+                shapes += placed(picture, f"logs {at}", x, cluster + GAP).shapes
+            if not at:
+                shapes += self._marks(sheet, side, x, width, cluster)
+        top = cluster + logs + 2 * GAP
+        if self._contradictions and logs > 0:
+            for at, told in enumerate(self._duel.last_words):
+                x = MARGIN + at * (width + GAP) + width - 16
+                y = cluster + GAP + 20
+                shapes.append(
+                    Text(f"last words {at}", x, y, told, sheet.theme.ink, "mono", "e", max_width=width - 80)
+                )
+        said = self._said(sheet, Box(MARGIN, top, sheet.width - MARGIN, top + said_height))
+        return Picture((*shapes, *said.shapes), said.spots), top + said_height + MARGIN
+
+    @property
+    def _contradictions(self) -> Sequence[str]:
+        """Told once they were seen; at the end also what is not wrong, but leads nowhere."""
+        if self._sides[0].playback.plays:
+            return []
+        ended = [f"{self._rule.breaks}: {self._rule.so}"] if self._duel.step is None else []
+        return self._duel.contradictions or ended
+
+    def _marks(self, sheet: Sheet, side: Watching, x: float, width: float, height: float) -> Iterator[Shape]:
+        """A ring around the nodes that contradict each other."""
+        places = ring(width, height, side.model.ids)
+        named = {int(id) for text in self._contradictions[:1] for id in NODES.findall(text)}
+        for id in sorted(named & places.centres.keys()):
+            at = places.centres[id]
+            r = places.timer_radius + 7
+            yield Circle(f"parts {id}", at[0] + x, at[1], r, "", sheet.theme.alarm, 3, layer=Layer.MASKS)
+
+    def _said(self, sheet: Sheet, box: Box) -> Picture:
+        """What comes next; where they part, what does not hold any more, and by which rule it would."""
+        theme, x, room = sheet.theme, box.x0 + 18, box.width - 250
+        plain, strong = ("lesson", "lesson strong") if sheet.height >= ROOMY else ("body", "strong")
+        duel, parted, say = self._duel, self._contradictions, sheet.say
+        count = len(duel.steps)
+        place = say(ui_strings.DUEL_STEP, at=min(duel.at + 1, count), count=count, length=self._rule.length)
+        shapes: list[Shape] = [
+            panel(sheet, "said panel", box),
+            Text("said title", x, box.y0 + 20, self._rule.title, theme.ink, "panel", max_width=room),
+            Text("said place", box.x1 - 18, box.y0 + 20, place, theme.muted, "label", "e"),
+        ]
+        y = box.y0 + 46
+        if parted:
+            text = say(ui_strings.THEY_PART, how=parted[0])
+            shapes += paragraph(sheet, "parted", x, y, text, room, strong, theme.alarm)
+            y += height(sheet, text, room, strong) + 3
+        text = duel.step.text if duel.step else f"{self._rule.section}: {self._rule.about}"
+        shapes += paragraph(sheet, "said", x, y, text, room, plain)
+        spots, right = [], box.x1 - 18
+        plays = any(side.playback.plays for side in self._sides)
+        on = ui_strings.SKIP if plays else ui_strings.LET_IT_HAPPEN if duel.step else ui_strings.NEXT_RULE
+        for what, name, wide in ((("on",), on, 130.0), (("back",), ui_strings.BACK, 74.0)):
+            spot = Box(right - wide, box.y1 - 44, right, box.y1 - 14)
+            is_over = sheet.over == what
+            dark = what == ("on",)
+            shapes += button(
+                theme, f"{what}", say(name), spot, ground=theme.panel, is_over=is_over, is_dark=dark
+            )
+            spots.append(Spot(what, spot))
+            right = spot.x0 - 8
+        return Picture(tuple(shapes), tuple(spots))

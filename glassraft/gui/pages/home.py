@@ -1,0 +1,303 @@
+"""The first page: lessons by chapter, rules to break, questions, and what a teacher needs."""
+
+import math
+from collections.abc import Collection, Iterator, Sequence
+from typing import Final, Protocol
+
+from glassraft.gui.drawing.layout import Box
+from glassraft.gui.drawing.shapes import Circle, Layer, Line, Picture, Polygon, Shape, Spot, Text, wrap
+from glassraft.gui.pages.context import EDGE, Sheet, header, height, panel, paragraph
+from glassraft.gui.scene import glyphs
+from glassraft.gui.scene.buttons import button
+from glassraft.gui.scene.rules import RULES
+from glassraft.gui.state.view_state import What
+from glassraft.learning import ui_strings
+from glassraft.learning.broken_rules import Rule
+from glassraft.learning.course import GAME, Chapter, Lesson
+from glassraft.learning.progress import Progress
+
+CARD: Final = (268.0, 104.0)
+GAP: Final = 12.0
+RIGHT: Final = 345.0
+"""So wide is the column beside the chapters at least."""
+
+WIDE: Final = 350.0
+"""In a narrower column a rule's name alone has room."""
+
+RULES_SHOWN: Final = 5
+ROW: Final = 33.0
+
+MOTION: Final = "motion"
+"""By which it is remembered whether one wants any."""
+
+FIGURE_2: Final = "figure 2"
+"""By which it is noted what one has seen of it."""
+
+
+class Opens(Protocol):
+    """What a click leads to."""
+
+    def go(self, what: What) -> None:
+        """Go there."""
+
+
+class StillPage:
+    """A page on which nothing moves, and whatever is clicked opens something."""
+
+    _opens: Opens
+
+    def choose(self, what: What) -> None:
+        """It opens."""
+        self._opens.go(what)
+
+    def advance(self, passed_s: float) -> bool:
+        """Nothing moves."""
+        return False
+
+
+class LearnPage(StillPage):
+    """What there is to learn, and how far one is."""
+
+    def __init__(
+        self,
+        chapters: Sequence[Chapter],
+        rules: Sequence[Rule],
+        progress: Progress,
+        opens: Opens,
+        *,
+        live: Collection[int] = (),
+        languages: Sequence[str] = (),
+    ) -> None:
+        """`live` lessons are there on real processes, too; `languages` are others than the one that is spoken."""
+        self._chapters, self._rules, self._progress = chapters, rules, progress
+        self._live, self._languages, self._opens = live, languages, opens
+
+    def header(self, sheet: Sheet) -> Picture:
+        """Beside the name, the ways out."""
+        buttons: list[tuple[What, str]] = [(("language", name), name) for name in self._languages]
+        buttons.append((("cluster",), sheet.say(ui_strings.MY_CLUSTER)))
+        buttons.append((("playground",), sheet.say(ui_strings.PLAYGROUND)))
+        return header(sheet, sheet.say(ui_strings.LEARN), buttons)
+
+    def body(self, sheet: Sheet) -> tuple[Picture, float]:
+        """Chapters on the left, all else on the right."""
+        theme, say, room = sheet.theme, sheet.say, sheet.width - 2 * EDGE
+        shapes: list[Shape] = [
+            Text("title", EDGE, 26, say(ui_strings.TITLE), theme.ink, "title"),
+            *paragraph(sheet, "about", EDGE, 56, say(ui_strings.ABOUT), room, colour=theme.muted),
+        ]
+        spots: list[Spot] = []
+        columns = max(1, int((room - RIGHT - 20) / (CARD[0] + GAP)))
+        left_edge = EDGE + columns * (CARD[0] + GAP) - GAP
+        y = top = 75 + height(sheet, say(ui_strings.ABOUT), room)
+        for chapter in self._chapters:
+            picture, y = self._chapter(sheet, chapter, Box(EDGE, y, left_edge, y), columns)
+            shapes += picture.shapes
+            spots += picture.spots
+        others = self._others(sheet, Box(left_edge + 32, top, sheet.width - EDGE, 0))
+        bottom = max(y, others[1]) + 10
+        return Picture((*shapes, *others[0].shapes), (*spots, *others[0].spots)), bottom
+
+    def _chapter(self, sheet: Sheet, chapter: Chapter, at: Box, columns: int) -> tuple[Picture, float]:
+        """Its title, how much of it is done, and a card a lesson; and where the next one begins."""
+        theme, say, key = sheet.theme, sheet.say, f"chapter {chapter.title}"
+        done = sum(self._is_done(lesson) for lesson in chapter.lessons)
+        minutes = sum(lesson.minutes for lesson in chapter.lessons if not self._is_done(lesson))
+        left = say(ui_strings.ALL_DONE)
+        if minutes:
+            left = say(ui_strings.SOME_DONE, done=done, count=len(chapter.lessons), minutes=minutes)
+        free = at.width - sheet.measure(chapter.title, "panel") - 12
+        shapes: list[Shape] = [
+            Text(key, at.x0, at.y0, chapter.title, theme.ink, "panel"),
+            Text(f"{key} done", at.x1, at.y0, left, theme.muted, "label", "e", free),
+        ]
+        spots: list[Spot] = []
+        top = at.y0 + 20
+        for place, lesson in enumerate(chapter.lessons):
+            x = at.x0 + place % columns * (CARD[0] + GAP)
+            y = top + place // columns * (CARD[1] + GAP)
+            box = Box(x, y, x + CARD[0], y + CARD[1])
+            shapes += self._card(sheet, lesson, box)
+            if lesson.number in self._live:
+                what, corner = ("live", lesson.number), Box(x + 8, box.y1 - 30, x + 66, box.y1 - 8)
+                ink = theme.ink if sheet.over == what else theme.live
+                middle = (corner.x0 + corner.x1) / 2, (corner.y0 + corner.y1) / 2
+                shapes.append(
+                    Text(f"live {lesson.number}", *middle, say(ui_strings.LIVE), ink, "strong", "center")
+                )
+                spots.append(Spot(what, corner))
+            spots.append(Spot(("lesson", lesson.number), box))
+        rows = math.ceil(len(chapter.lessons) / columns)
+        return Picture(tuple(shapes), tuple(spots)), top + rows * (CARD[1] + GAP) + 22
+
+    def _is_done(self, lesson: Lesson) -> bool:
+        return self._progress.is_done(f"lesson {lesson.number}")
+
+    def _card(self, sheet: Sheet, lesson: Lesson, box: Box) -> Iterator[Shape]:
+        """A lesson: its cluster small, its title, where the paper has it, and how far one is."""
+        theme, key = sheet.theme, f"lesson {lesson.number}"
+        begun = self._progress.step(key) and not self._is_done(lesson)
+        yield panel(sheet, key, box, is_marked=bool(begun), is_over=sheet.over == ("lesson", lesson.number))
+        yield from _ring(sheet, key, lesson, box.x0 + 42, box.y0 + 42)
+        for at, line in enumerate(wrap(lesson.title, "panel", CARD[0] - 96, sheet.measure)[:3]):
+            yield Text(f"{key} title {at}", box.x0 + 82, box.y0 + 28 + at * 18, line, theme.ink, "panel")
+        place = lesson.section.split(", ")[0]
+        about = f"{place} · {lesson.minutes} min" if place else f"{lesson.minutes} min"
+        yield Text(f"{key} place", box.x0 + 82, box.y1 - 20, about, theme.muted, "label")
+        if self._is_done(lesson):
+            x, y = box.x1 - 18, box.y1 - 20
+            yield Circle(f"{key} done", x, y, 8, theme.live, ground=theme.panel)
+            mark = glyphs.scaled(glyphs.TICK, 5)
+            yield Polygon(f"{key} tick", x, y, mark, theme.panel, ground=theme.live, layer=Layer.TOP)
+        elif begun:
+            yield Text(
+                f"{key} on",
+                box.x1 - 14,
+                box.y1 - 20,
+                sheet.say(ui_strings.GO_ON_THERE),
+                theme.ink,
+                "strong",
+                "e",
+            )
+
+    # What stands beside the chapters
+
+    def _others(self, sheet: Sheet, column: Box) -> tuple[Picture, float]:
+        shapes: list[Shape] = []
+        spots: list[Spot] = []
+        y = column.y0
+        for draw in (self._rules_panel, self._test, self._game, self._paper, self._teachers):
+            box = Box(column.x0, y, column.x1, y)
+            picture, y = draw(sheet, box)
+            shapes += picture.shapes
+            spots += picture.spots
+            y += 16
+        return Picture(tuple(shapes), tuple(spots)), y
+
+    def _rules_panel(self, sheet: Sheet, at: Box) -> tuple[Picture, float]:
+        theme, x, right = sheet.theme, at.x0 + 18, at.x1 - 18
+        shown = self._rules[:RULES_SHOWN]
+        bottom = at.y0 + 66 + len(shown) * ROW + 34
+        box = at._replace(y1=bottom)
+        count, say = len(self._rules), sheet.say
+        shapes: list[Shape] = [
+            panel(sheet, "rules", box),
+            Text("rules title", x, at.y0 + 24, say(ui_strings.BREAK), theme.ink, "panel"),
+            Text(
+                "rules count",
+                right,
+                at.y0 + 24,
+                say(ui_strings.RULES, count=count),
+                theme.muted,
+                "label",
+                "e",
+            ),
+            Text(
+                "rules about",
+                x,
+                at.y0 + 46,
+                say(ui_strings.BREAK_ABOUT),
+                theme.muted,
+                "label",
+                max_width=right - x,
+            ),
+        ]
+        spots: list[Spot] = []
+        y = at.y0 + 63
+        for rule in shown:
+            what, key, middle = ("rule", rule.name), f"rule {rule.name}", y + ROW / 2
+            ink = theme.muted if sheet.over == what else theme.ink
+            half = (right - x) * 0.56 if right - x >= WIDE else right - x - 62
+            breaks, left = rule.breaks if right - x >= WIDE else "", max(0.0, right - x - half - 72)
+            shapes += [
+                Line(f"{key} line", ((x, y), (right, y)), theme.border),
+                Text(key, x, middle, rule.title, ink, "label", max_width=half),
+                Text(f"{key} breaks", right - 62, middle, breaks, theme.muted, "label", "e", left),
+                Text(f"{key} length", right, middle, rule.length, theme.faint, "mono", "e"),
+            ]
+            spots.append(Spot(what, Box(x - 8, y, right + 8, y + ROW)))
+            y += ROW
+        ink = theme.muted if sheet.over == ("rules",) else theme.ink
+        shapes.append(Text("rules all", x, y + 16, say(ui_strings.ALL_RULES, count=count), ink, "strong"))
+        spots.append(Spot(("rules",), Box(x - 8, y + 2, x + 80, y + 30)))
+        return Picture(tuple(shapes), tuple(spots)), bottom
+
+    def _test(self, sheet: Sheet, at: Box) -> tuple[Picture, float]:
+        say, best = sheet.say, self._progress.best("quiz")
+        right = say(ui_strings.TEST_SIZE) if best is None else say(ui_strings.TEST_BEST, best=f"{best:g}")
+        buttons: list[tuple[What, str]] = [(("quiz",), ui_strings.BEGIN)]
+        return _invitation(sheet, at, ui_strings.TEST, right, say(ui_strings.TEST_ABOUT), buttons)
+
+    def _game(self, sheet: Sheet, at: Box) -> tuple[Picture, float]:
+        games = (ui_strings.BEAT_SAFETY, ui_strings.BEAT_LIVENESS, ui_strings.BEAT_BROKEN)
+        buttons: list[tuple[What, str]] = [(("game", part), name) for part, name in enumerate(games, start=1)]
+        bests = [self._progress.best(f"{GAME} {part}") for part in range(1, len(games) + 1)]
+        told = " · ".join("-" if best is None else f"{best:g}" for best in bests)
+        right = sheet.say(ui_strings.BEAT_BEST, moves=told) if any(best is not None for best in bests) else ""
+        return _invitation(sheet, at, ui_strings.BEAT, right, sheet.say(ui_strings.BEAT_ABOUT), buttons)
+
+    def _paper(self, sheet: Sheet, at: Box) -> tuple[Picture, float]:
+        say, seen = sheet.say, self._progress.seen(FIGURE_2)
+        left = [rule.words for rule in RULES if rule.name not in seen]
+        about = say(ui_strings.PAPER_ABOUT)
+        if seen and left:
+            about = say(ui_strings.PAPER_SEEN, count=len(RULES), seen=len(seen), next=left[0])
+        return _invitation(sheet, at, ui_strings.PAPER, "", about, [(("paper",), ui_strings.OPEN)])
+
+    def _teachers(self, sheet: Sheet, at: Box) -> tuple[Picture, float]:
+        motion = ui_strings.MOVING if self._progress.chosen(MOTION) else ui_strings.STILL
+        buttons: list[tuple[What, str]] = [
+            (("large",), ui_strings.LARGE),
+            (("plan",), ui_strings.PLAN),
+            (("motion",), motion),
+        ]
+        return _invitation(sheet, at, ui_strings.TEACHERS, "", sheet.say(ui_strings.TEACHERS_ABOUT), buttons)
+
+
+def _invitation(
+    sheet: Sheet, at: Box, title: str, right: str, about: str, buttons: Sequence[tuple[What, str]]
+) -> tuple[Picture, float]:
+    """A panel with a few words and something to begin."""
+    theme, x, room = sheet.theme, at.x0 + 18, at.width - 36
+    y = at.y0 + 44 + height(sheet, about, room, "label")
+    texts = [sheet.say(name) for _, name in buttons]
+    places = _rows(x, y, room, [max(92.0, sheet.measure(text, "strong") + 32) for text in texts])
+    box = at._replace(y1=places[-1].y1 + 16)
+    shapes: list[Shape] = [
+        panel(sheet, title, box),
+        Text(f"{title} title", x, at.y0 + 24, sheet.say(title), theme.ink, "panel"),
+        Text(f"{title} right", at.x1 - 18, at.y0 + 24, right, theme.muted, "label", "e"),
+        *paragraph(sheet, f"{title} about", x, at.y0 + 48, about, room, "label", theme.muted),
+    ]
+    spots = []
+    for number, ((what, _), text, place) in enumerate(zip(buttons, texts, places, strict=True)):
+        key, is_over, is_dark = f"{title} {number}", sheet.over == what, len(buttons) == 1
+        shapes += button(theme, key, text, place, ground=theme.panel, is_over=is_over, is_dark=is_dark)
+        spots.append(Spot(what, place))
+    return Picture(tuple(shapes), tuple(spots)), box.y1
+
+
+def _rows(x: float, y: float, room: float, widths: Sequence[float]) -> list[Box]:
+    """Places for buttons beside each other, the next row below where there is no more room."""
+    places: list[Box] = []
+    left = x
+    for width in widths:
+        if places and left + width > x + room:
+            left, y = x, y + 38
+        places.append(Box(left, y, left + width, y + 30))
+        left += width + 8
+    return places
+
+
+def _ring(sheet: Sheet, key: str, lesson: Lesson, x: float, y: float) -> Iterator[Shape]:
+    """The nodes of its first cluster; the term of some is the next one's."""
+    theme = sheet.theme
+    count = int(next((word for word in lesson.parts[0].scene[0].split()[1:] if word.isdecimal()), "3"))
+    for at in range(count):
+        angle = 2 * math.pi * at / count
+        term = lesson.number + (at * 2 >= count)
+        place = x + 23 * math.sin(angle), y - 23 * math.cos(angle)
+        size = 7.0 if count <= 5 else 5.5
+        yield Circle(
+            f"{key} node {at}", *place, size, theme.tint(term, 0.25), theme.term(term), 2, ground=theme.panel
+        )

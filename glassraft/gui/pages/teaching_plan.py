@@ -1,0 +1,109 @@
+"""A plan for a teacher: what to play, what to ask besides, what people answer, and what to reply.
+
+It is the table of docs/lessons.md, so that who reads the manual and who stands in a class have the same.
+"""
+
+import re
+from collections.abc import Iterator, Sequence
+from pathlib import Path
+from typing import Final, NamedTuple
+
+from glassraft.errors import GlassraftError
+from glassraft.gui.drawing.layout import Box
+from glassraft.gui.drawing.shapes import Picture, Shape, Spot, Text
+from glassraft.gui.pages.context import EDGE, Sheet, header, height, panel, paragraph
+from glassraft.gui.pages.home import Opens, StillPage
+from glassraft.gui.scene.buttons import button
+from glassraft.learning import ui_strings
+
+LINK: Final = re.compile(r"\[([^]]*)\]\(([^)]*)\)")
+NUMBER: Final = re.compile(r"\[(\d+)\]")
+WIDEST: Final = 1000.0
+MINUTES: Final = 110.0
+
+
+class Act(NamedTuple):
+    """A part of the session: when, which lesson (0 for none), what to ask, what to expect, and what to reply."""
+
+    minutes: str
+    lesson: int
+    part: str
+    """How much of the lesson, such as "first part"; "" for all of it."""
+    ask: str
+    expect: str
+    reply: str
+
+    @property
+    def texts(self) -> Sequence[tuple[str, str]]:
+        """What is read, from top to bottom, each with its font."""
+        return (self.ask, "lesson strong"), (f"“{self.expect}”", "lesson"), (self.reply, "lesson")
+
+
+def read_plan(file: Path) -> Sequence[Act]:
+    """The table whose first column says the minutes. Raises GlassraftError where there is none."""
+    try:
+        lines = file.read_text(encoding="utf-8").splitlines()
+    except OSError as error:
+        raise GlassraftError(
+            f"the plan is in docs/lessons.md, which is not here: {error.strerror}"
+        ) from error
+    at = next((at for at, line in enumerate(lines) if line.startswith("| minutes |")), len(lines))
+    acts = []
+    for line in lines[at + 2 :]:
+        if not line.startswith("|"):
+            break
+        minutes, lesson, *texts = [cell.strip() for cell in line.strip("|").split("|")]
+        number = NUMBER.search(lesson)
+        part = LINK.sub("", lesson).strip(", ") if number else ""
+        said = [LINK.sub(r"\1", text) for text in texts]
+        acts.append(Act(minutes, int(number[1]) if number else 0, part, *said))
+    if not acts:
+        raise GlassraftError(f"{file} has no plan")
+    return acts
+
+
+class PlanPage(StillPage):
+    """The session, from top to bottom."""
+
+    def __init__(self, acts: Sequence[Act], opens: Opens) -> None:
+        self._acts, self._opens = acts, opens
+
+    def header(self, sheet: Sheet) -> Picture:
+        """The way back."""
+        return header(sheet, f"{sheet.say(ui_strings.LEARN)}  /  {sheet.say(ui_strings.PLAN)}", ())
+
+    def body(self, sheet: Sheet) -> tuple[Picture, float]:
+        """A panel a part."""
+        shapes: list[Shape] = [Text("title", EDGE, 26, sheet.say(ui_strings.PLAN), sheet.theme.ink, "title")]
+        spots: list[Spot] = []
+        right = min(sheet.width - EDGE, EDGE + WIDEST)
+        y = 62.0
+        for at, act in enumerate(self._acts):
+            box = Box(EDGE, y, right, y + self._height(sheet, act, right - EDGE))
+            shapes.append(panel(sheet, f"act {at}", box))
+            shapes += self._texts(sheet, at, act, box)
+            if act.lesson:
+                what = ("lesson", act.lesson)
+                place = Box(box.x0 + 18, box.y0 + 44, box.x0 + MINUTES + 4, box.y0 + 74)
+                name = sheet.say(ui_strings.LESSON, number=act.lesson)
+                is_over = sheet.over == what
+                shapes += button(
+                    sheet.theme, f"open {at}", name, place, ground=sheet.theme.panel, is_over=is_over
+                )
+                spots.append(Spot(what, place))
+            y = box.y1 + 12
+        return Picture(tuple(shapes), tuple(spots)), y + 20
+
+    def _texts(self, sheet: Sheet, at: int, act: Act, box: Box) -> Iterator[Shape]:
+        theme, x = sheet.theme, box.x0 + 18 + MINUTES
+        room, y = box.x1 - 18 - x, box.y0 + 24
+        yield Text(f"minutes {at}", box.x0 + 18, y, f"{act.minutes} min", theme.muted, "label")
+        yield Text(f"part {at}", box.x0 + 18, box.y0 + 88, act.part, theme.muted, "label")
+        inks = {"ask": theme.ink, "expect": theme.muted, "reply": theme.ink}
+        for (key, ink), (text, font) in zip(inks.items(), act.texts, strict=True):
+            yield from paragraph(sheet, f"{key} {at}", x, y, text, room, font, ink)
+            y += height(sheet, text, room, font) + 4
+
+    def _height(self, sheet: Sheet, act: Act, width: float) -> float:
+        room = width - 36 - MINUTES
+        return max(88.0, 30 + sum(height(sheet, text, room, font) + 4 for text, font in act.texts))

@@ -1,0 +1,39 @@
+"""The scene: what is known and the time, to the shapes of each panel. Pure; no tkinter.
+
+A file a panel; glyphs.py has the figures they share. Each has one function from a `Stage` to a
+`Picture`. Next: painters.py, which paints pictures.
+"""
+
+from collections.abc import Callable, Mapping
+
+from glassraft.gui.drawing.shapes import Layer, Picture, Rect
+from glassraft.gui.scene import cluster, header, history_tree, logs, tabs, timeline
+from glassraft.gui.scene.context import Stage
+
+
+def _time(stage: Stage) -> Picture:
+    """Where time stands still, the runs of a playground."""
+    return timeline.picture(stage) if stage.here is None else history_tree.picture(stage, stage.here)
+
+
+PANELS: Mapping[str, Callable[[Stage], Picture]] = {
+    "header": header.picture,
+    "cluster": cluster.picture,
+    "logs": logs.picture,
+    "tabs": tabs.picture,
+    "time": _time,
+}
+"""Each panel's drawing, by the panel's name in layout.PANELS."""
+
+
+def framed(name: str, stage: Stage) -> Picture:
+    """A panel's picture with its frame."""
+    picture, theme = PANELS[name](stage), stage.theme
+    if name == "header":
+        return picture
+    size = stage.width, stage.height
+    frame = Rect("frame", 0, 0, *size, theme.panel, theme.border, 1, 5, theme.window, Layer.GROUND)
+    return Picture((frame, *picture.shapes), picture.spots)
+
+
+__all__ = ["PANELS", "Stage", "framed"]

@@ -1,0 +1,144 @@
+"""The messages of a playground: each waits on its way until somebody lets it arrive."""
+
+import math
+from collections import Counter
+from collections.abc import Iterator, Sequence
+from itertools import count
+from typing import TYPE_CHECKING
+
+from glassraft.gui.drawing.layout import Box, Ring
+from glassraft.gui.drawing.shapes import Circle, Layer, Picture, Shape, Spot
+from glassraft.gui.narration.phrases import entries
+from glassraft.gui.scene import messages
+from glassraft.gui.scene.context import Stage
+from glassraft.gui.state.model import Model
+from glassraft.gui.state.traffic import Glide
+
+if TYPE_CHECKING:
+    from glassraft.playground.history_tree import Waiting
+
+SHARES = (0.44, 0.3, 0.58, 0.72, 0.17, 0.37, 0.51, 0.65, 0.24, 0.81)
+"""So much of its way a message may have behind it; the first place at which it covers no other."""
+
+APART = 27.0
+REACH = 13.0
+
+
+def places(stage: Stage, ring: Ring) -> "Iterator[tuple[int, Waiting, float, float]]":
+    """Each with its place in the row of all, and where it is drawn; it stays there as long as it waits."""
+    waiting = stage.here.waiting if stage.here else ()
+    copies: Counter[str] = Counter()
+    keys = []
+    for each in waiting:
+        copies[each.id] += 1
+        keys.append((each.id, copies[each.id]))
+    kept = stage.view.waits_at
+    for key in kept.keys() - set(keys):
+        del kept[key]
+    taken: list[tuple[float, float]] = []
+    hiding = messages.what_hides(stage, ring)
+    for key, at, each in sorted(
+        zip(keys, count(), waiting, strict=False), key=lambda row: row[0] not in kept
+    ):
+        way = messages.ends(ring, each.sender, each.receiver)
+        if way is None:
+            continue
+        if key not in kept or any(box.holds(*messages.along(way, kept[key])) for box in hiding):
+            kept[key] = _best(way, taken, hiding)
+        taken.append(messages.along(way, kept[key]))
+        yield at, each, *taken[-1]
+
+
+def _best(way: messages.Ends, taken: list[tuple[float, float]], hiding: Sequence[Box]) -> float:
+    """The first place on its way with enough room around it, or that with the most."""
+    places = [messages.along(way, share) for share in SHARES]
+    rooms = [0.0 if any(box.holds(*place) for box in hiding) else _room(place, taken) for place in places]
+    at = next((at for at, room in enumerate(rooms) if room >= APART), rooms.index(max(rooms)))
+    return SHARES[at]
+
+
+def _room(place: tuple[float, float], taken: list[tuple[float, float]]) -> float:
+    """How far the nearest other message is."""
+    return min((math.dist(place, other) for other in taken), default=math.inf)
+
+
+def picture(stage: Stage, ring: Ring) -> Picture:
+    """The messages, each of which can be clicked; one that was put aside is in a ring."""
+    shapes: list[Shape] = []
+    spots: list[Spot] = []
+    for at, each, x, y in places(stage, ring):
+        if stage.view.eyes not in (None, each.sender):
+            continue  # a node knows only of what it sent itself
+        spots.append(Spot(("message", at), Box(x - REACH, y - REACH, x + REACH, y + REACH)))
+        flight = stage.model.fold.messages.get(each.id)
+        if flight is None:
+            continue
+        glide = Glide(flight, 0.0, flight.fields.get("count", 0))
+        shapes += messages.glyph(stage.theme, glide, x, y, f"w {at}")
+        if each.is_aside or stage.view.over == ("message", at):
+            colour = stage.theme.muted if each.is_aside else stage.theme.ink
+            shapes.append(Circle(f"w {at} ring", x, y, 17, "", colour, 1.5, (4.0, 3.0), layer=Layer.MESSAGES))
+    return Picture(tuple(shapes), tuple(spots))
+
+
+def hint(stage: Stage, what: str, at: int) -> str:
+    """What a click does there."""
+    if what == "timer":
+        return f"click: {timer(stage.model, at)}"
+    assert stage.here is not None
+    return words(stage.model, stage.here.waiting[at])
+
+
+def timer(model: Model, id: int) -> str:
+    """What comes of it when a node's timer runs out."""
+    if model.node(id).role == "leader":
+        return f"n{id} sends a heartbeat"
+    return f"n{id}'s election timer runs out; each heartbeat restarts it"
+
+
+def arguments(model: Model, message: "Waiting") -> str:
+    """What a message carries, by the names of the paper's Figure 2."""
+    flight = model.fold.messages.get(message.id)
+    if flight is None:
+        return ""
+    said: dict[str, object] = {"term": flight.term}
+    for field, (term_name, index_name) in _POSITIONS.items():
+        if field in flight.fields:
+            said[index_name], said[term_name] = flight.fields[field][1], flight.fields[field][0]
+    for field, name in _NAMES.items():
+        if field in flight.fields:
+            value = flight.fields[field]
+            said[name] = str(value).lower() if isinstance(value, bool) else value
+    return ", ".join(f"{name} {value}" for name, value in said.items())
+
+
+_POSITIONS = {"last": ("lastLogTerm", "lastLogIndex"), "prev": ("prevLogTerm", "prevLogIndex")}
+_NAMES = {"count": "entries", "commit": "leaderCommit", "granted": "voteGranted", "success": "success"}
+"""The events' names of arguments, and the paper's."""
+
+
+def words(model: Model, message: "Waiting") -> str:
+    """What it says: "AppendEntries n1 → n3: entry 3 of term 4, after 2 of term 2"."""
+    flight = model.fold.messages.get(message.id)
+    fields = {} if flight is None else flight.fields
+    term = 0 if flight is None else flight.term
+    said = f"term {term}"
+    match message.kind:
+        case "RequestVote":
+            asks = "would stand in" if fields.get("pre_vote") else "stands in"
+            said = f"{asks} term {term}, its log ends at {_position(fields['last'])}"
+        case "RequestVoteReply":
+            said = f"{'granted' if fields['granted'] else 'refused'} in term {term}"
+        case "AppendEntries" if fields["count"]:
+            first, last = fields["first"], fields["first"] + fields["count"] - 1
+            said = f"{entries(first, last)}, after {_position(fields['prev'])}"
+        case "AppendEntries":
+            said = f"heartbeat of term {term}, committed up to {fields['commit']}"
+        case "AppendEntriesReply":
+            said = f"agrees up to {fields['match']}" if fields["success"] else "refused"
+    return f"{message.kind} n{message.sender} → n{message.receiver}: {said}"
+
+
+def _position(position: list[int]) -> str:
+    term, index = position
+    return f"{index} of term {term}" if index else "the beginning"

@@ -1,0 +1,64 @@
+"""What is laid over the window: the keys or the invariants, a long list in two columns; and lines of source."""
+
+import math
+from collections.abc import Collection, Sequence
+from typing import Final
+
+from glassraft.gui.drawing.shapes import Measure, Picture, Rect, Shape, Text
+from glassraft.gui.scene.context import Stage
+
+ROW = 22.0
+WIDTH = 400.0
+MOST_ROWS = 16
+"""Of a column."""
+
+WORDS = 96.0
+"""Where they begin, behind the keys."""
+
+
+LINE: Final = 17.0
+
+
+def source_size(title: str, lines: Sequence[str], measure: Measure) -> tuple[float, float]:
+    """How much room lines of source take."""
+    widest = max(measure(line, "mono") for line in lines)
+    return max(measure(title, "panel"), widest) + 44, 52 + len(lines) * LINE
+
+
+def source(stage: Stage, title: str, lines: Sequence[str]) -> Picture:
+    """Lines of source, under where they stand."""
+    shapes: list[Shape] = [Text("title", 22, 24, title, stage.theme.ink, "panel")]
+    for row, line in enumerate(lines):
+        ink = stage.theme.muted if line.lstrip().startswith(('"""', "#")) else stage.theme.ink
+        shapes.append(Text(f"line {row}", 22, 52 + row * LINE, line, ink, "mono"))
+    return Picture(tuple(shapes))
+
+
+def size(rows: Sequence[tuple[str, str]], measure: Measure) -> tuple[float, float]:
+    """The list's width and height."""
+    columns = math.ceil(len(rows) / MOST_ROWS)
+    return columns * _column(rows, measure), 62 + math.ceil(len(rows) / columns) * ROW
+
+
+def _column(rows: Sequence[tuple[str, str]], measure: Measure) -> float:
+    """How wide a column is."""
+    return max(WIDTH, WORDS + max(measure(words, "body") for _, words in rows) + 24)
+
+
+def picture(
+    stage: Stage, title: str, keys: Sequence[tuple[str, str]], alarms: Collection[str] = ()
+) -> Picture:
+    """Every key with what it does, or whatever else comes in such pairs; `alarms` are words that must be seen."""
+    shapes: list[Shape] = [Text("title", 22, 26, title, stage.theme.ink, "panel")]
+    column = math.ceil(len(keys) / math.ceil(len(keys) / MOST_ROWS))
+    for row, (key, words) in enumerate(keys):
+        x = row // column * _column(keys, stage.measure)
+        y = 60 + row % column * ROW
+        width = max(26.0, stage.measure(key, "mono") + 14)
+        shapes.append(
+            Rect(f"key {row} cap", x + 22, y - 9, x + 22 + width, y + 9, stage.theme.halo, radius=4)
+        )
+        shapes.append(Text(f"key {row}", x + 22 + width / 2, y, key, stage.theme.ink, "mono", "center"))
+        colour = stage.theme.alarm if words in alarms else stage.theme.ink
+        shapes.append(Text(f"key {row} words", x + WORDS, y, words, colour, "body"))
+    return Picture(tuple(shapes))

@@ -1,0 +1,217 @@
+"""The runs of a playground, as a tree: what was done in the past has begun a branch, and none is lost.
+
+A run is a line from left to right, a step after the other; who leads, dies or returns is written above. The run
+that one stands in is dark, with a mark at the step that is shown.
+"""
+
+import math
+from collections.abc import Iterator, Sequence
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from glassraft.gui.drawing.layout import Box
+from glassraft.gui.drawing.shapes import Circle, Layer, Line, Picture, Polygon, Rect, Shape, Spot, Text
+from glassraft.gui.scene import glyphs
+from glassraft.gui.scene.context import Stage
+from glassraft.playground.goal import progress
+from glassraft.playground.history_tree import runs
+
+if TYPE_CHECKING:
+    from glassraft.playground.history_tree import Step
+
+LEFT, RIGHT, TOP = 36.0, 36.0, 40.0
+PITCH: Final = 46.0
+"""From one run down to the next, where there is room."""
+
+TIGHT: Final = 26.0
+"""Closer they are not: of more runs, those around the one that is shown are drawn."""
+
+WIDEST_STEP: Final = 58.0
+LEAST_NAMES: Final = 90.0
+MOST_NAMES: Final = 260.0
+"""So much room behind the longest run is for the names of runs."""
+
+BEND: Final = 12
+"""Of so many strokes is the bend by which a run leaves another."""
+
+REACH: Final = 9.0
+"""So near to a step the pointer means it."""
+
+
+class Mark(NamedTuple):
+    """What a step is known by: a few words, and the term of who leads from then on, or 0."""
+
+    words: str
+    term: int = 0
+
+
+def picture(stage: Stage, here: "Step") -> Picture:
+    """The panel of runs."""
+    rows = runs(here.path[0])
+    on_path = {step.serial for step in here.path}
+    current = next(at for at, row in enumerate(rows) if here in row.steps)
+    fits = max(1, int((stage.height - TOP - 14) / TIGHT))
+    first = max(0, min(current - fits // 2 + stage.view.runs_down, len(rows) - fits))
+    shown = range(first, min(len(rows), first + fits))
+    pitch = min(PITCH, (stage.height - TOP - 14) / len(shown))
+    deepest = max(len(row.steps[-1].path) for row in rows) - 1
+    names = max(stage.measure(row.steps[0].name, "label") for row in rows) + 18
+    room = stage.width - LEFT - RIGHT - min(MOST_NAMES, max(LEAST_NAMES, names))
+    step_px = min(WIDEST_STEP, room / max(1, deepest))
+    count = f"{len(rows)} runs" if len(rows) > 1 else ""
+    if fits < len(rows):
+        count = f"runs {first + 1} to {first + fits} of {len(rows)}: the wheel shows more"
+    title = _title(stage, here, count)
+    shapes, spots = list(title.shapes), list(title.spots)
+    for at in shown:
+        y = TOP + (at - first + 0.62) * pitch
+        parent = TOP + (rows[at].parent - first + 0.62) * pitch
+        run = _Run(stage, rows[at].steps, y, step_px, on_path)
+        shapes += run.line(parent if rows[at].parent >= first else None)
+        shapes += run.steps_and_words(here)
+        spots += run.spots()
+    return Picture(tuple(shapes), tuple(spots))
+
+
+CONTROLS: Final = ((",", "◀"), (".", "▶"), (" ", "Next message"), ("f", "All messages"), ("g", "Lose them"))
+"""What can be clicked above the runs, by its key."""
+
+
+def _title(stage: Stage, here: "Step", count: str) -> Picture:
+    """What can be done, and how far one is from what a lesson asks for."""
+    theme = stage.theme
+    shapes: list[Shape] = [Text("title", 20, 22, "Runs", theme.ink, "panel")]
+    spots, x = [], 70.0
+    for key, words in CONTROLS:
+        box = Box(x, 9, x + stage.measure(words, "strong") + 18, 35)
+        fill = theme.halo if stage.view.over == ("key", key) else theme.panel
+        shapes.append(Rect(f"control {key}", *box, fill=fill, outline=theme.border, width=1, radius=5))
+        middle = (box.x0 + box.x1) / 2
+        shapes.append(
+            Text(f"control {key} text", middle, 22, words, theme.ink, "strong", "center", layer=Layer.TOP)
+        )
+        spots.append(Spot(("key", key), box))
+        x = box.x1 + 6
+    room = stage.width - x - stage.measure(count, "label") - 50
+    asked = progress(here)
+    if asked is None:
+        hint, colour, font = "what you do in the past begins a branch; none is lost", theme.muted, "label"
+    else:
+        hint, colour, font = asked.words, theme.live if asked.is_over else theme.ink, "strong"
+    shapes.append(Text("runs hint", x + 10, 22, hint, colour, font, max_width=room))
+    shapes.append(Text("runs count", stage.width - 24, 22, count, theme.muted, "label", "e"))
+    return Picture(tuple(shapes), tuple(spots))
+
+
+SAID: Final = {
+    "crash": "killed",
+    "unplug": "lost power",
+    "restart": "returns",
+    "pause": "paused",
+    "cut": "cut off",
+}
+"""What became of the nodes that a line names."""
+
+
+def mark(step: "Step") -> Mark | None:
+    """What is worth a word: a new leader, a node that comes or goes."""
+    for event in reversed(step.events):
+        if event["event"] == "role" and event["role"] == "leader":
+            return Mark(f"n{event['node']} leads", event["term"])
+    done = [line.partition("#")[0].strip().partition(" ") for line in step.line.splitlines()]
+    word = next((word for word, _, _ in done if word in SAID), "")
+    if not word or step.before is None:
+        return None
+    whom = [rest for each, _, rest in done if each == word]
+    return Mark(_links_cut(whom) if word == "cut" else f"{' '.join(whom)} {SAID[word]}")
+
+
+def _links_cut(links: Sequence[str]) -> str:
+    """ "n1 n2 cut off" for all links between those two and the others."""
+    if len(links) == 1:
+        return f"{links[0]} cut" if "|" in links[0] or "->" in links[0] else f"{links[0]} cut off"
+    ends = [link.replace("->", "|").partition("|") for link in links]
+    apart, others = ({end[side].strip(): None for end in ends} for side in (0, 2))
+    is_group = len(apart) * len(others) == len(links)
+    return f"{' '.join(apart)} cut off" if is_group else f"{len(links)} links cut"
+
+
+class _Run:
+    """One row."""
+
+    def __init__(
+        self, stage: Stage, steps: "Sequence[Step]", y: float, step_px: float, on_path: set[int]
+    ) -> None:
+        self._stage, self._steps, self._y, self._px = stage, steps, round(y), step_px
+        self._first = len(steps[0].path) - 1
+        self._done = sum(step.serial in on_path for step in steps)
+        """How many of them lead to what is shown."""
+
+    def _x(self, at: int) -> float:
+        return round(LEFT + (self._first + at) * self._px)
+
+    def line(self, parent_y: float | None) -> Iterator[Shape]:
+        """From where it left the other run; dark as far as one has come."""
+        theme, y, key = self._stage.theme, self._y, f"run {self._steps[0].serial}"
+        last = len(self._steps) - 1
+        if self._first:
+            x0, colour = self._x(-1), theme.ink if self._done else theme.timer
+            top = TOP if parent_y is None else parent_y
+            points = tuple(
+                (
+                    x0 + (self._x(0) - x0) * at / BEND,
+                    top + (y - top) * (1 - math.cos(math.pi * at / BEND)) / 2,
+                )
+                for at in range(BEND + 1)
+            )
+            yield Line(f"{key} leaves", points, colour, 3 if self._done else 2)
+        if last:
+            yield Line(f"{key} all", ((self._x(0), y), (self._x(last), y)), theme.timer, 2)
+        if self._done > 1:
+            yield Line(f"{key} done", ((self._x(0), y), (self._x(self._done - 1), y)), theme.ink, 3)
+
+    def steps_and_words(self, here: "Step") -> Iterator[Shape]:
+        """A dot a step, larger where something took a turn; the words where they have room."""
+        stage, theme, y = self._stage, self._stage.theme, self._y
+        free = 6.0
+        stands = next((at for at, step in enumerate(self._steps) if step is here), None)
+        for at, step in enumerate(self._steps):
+            x, key, told = self._x(at), f"step {step.serial}", mark(step)
+            is_over = stage.view.over == ("step", step.serial)
+            colour = theme.ink if at < self._done or is_over else theme.timer
+            if told and told.term:
+                yield Circle(key, x, y, 6, theme.term(told.term), theme.panel, 1.5, layer=Layer.NODES)
+            elif told:
+                yield Polygon(key, x, y, glyphs.scaled(glyphs.CROSS, 5.5), fill=colour, layer=Layer.NODES)
+            elif self._px >= 7 or is_over:
+                yield Circle(key, x, y, 3 if not is_over else 5, fill=colour, layer=Layer.NODES)
+            if step is here:
+                yield Polygon("here", x, y - 12, ((-6, -5), (6, -5), (0, 4)), fill=theme.ink, layer=Layer.TOP)
+            if told is None:
+                continue
+            width = stage.measure(told.words, "label")
+            left = max(6.0, x - width / 2)
+            if stands is not None:  # beside the mark of where one stands
+                middle = self._x(stands)
+                left = min(left, middle - 10 - width) if at < stands else max(left, middle + 10)
+            if left >= free:
+                yield Text(f"{key} words", left, y - 14, told.words, theme.muted, "label")
+                free = left + width + 8
+        name = self._steps[0].name
+        if name:
+            x = self._x(len(self._steps) - 1) + 12
+            yield Text(
+                f"run {self._steps[0].serial} name",
+                x,
+                y,
+                name,
+                theme.ink,
+                "label",
+                max_width=stage.width - x - 12,
+            )
+
+    def spots(self) -> Iterator[Spot]:
+        """A click goes to a step."""
+        reach = max(2.0, min(REACH, self._px / 2))
+        for at, step in enumerate(self._steps):
+            x = self._x(at)
+            yield Spot(("step", step.serial), Box(x - reach, self._y - 12, x + reach, self._y + 12))

@@ -1,0 +1,98 @@
+"""The jobs: how many are in each state, how fast they come and go, and the newest of them."""
+
+from collections.abc import Iterator, Sequence
+
+from glassraft.gui.drawing.layout import Box
+from glassraft.gui.drawing.shapes import Line, Picture, Shape, Spot, Text
+from glassraft.gui.scene import playground_jobs
+from glassraft.gui.scene.context import Stage
+from glassraft.gui.state.metrics import FINISHED, RecentJob, duration
+
+SHOWN = ("ready", "running", "scheduled", "succeeded", "dead")
+RARE = ("waiting", "cancelled")
+ROOMY = 76
+"""A column of counts needs so much."""
+
+ROW = 22.0
+TOP = 41.0
+
+
+def picture(stage: Stage) -> Picture:
+    """The counts above, the newest jobs below. Each can be clicked, to ask why it waits."""
+    if stage.here is not None:
+        return Picture((*_counts(stage), *playground_jobs.shapes(stage, TOP + 64)))
+    shown = _shown(stage)
+    tops = [TOP + 64 + row * ROW for row in range(len(shown))]
+    spots = [
+        Spot(("job", job.id), Box(8, top, stage.width - 8, top + ROW))
+        for job, top in zip(shown, tops, strict=True)
+    ]
+    return Picture((*_counts(stage), *_newest(stage, shown)), tuple(spots))
+
+
+def _counts(stage: Stage) -> Iterator[Shape]:
+    counts, theme = stage.model.measures.by_state(), stage.theme
+    states = SHOWN + tuple(state for state in RARE if counts.get(state))
+    submitted, finished = stage.model.measures.rates(stage.model.now)
+    columns = [(state, f"{counts.get(state, 0):,}") for state in states]
+    if stage.width / (len(columns) + 2) > ROOMY:
+        columns += [("submitted/s", rate(submitted)), ("finished/s", rate(finished))]
+    step = (stage.width - 32) / len(columns)
+    for at, (label, number) in enumerate(columns):
+        x = 16 + at * step
+        colour = theme.ink if number not in ("0", "0.0") else theme.faint
+        font = "count" if len(number) < 7 else "value"
+        yield Text(f"count {at}", x, TOP + 21, number, colour, font, max_width=step - 6)
+        yield Text(f"count {at} label", x, TOP + 42, label, theme.muted, "label", max_width=step - 4)
+    y = TOP + 60
+    yield Line("jobs rule", ((16, y), (stage.width - 16, y)), theme.border)
+
+
+def _newest(stage: Stage, shown: Sequence[RecentJob]) -> Iterator[Shape]:
+    theme, top = stage.theme, TOP + 64
+    if not shown:
+        words = "no jobs yet: submit some with the button above, or with python jobs.py submit"
+        yield Text("jobs empty", 16, top + 18, words, theme.muted, "body", max_width=stage.width - 32)
+    task_at = 30 + max((stage.measure(job.id, "mono") for job in shown), default=0.0)
+    state_at = min(task_at + 184, stage.width - 190)
+    for row, job in enumerate(shown):
+        y, key = top + ROW / 2 + row * ROW, f"job {row}"
+        yield Text(f"{key} id", 16, y, job.id, theme.ink, "mono")
+        room = state_at - task_at - 14
+        yield Text(f"{key} task", task_at, y, job.task or "…", theme.ink, "body", max_width=room)
+        strong = job.state in ("running", "dead")
+        yield Text(
+            f"{key} state",
+            state_at,
+            y,
+            job.state,
+            theme.ink if strong else theme.muted,
+            "strong" if strong else "body",
+        )
+        yield Text(f"{key} time", stage.width - 17, y, _when(stage, job), theme.muted, "label", "e")
+
+
+def _shown(stage: Stage) -> Sequence[RecentJob]:
+    """Those in sight."""
+    first = min(stage.view.jobs_down, most_down(stage))
+    return stage.model.measures.newest()[first : first + _fits(stage)]
+
+
+def _fits(stage: Stage) -> int:
+    return max(1, int((stage.height - TOP - 68) / ROW))
+
+
+def most_down(stage: Stage) -> int:
+    """How far the list can be scrolled down: until the oldest that is known is in sight."""
+    return max(0, len(stage.model.measures.jobs) - _fits(stage))
+
+
+def _when(stage: Stage, job: RecentJob) -> str:
+    if job.state in FINISHED and job.submitted is not None and job.ended is not None:
+        return f"after {duration(job.ended - job.submitted)}"
+    return f"for {duration(max(0.0, stage.model.now - job.changed))}" if stage.offer.live else ""
+
+
+def rate(value: float) -> str:
+    """A number a second, no more exact than it is steady."""
+    return f"{value:,.0f}" if value >= 10 or value == 0 else f"{value:.1f}"

@@ -1,0 +1,174 @@
+"""The tab of a lesson: what is said and asked, the answers to choose from, and the way on, always in one place."""
+
+import math
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, Final, NamedTuple
+
+from glassraft.gui.drawing.layout import Box
+from glassraft.gui.drawing.shapes import Circle, Layer, Picture, Polygon, Rect, Shape, Spot, Text, wrap
+from glassraft.gui.scene import glyphs
+from glassraft.gui.scene.buttons import button
+from glassraft.gui.scene.context import Stage
+from glassraft.learning import ui_strings
+
+if TYPE_CHECKING:
+    from glassraft.learning.runner import Way
+
+TOP: Final = 56.0
+EDGE: Final = 16.0
+BUTTONS: Final = 44.0
+"""Above the panel's lower edge they begin."""
+
+MOST_DOTS: Final = 24
+
+
+class Type(NamedTuple):
+    """How large a lesson is set: its fonts, and from one line, or answer, to the next."""
+
+    plain: str
+    strong: str
+    line: float
+    row: float
+
+
+SIZES: Final = (Type("lesson", "lesson strong", 20.0, 28.0), Type("body", "strong", 16.0, 23.0))
+"""The larger, where it has room."""
+
+
+def picture(stage: Stage) -> Picture:
+    """What the guide says now."""
+    guide, theme = stage.guide, stage.theme
+    if guide is None:
+        return Picture(())
+    room, ways = stage.width - 2 * EDGE, _ways(stage, guide)
+    title = guide.title.rpartition(": ")[2]  # its number and section stand on the page that one came from
+    head = (
+        Text("lesson title", EDGE, TOP, title, theme.ink, "panel", max_width=room - 170),
+        Text("lesson place", EDGE + room, TOP, _place(guide), theme.muted, "label", "e"),
+    )
+    for size in SIZES:
+        body, bottom = _body(stage, guide, size)
+        if bottom <= stage.height - BUTTONS:
+            break
+    shapes = (*head, *body.shapes, *_dots(stage, guide), *ways.shapes)
+    return Picture(shapes, (*body.spots, *ways.spots))
+
+
+def _body(stage: Stage, guide: "Way", size: Type) -> tuple[Picture, float]:
+    """What is said and asked, and how far down it goes."""
+    room, ink = stage.width - 2 * EDGE, stage.theme.ink
+    shapes: list[Shape] = []
+    spots: list[Spot] = []
+    y = TOP + size.line + 4
+    for at, line in enumerate(wrap(_said(guide), size.plain, room, stage.measure)):
+        shapes.append(Text(f"said {at}", EDGE, y, line, ink, size.plain))
+        y += size.line
+    if guide.is_over or guide.is_off:
+        return Picture(tuple(shapes), ()), y
+    y += size.line * 0.3
+    is_shown = _is_shown(stage, guide)
+    for at in range(len(guide.step.choices)):
+        if is_shown and at not in (guide.guess, guide.right):
+            continue  # nobody asks about it any more
+        box = Box(EDGE, y - 6, EDGE + room, y - 6 + size.row - 4)
+        shapes += _choice(stage, guide, at, box)
+        spots.append(Spot(("choice", at), box))
+        y += size.row
+    if is_shown and guide.step.seen:
+        y += 4
+        for at, line in enumerate(wrap(guide.step.seen, size.strong, room, stage.measure)):
+            shapes.append(Text(f"seen {at}", EDGE, y, line, ink, size.strong))
+            y += size.line
+    return Picture(tuple(shapes), tuple(spots)), y - size.line / 2
+
+
+def _is_shown(stage: Stage, guide: "Way") -> bool:
+    """Whether it has happened, and has been seen: until then the run gives no answer."""
+    return guide.has_happened and (stage.playback is None or not stage.playback.plays)
+
+
+def _place(guide: "Way") -> str:
+    if guide.is_over:
+        return guide.say(ui_strings.DONE)
+    minutes = math.ceil(guide.seconds_left / 60)
+    return guide.say(ui_strings.STEP, at=guide.at + 1, count=guide.count, minutes=minutes)
+
+
+def _said(guide: "Way") -> str:
+    if guide.is_off:
+        return guide.say(ui_strings.ON_YOUR_OWN)
+    if not guide.is_over:
+        return guide.step.text
+    right, asked = guide.score
+    return (
+        guide.say(ui_strings.OVER_WITH_SCORE, right=right, asked=asked)
+        if asked
+        else guide.say(ui_strings.OVER)
+    )
+
+
+def _choice(stage: Stage, guide: "Way", at: int, box: Box) -> Iterator[Shape]:
+    """An answer: the one that was chosen is framed; once it has happened the right one has a tick."""
+    theme, is_chosen = stage.theme, guide.guess == at
+    right = guide.right if _is_shown(stage, guide) else None
+    is_over = stage.view.over == ("choice", at) and right is None
+    fill = theme.halo if is_chosen or is_over else theme.panel
+    line = theme.ink if is_chosen else theme.border
+    yield Rect(f"choice {at}", *box, fill=fill, outline=line, width=1, radius=5, ground=theme.panel)
+    middle = (box.y0 + box.y1) / 2
+    if right is None or at not in (right, guide.guess):
+        yield Text(
+            f"choice {at} letter", box.x0 + 12, middle, "ABCDEF"[at], theme.muted, "mono", layer=Layer.TOP
+        )
+    else:
+        figure, colour = (glyphs.TICK, theme.live) if at == right else (glyphs.CROSS, theme.ink)
+        mark = glyphs.scaled(figure, 5.5)
+        yield Polygon(f"choice {at} mark", box.x0 + 16, middle, mark, colour, ground=fill, layer=Layer.TOP)
+    text = guide.step.choices[at].text
+    ink = theme.ink if right in (None, at) else theme.muted
+    room = box.width - 44
+    yield Text(f"choice {at} words", box.x0 + 34, middle, text, ink, "body", max_width=room, layer=Layer.TOP)
+
+
+def _dots(stage: Stage, guide: "Way") -> Iterator[Shape]:
+    """One a step: full where one has been."""
+    if guide.count > MOST_DOTS:
+        return
+    theme, y = stage.theme, stage.height - BUTTONS + 14
+    for at in range(guide.count):
+        fill, line = (theme.ink, theme.ink) if at <= guide.at else (theme.panel, theme.faint)
+        yield Circle(f"dot {at}", EDGE + 5 + at * 13, y, 4, fill, line, 1)
+
+
+def _ways(stage: Stage, guide: "Way") -> Picture:
+    """Back, and on: both always where they were."""
+    theme, y, say = stage.theme, stage.height - BUTTONS, guide.say
+    on = ui_strings.TO_LESSON if guide.is_off else ui_strings.CLOSE if guide.is_over else ui_strings.GO_ON
+    if guide.is_happening:
+        on = ui_strings.HAPPENS
+    elif stage.playback is not None and stage.playback.plays:
+        on = ui_strings.SKIP
+    elif not guide.is_off and not guide.is_over and guide.step.lines and not guide.has_happened:
+        on = ui_strings.LET_IT_HAPPEN
+    right = stage.width - EDGE
+    width = (
+        max(stage.measure(say(each), "strong") for each in (ui_strings.TO_LESSON, ui_strings.LET_IT_HAPPEN))
+        + 24
+    )
+    boxes = {
+        "on": Box(right - width, y, right, y + 30),
+        "back": Box(right - width - 78, y, right - width - 8, y + 30),
+    }
+    shapes: list[Shape] = []
+    for what, text in (("back", ui_strings.BACK), ("on", on)):
+        is_over = stage.view.over == ("lesson", what)
+        shapes += button(
+            theme,
+            f"lesson {what}",
+            say(text),
+            boxes[what],
+            ground=theme.panel,
+            is_over=is_over,
+            is_dark=what == "on",
+        )
+    return Picture(tuple(shapes), tuple(Spot(("lesson", what), box) for what, box in boxes.items()))

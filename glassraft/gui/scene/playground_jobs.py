@@ -1,0 +1,58 @@
+"""Jobs in a playground: what clients have submitted on the way here, and what they were told of it."""
+
+from collections.abc import Iterator
+from typing import TYPE_CHECKING, NamedTuple
+
+from glassraft.gui.drawing.shapes import Shape, Text
+from glassraft.gui.scene.context import Stage
+
+if TYPE_CHECKING:
+    from glassraft.playground.history_tree import Step
+
+ROW = 22.0
+
+
+class Asked(NamedTuple):
+    """A job, to which node it was submitted, and what became of that, in words."""
+
+    job: str
+    node: str
+    heard: str
+
+
+def asked(here: "Step") -> list[Asked]:
+    """All of them, the first submitted first."""
+    found: list[Asked] = []
+    for step in here.path:
+        for line in step.line.splitlines():
+            word, *rest = line.split()
+            if word == "propose" and not step.problem:
+                found += [Asked(job, rest[0], "its client waits for an answer") for job in rest[1:]]
+        for told in step.told:
+            found = [_answered(each, told) for each in found]
+    return found
+
+
+def _answered(each: Asked, told: str) -> Asked:
+    if told.startswith(f"{each.node} answers {each.job}"):
+        more = told.removeprefix(f"{each.node} answers {each.job}").lstrip(":, ")
+        return each._replace(
+            heard=f"its client heard: {more}" if more else "its client heard that it is committed"
+        )
+    if told.startswith(f"{each.node} leaves {each.job} in doubt"):
+        return each._replace(heard="its client heard that it may be lost, and may submit it again")
+    return each
+
+
+def shapes(stage: Stage, top: float) -> Iterator[Shape]:
+    """The newest of them, as many as there is room for."""
+    if stage.here is None:
+        return
+    rows = asked(stage.here)[::-1][: max(1, int((stage.height - top) / ROW))]
+    if not rows:
+        yield Text("clients empty", 16, top + 18, "nobody has submitted a job yet", stage.theme.muted, "body")
+    for row, each in enumerate(rows):
+        y = top + ROW / 2 + row * ROW
+        yield Text(f"client {row}", 16, y, f"{each.job} to {each.node}", stage.theme.ink, "mono")
+        room = stage.width - 140
+        yield Text(f"client {row} heard", 124, y, each.heard, stage.theme.ink, "body", max_width=room)

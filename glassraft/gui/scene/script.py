@@ -1,0 +1,61 @@
+"""The script of a playground: the lines that lead to what is shown, and those that follow as it was done last."""
+
+from typing import TYPE_CHECKING
+
+from glassraft.gui.drawing.layout import Box
+from glassraft.gui.drawing.shapes import Picture, Rect, Shape, Spot, Text
+from glassraft.gui.scene.context import Stage
+
+if TYPE_CHECKING:
+    from glassraft.playground.history_tree import Step
+
+ROW = 22.0
+TOP = 46.0
+
+
+def picture(stage: Stage) -> Picture:
+    """A line a row; what lies ahead is pale, and what could not be done says why. A click on a line goes there."""
+    here, theme = stage.here, stage.theme
+    if here is None:
+        return Picture(())
+    done = set(here.path)
+    shapes: list[Shape] = []
+    spots: list[Spot] = []
+    for row, step in enumerate(_in_sight(here, _fits(stage), stage.view.story_back)):
+        top, key = TOP + row * ROW, f"line {row}"
+        if step is here:
+            box = Box(8, top, stage.width - 8, top + ROW)
+            shapes.append(Rect(f"{key} here", *box, theme.halo, radius=4))
+        words = step.line.replace("\n", "; ")
+        if step.problem:
+            words += f"  # skipped: {step.problem}"
+        colour = theme.ink if step in done and not step.problem else theme.faint
+        words = stage.fit(words, "mono", stage.width - 32)
+        shapes.append(Text(key, 16, top + ROW / 2, words, colour, "mono"))
+        spots.append(Spot(("step", step.serial), Box(0, top, stage.width, top + ROW)))
+    return Picture(tuple(shapes), tuple(spots))
+
+
+def most_back(stage: Stage) -> int:
+    """How far the list can be scrolled back: until its first line is in sight."""
+    return 0 if stage.here is None else max(0, len(stage.here.path) - 1 - 2 * _fits(stage) // 3)
+
+
+def _fits(stage: Stage) -> int:
+    return max(1, int((stage.height - TOP - 4) / ROW))
+
+
+def _in_sight(here: "Step", fits: int, back: int) -> "list[Step]":
+    """So many steps: this one at two thirds of the height, or so many lines further back."""
+    steps = [*here.path, *_later(here)]
+    at = steps.index(here) - back
+    first = max(0, min(at - 2 * fits // 3, len(steps) - fits))
+    return steps[first : first + fits]
+
+
+def _later(here: "Step") -> "list[Step]":
+    found = []
+    while here.after:
+        here = here.after[-1]
+        found.append(here)
+    return found

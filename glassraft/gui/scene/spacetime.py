@@ -1,0 +1,340 @@
+"""Messages over time: a line a node, and an arrow a message, from when it was sent to when it arrived.
+
+A click on a message, or on what a node did, lights up what led to it. Next: causes.py, which finds that.
+"""
+
+import math
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Final, TypeGuard
+
+from glassraft.events import Event
+from glassraft.gui.drawing.layout import Box, Stretch
+from glassraft.gui.drawing.shapes import Circle, Layer, Line, Picture, Point, Polygon, Rect, Shape, Spot, Text
+from glassraft.gui.narration import phrases
+from glassraft.gui.scene import glyphs
+from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.timeline import ticks
+from glassraft.gui.state import event_history
+from glassraft.gui.state.causality import Arrow, arrows, led_to
+from glassraft.gui.state.event_history import Thing
+from glassraft.gui.state.role_timeline import Lane
+from glassraft.gui.state.view_state import LEAST_S, What
+
+TOP: Final = 44.0
+LEFT: Final = 46.0
+BELOW: Final = 36.0
+"""For the axis, and for the words about what is pointed at."""
+
+MOST_THINGS: Final = 3000
+MOST_ARROWS: Final = 250
+ROOMY: Final = 90
+"""With more messages than this, they are lines alone."""
+
+TOLD_APART: Final = 40
+USUAL_S: Final = 30.0
+"""Of so much time the messages are counted at first."""
+
+BEYOND: Final = 0.25
+TICK_PX: Final = 80
+PALE: Final = 0.3
+REACH: Final = 4.0
+SHIFTS: Final = 4
+"""The present moves on by so many steps a span, so that the picture stands still in between."""
+
+LOST_AT: Final = 0.6
+LOST_PX: Final = 40.0
+ON_THE_WAY_PX: Final = 14.0
+DIRECTIONS: Final = 32
+
+
+@dataclass(frozen=True, slots=True)
+class Frame:
+    """Where moments and nodes are."""
+
+    start: float
+    end: float
+    right: float
+    pitch: float
+    rows: Mapping[int, int]
+
+    def x(self, moment: float) -> float:
+        """Where a moment is, also outside."""
+        return LEFT + (self.right - LEFT) * (moment - self.start) / (self.end - self.start)
+
+    def y(self, id: int) -> float:
+        """A node's line."""
+        return round(TOP + self.pitch * (self.rows[id] + 0.5))
+
+
+def picture(stage: Stage) -> Picture:
+    """The tab's body."""
+    frame = _frame(stage)
+    beyond = frame.end + (frame.end - frame.start) * BEYOND  # where what is sent in sight may arrive
+    things = _things(stage, frame.start, beyond)
+    messages = [each for each in arrows(things).values() if {each.src, each.dst} <= frame.rows.keys()]
+    chosen = stage.view.cause
+    past = None if chosen is None else led_to(*chosen, messages)
+    shown = messages[-MOST_ARROWS:]
+    shapes = [*_lanes(stage, frame), *_axis(stage, frame)]
+    spots: list[Spot] = []
+    for at, event in things:
+        if at <= frame.end and _is_done(event) and event["node"] in frame.rows:
+            shapes += _event(stage, frame, at, event, past)
+            x, y = frame.x(at), frame.y(event["node"])
+            spots.append(Spot(("cause", event["node"], event["clock"]), Box(x - 5, y - 6, x + 5, y + 6)))
+    for each in shown:
+        line = _way(frame, each)
+        if line is not None:
+            shapes += _arrow(stage, each, line, past, is_roomy=len(shown) <= ROOMY)
+            spots.append(Spot(("cause", *_whose(each), each.event["id"]), Stretch(*line[0], *line[1], REACH)))
+    shapes += _words(stage, things, messages, len(shown) < len(messages) or len(things) == MOST_THINGS)
+    return Picture(tuple(shapes), tuple(spots))
+
+
+def ended(stage: Stage, message: str) -> float:
+    """When it was known what became of a message that is in sight: once its answer had come, if there was one."""
+    frame = _frame(stage)
+    found = arrows(_things(stage, frame.start, frame.end + (frame.end - frame.start)))
+    asked = found.get(message)
+    if asked is None:
+        return stage.model.now
+    end = asked.sent if asked.ended is None else asked.ended
+    back = asked.dst, asked.src, f"{asked.event['kind']}Reply"
+    answers = [
+        each
+        for each in found.values()
+        if (each.src, each.dst, each.event["kind"]) == back and each.sent >= end
+    ]
+    first = min(answers, key=lambda each: each.sent, default=asked)
+    return first.sent if first.ended is None else first.ended
+
+
+def _frame(stage: Stage) -> Frame:
+    now, zero = stage.model.now, stage.present.zero
+    span = stage.view.messages_s or _fitting(stage, now)
+    if stage.offer.live and stage.is_present:
+        step = span / SHIFTS
+        start = math.ceil(now / step) * step - span
+    else:
+        usual = now - span * (0.97 if stage.is_present else 0.8)
+        usual = usual if zero is None else max(usual, zero - span * 0.02)
+        start = stage.view.messages_window.begins(usual, span, now)
+    ids = stage.present.ids
+    pitch = (stage.height - TOP - BELOW) / max(len(ids), 1)
+    return Frame(start, start + span, stage.width - 18, pitch, {id: row for row, id in enumerate(ids)})
+
+
+def _fitting(stage: Stage, now: float) -> float:
+    """So much time that as many messages are in sight as can be told apart; kept once there are so many."""
+    sent = [at for at, event in _things(stage, now - USUAL_S, now) if _is(event, "send")][-TOLD_APART:]
+    span = max(LEAST_S, (now - sent[0]) * 1.25) if sent else 1.0
+    if len(sent) == TOLD_APART or not stage.offer.live:
+        stage.view.messages_s = span
+    return span
+
+
+def _is(what: event_history.What, name: str) -> bool:
+    return isinstance(what, dict) and what["event"] == name
+
+
+def _things(stage: Stage, start: float, end: float) -> list[Thing]:
+    """What happened in that time, the last of it where it is too much."""
+    if stage.here is not None:
+        events = (event for step in stage.here.path for event in step.events)
+        return [Thing(each["ts"], each) for each in events if start <= each["ts"] <= end]
+    return [] if stage.playback is None else stage.playback.happened(start, end, MOST_THINGS)
+
+
+def _lanes(stage: Stage, frame: Frame) -> Iterator[Shape]:
+    """Each node's line, while it was there: thick while it led."""
+    theme, known = stage.theme, min(stage.present.now, frame.end)
+    for id in frame.rows:
+        y, lane = frame.y(id), stage.present.lanes.get(id) or Lane()
+        yield Text(f"lane {id}", 16, y, f"n{id}", theme.ink, "strong")
+        for each in lane.spans:
+            start, end = max(each.start, frame.start), min(known if each.end is None else each.end, known)
+            if start < end:
+                half = 2 if each.role == "leader" else 1
+                colour = theme.tint(each.term, 0.55)
+                yield Rect(
+                    f"span {id} {each.serial}", frame.x(start), y - half, frame.x(end), y + half, colour
+                )
+    x = round(frame.x(stage.model.now))
+    if LEFT <= x <= frame.right:
+        yield Line("now", ((x, TOP), (x, stage.height - BELOW)), theme.faint, 1)
+
+
+def _axis(stage: Stage, frame: Frame) -> Iterator[Shape]:
+    zero = stage.present.zero if stage.present.zero is not None else frame.start
+    y = stage.height - BELOW + 9
+    for moment, label in ticks(frame.start, frame.end, zero, (frame.right - LEFT) / TICK_PX):
+        x = frame.x(moment)
+        if LEFT + 10 <= x <= frame.right - 20:
+            yield Text(f"tick {label}", x, y, label, stage.theme.muted, "mono", "center")
+
+
+# What nodes did
+
+
+def _event(
+    stage: Stage, frame: Frame, at: float, event: Event, past: Mapping[int, int] | None
+) -> Iterator[Shape]:
+    theme, id, clock = stage.theme, event["node"], event["clock"]
+    x, y, key = round(frame.x(at)), frame.y(id), f"did {id} {clock}"
+    is_lit = past is None or clock <= past.get(id, 0)
+    colour = theme.term(event["term"]) if is_lit else theme.tint(event["term"], PALE)
+    if stage.view.cause == (id, clock) or stage.view.over == ("cause", id, clock):
+        yield Circle(f"{key} chosen", x, y, 8, theme.panel, theme.ink, 1.5, layer=Layer.TEXT)
+    if event["event"] == "role" and event["role"] == "leader":
+        yield glyphs.crown(key, x, y - 1, 7, colour, Layer.MESSAGE_TEXT)
+    elif event["event"] == "role" and event["role"] == "candidate":
+        yield Polygon(key, x, y, glyphs.scaled(glyphs.DIAMOND, 6), colour, layer=Layer.MESSAGE_TEXT)
+    else:
+        yield Circle(key, x, y, 3, colour, layer=Layer.MESSAGE_TEXT)
+
+
+def _done(event: Event) -> str:
+    """What a node did, in words that follow its name."""
+    match event["event"]:
+        case "role":
+            return f"becomes {event['role']} in term {event['term']}"
+        case "vote":
+            return f"{'votes for' if event['granted'] else 'refuses its vote to'} n{event['candidate']}"
+        case "append":
+            return f"has {phrases.entries(event['entries'][0][0], event['entries'][-1][0])}"
+        case "truncate":
+            return f"removes {phrases.entries(event['from'], event['last'])}"
+        case "commit":
+            return f"knows entry {event['index']} to be committed"
+        case "install":
+            return f"takes a snapshot up to entry {event['index']}"
+    return "comes up" if event["event"] == "start" else "stops"
+
+
+_DONE: Final = frozenset(("start", "stop", "role", "vote", "append", "truncate", "commit", "install"))
+
+
+def _is_done(what: event_history.What) -> TypeGuard[Event]:
+    return isinstance(what, dict) and what["event"] in _DONE
+
+
+# Messages
+
+
+def _whose(arrow: Arrow) -> tuple[int, int]:
+    """The event that stands for a message: its receipt, or its sending where it did not arrive."""
+    if arrow.received_clock is None:
+        return arrow.src, arrow.sent_clock
+    return arrow.dst, arrow.received_clock
+
+
+def _way(frame: Frame, arrow: Arrow) -> tuple[Point, Point] | None:
+    """From where to where it is drawn; None where that is out of sight."""
+    x0, y0, y1 = frame.x(arrow.sent), frame.y(arrow.src), frame.y(arrow.dst)
+    if arrow.ended is None:
+        x1, y1 = x0 + ON_THE_WAY_PX, y0 + (y1 - y0) / 2
+    elif arrow.is_lost:
+        x1, y1 = min(frame.x(arrow.ended), x0 + LOST_PX), y0 + (y1 - y0) * LOST_AT
+    else:
+        x1 = frame.x(arrow.ended)
+    if x1 < LEFT + 2 or x0 > frame.right:
+        return None
+    slope = (y1 - y0) / (x1 - x0) if x1 > x0 else 0.0
+    if x0 < LEFT:
+        x0, y0 = LEFT, y0 + slope * (LEFT - x0)
+    if x1 > frame.right:
+        x1, y1 = frame.right, y0 + slope * (frame.right - x0)
+    return (round(x0), round(y0)), (round(x1), round(y1))
+
+
+def _arrow(
+    stage: Stage, arrow: Arrow, way: tuple[Point, Point], past: Mapping[int, int] | None, *, is_roomy: bool
+) -> Iterator[Shape]:
+    theme, event, whose = stage.theme, arrow.event, _whose(arrow)
+    is_chosen = whose == stage.view.cause or (stage.view.over or ())[:3] == ("cause", *whose)
+    is_lit = past is None or is_chosen or (whose[0] != arrow.src and whose[1] <= past.get(whose[0], 0))
+    term = _term(event)
+    colour = theme.timer if event.get("pre_vote") else theme.term(term)
+    if not is_lit:
+        colour = theme.tint(term, PALE)
+    key, (x0, y0), (x1, y1) = f"m {event['id']}", *way
+    dash = (3, 3) if arrow.ended is None else None
+    yield Line(key, way, theme.ink if is_chosen else colour, 2 if is_chosen else 1.25, dash, Layer.NODES)
+    if arrow.is_lost:
+        yield Polygon(f"{key} lost", x1, y1, glyphs.scaled(glyphs.CROSS, 5), theme.ink, layer=Layer.MESSAGES)
+    if not is_roomy:
+        return
+    if arrow.received_clock is not None:
+        turn = round(math.atan2(y1 - y0, x1 - x0) / math.tau * DIRECTIONS) / DIRECTIONS * math.tau
+        yield Polygon(f"{key} tip", x1, y1, _tip(turn), colour, layer=Layer.TEXT)
+    yield from _kind(stage, f"{key} kind", round((x0 + x1) / 2), round((y0 + y1) / 2), event, colour)
+
+
+def _term(event: Event) -> int:
+    """A message's own."""
+    return int(event["msg_term"] if "msg_term" in event else event["term"])
+
+
+def _tip(turn: float) -> tuple[Point, ...]:
+    """An arrow's head, its point at the origin."""
+    cos, sin = math.cos(turn), math.sin(turn)
+    return tuple((x * cos - y * sin, x * sin + y * cos) for x, y in ((0, 0), (-8, -3.5), (-8, 3.5)))
+
+
+def _kind(stage: Stage, key: str, x: float, y: float, event: Event, colour: str) -> Iterator[Shape]:
+    """The figure of its kind, as in the cluster's panel but small: filled for a request, outlined for a reply."""
+    kind, panel = event["kind"], stage.theme.panel
+    is_reply = kind.endswith("Reply")
+    fill, outline, width = (panel, colour, 1.5) if is_reply else (colour, "", 0)
+    if kind.startswith("RequestVote"):
+        corners = glyphs.scaled(glyphs.DIAMOND, 6)
+        yield Polygon(key, x, y, corners, fill, outline, width, layer=Layer.MESSAGES)
+    elif kind == "AppendEntries" and event["count"]:
+        text = f"+{event['count']}"
+        half = stage.measure(text, "tiny") / 2 + 2
+        yield Rect(key, x - half, y - 6, x + half, y + 6, colour, radius=3, layer=Layer.MESSAGES)
+        ink = stage.theme.on_term(_term(event))
+        yield Text(f"{key} text", x, y, text, ink, "tiny", "center", layer=Layer.MESSAGE_TEXT)
+    else:
+        yield Circle(key, x, y, 3, fill, outline, width, layer=Layer.MESSAGES)
+
+
+# Words
+
+
+def _words(stage: Stage, things: list[Thing], messages: list[Arrow], is_cut: bool) -> Iterator[Shape]:
+    """About what is pointed at, or chosen; else what can be done."""
+    over, colour = stage.view.over, stage.theme.ink
+    text = _about(stage, over[1:3], things, messages) if over is not None and over[0] == "cause" else ""
+    text = text or _about(stage, stage.view.cause, things, messages)
+    if not text:
+        colour = stage.theme.muted
+        text = "click a message or a mark: what led to it? ↑ ↓ zoom"
+        if is_cut:
+            text = "too many messages to draw them all: ↑ zooms in"
+    yield Text("words", 16, stage.height - 12, stage.fit(text, "label", stage.width - 32), colour, "label")
+
+
+def _about(stage: Stage, whose: What | None, things: list[Thing], messages: list[Arrow]) -> str:
+    """What an event is, by its node and its clock; nothing where it is out of sight."""
+    if whose is None:
+        return ""
+    for each in messages:
+        if _whose(each) == whose:
+            return _sent(stage, each)
+    done = (event for _, event in things if _is_done(event) and (event["node"], event["clock"]) == whose)
+    return next((f"n{event['node']} {_done(event)}" for event in done), "")
+
+
+def _sent(stage: Stage, arrow: Arrow) -> str:
+    event = arrow.event
+    entries = f" with {event['count']} entries" if event["kind"] == "AppendEntries" and event["count"] else ""
+    said = f"{event['kind']}{entries} of term {_term(event)}"
+    if arrow.ended is None:
+        became = "under way"
+    elif arrow.is_lost:
+        became = "lost"
+    else:
+        became = f"took {(arrow.ended - arrow.sent) * 1000:,.1f} ms"
+    return f"n{arrow.src} to n{arrow.dst} at {stage.clock(arrow.sent)}: {said}, {became}"

@@ -1,0 +1,61 @@
+"""The panel of tabs: what happened and why, the jobs, messages, one node, the rules; a lesson or a script."""
+
+from collections.abc import Callable, Mapping, Sequence
+
+from glassraft.gui.drawing.layout import Box
+from glassraft.gui.drawing.shapes import Layer, Line, Picture, Rect, Shape, Spot, Text
+from glassraft.gui.scene import event_list, jobs, lesson, node, rules, script, spacetime
+from glassraft.gui.scene.context import Stage
+
+BODIES: Mapping[str, Callable[[Stage], Picture]] = {
+    "lesson": lesson.picture,
+    "story": event_list.picture,
+    "jobs": jobs.picture,
+    "messages": spacetime.picture,
+    "node": node.picture,
+    "rules": rules.picture,
+    "script": script.picture,
+}
+"""What stands below each tab, by the tab's name."""
+
+RULE = 38.5
+GAP = 20.0
+LEAST_GAP = 10.0
+"""Where they would come closer, the longest says less."""
+
+BACK = ("scrolled back: End returns", "End ↓")
+"""Of a list that is scrolled; the shorter where there is less room."""
+
+
+def picture(stage: Stage) -> Picture:
+    """The tabs and the body of the chosen one."""
+    theme = stage.theme
+    shapes: list[Shape] = [Line("tabs rule", ((1, RULE), (stage.width - 1, RULE)), theme.border)]
+    spots: list[Spot] = []
+    tabs = stage.view.tabs
+    widths, gap = _spread(stage, tabs)
+    if gap < LEAST_GAP:
+        tabs = [(name, words.partition(" and ")[0]) for name, words in tabs]
+        widths, gap = _spread(stage, tabs)
+    x = 15.0
+    for (name, words), width in zip(tabs, widths, strict=True):
+        chosen = stage.view.tab == name
+        over = stage.view.over == ("tab", name)
+        colour = theme.ink if chosen or over else theme.muted
+        shapes.append(Text(f"tab {name}", x, 21, words, colour, "panel" if chosen else "label"))
+        if chosen:
+            shapes.append(Rect("tab bar", x, 36, x + width, 38, fill=theme.ink, layer=Layer.TOP))
+        spots.append(Spot(("tab", name), Box(x - gap / 2, 4, x + width + gap / 2, 38)))
+        x += width + gap
+    if stage.view.story_back and stage.view.tab in ("story", "script"):
+        room = stage.width - 17 - x
+        back = next((words for words in BACK if stage.measure(words, "label") <= room), "")
+        shapes.append(Text("story back", stage.width - 17, 20, back, theme.muted, "label", "e"))
+    body = BODIES[stage.view.tab](stage)
+    return Picture((*shapes, *body.shapes), (*spots, *body.spots))
+
+
+def _spread(stage: Stage, tabs: Sequence[tuple[str, str]]) -> tuple[Sequence[float], float]:
+    """How wide each is, and the gap between them; none moves when another is chosen."""
+    widths = [stage.measure(words, "panel") for _, words in tabs]
+    return widths, min(GAP, (stage.width - 30 - sum(widths)) / max(1, len(widths) - 1))

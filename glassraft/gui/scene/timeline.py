@@ -1,0 +1,198 @@
+"""The time strip: a lane a node, coloured by term, full while it leads, with what happened to it.
+
+Below them is what clients saw meanwhile. It shows all that is known by now, with a mark at the moment that the other
+panels show.
+"""
+
+import math
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from glassraft.gui.drawing.layout import Box, Strip, strip
+from glassraft.gui.drawing.shapes import Layer, Line, Picture, Polygon, Rect, Shape, Spot, Text
+from glassraft.gui.drawing.theme import mix
+from glassraft.gui.scene import glyphs, playback_controls
+from glassraft.gui.scene.context import Stage
+from glassraft.gui.state.role_timeline import Lane, Mark, Span
+
+SPAN_S = 30.0
+NOW_AT = 0.96
+"""Where in the strip the present is, once so much has passed."""
+
+PALE = 0.28
+TICK_PX = 120
+STEPS_S = (
+    0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 30,
+    60, 120, 300, 600, 1800, 3600, 7200, 21600, 86400,
+)  # fmt: skip
+"""From one tick of an axis to the next."""
+
+
+@dataclass(frozen=True, slots=True)
+class Times:
+    """The strip's edges in time and the present (wall clock, seconds), and where a moment is."""
+
+    strip: Strip
+    start: float
+    end: float
+    now: float
+
+    def x(self, time: float) -> float:
+        """Where the moment is, kept within the strip."""
+        return self.strip.x(time, self.start, self.end)
+
+
+def picture(stage: Stage) -> Picture:
+    """The time strip."""
+    ids = stage.present.ids
+    times = _times(stage)
+    controls = playback_controls.picture(stage)
+    shapes: list[Shape] = [Text("title", 20, 22, "Time", stage.theme.ink, "panel"), *controls.shapes]
+    for row, id in enumerate(ids):
+        y = times.strip.lane_middle(row)
+        there = stage.present.state(id) in ("running", "paused", "stopped")
+        font = "strong" if times.strip.pitch >= 13 else "cell"
+        shapes.append(
+            Text(f"lane {id}", 20, y, f"n{id}", stage.theme.ink if there else stage.theme.faint, font)
+        )
+        shapes += _lane(stage, times, stage.present.lanes.get(id) or Lane(), id, y)
+    if _has_calls(stage):
+        shapes += _calls(stage, times, times.strip.lane_middle(len(ids)))
+    shapes += _axis(stage, times)
+    shapes += _shown(stage, times)
+    lanes = times.strip
+    spot = Spot(("moment",), Box(lanes.left - 12, lanes.top - 10, lanes.right + 12, lanes.axis + 8))
+    return Picture(tuple(shapes), (*controls.spots, spot))
+
+
+def moment_at(stage: Stage, x: float) -> float:
+    """The moment that is at that place of the strip (wall clock, seconds)."""
+    times = _times(stage)
+    share = (x - times.strip.left) / (times.strip.right - times.strip.left)
+    return times.start + (times.end - times.start) * min(1.0, max(0.0, share))
+
+
+def _times(stage: Stage) -> Times:
+    present = stage.present
+    rows = len(present.ids) + _has_calls(stage)
+    return Times(strip(stage.width, stage.height, rows), *span(stage), present.now)
+
+
+def _has_calls(stage: Stage) -> bool:
+    """Whether there is a lane of clients' calls: a scenario has none."""
+    return stage.offer.live or bool(stage.present.calls)
+
+
+def span(stage: Stage) -> tuple[float, float]:
+    """From when to when the strip shows: half a minute of a live run, all of a recorded one."""
+    now, zero = stage.present.now, stage.present.zero
+    if not stage.offer.live:
+        return min(now - 1.0, now if zero is None else zero), now
+    start = now - SPAN_S * NOW_AT
+    start = start if zero is None else max(start, min(zero, now))
+    past = None if stage.is_present else stage.model.now
+    start = stage.view.time_window.begins(start, SPAN_S, past)
+    return start, start + SPAN_S
+
+
+def _lane(stage: Stage, times: Times, lane: Lane, id: int, y: float) -> Iterator[Shape]:
+    for each in lane.spans:
+        if each.start <= times.now and (each.end is None or each.end >= times.start):
+            yield from _span(stage, times, each, id, y)
+    for mark in lane.marks:
+        if times.start <= mark.ts <= times.now:
+            yield from _mark(stage, times, lane, mark, id, y)
+
+
+def _span(stage: Stage, times: Times, each: Span, id: int, y: float) -> Iterator[Shape]:
+    theme, lanes = stage.theme, times.strip
+    x0, x1 = times.x(each.start), times.x(times.now if each.end is None else min(each.end, times.now))
+    if x1 - x0 < 0.4:
+        return
+    half = lanes.lane / 2
+    colour = theme.term(each.term) if each.role == "leader" else theme.tint(each.term, PALE)
+    key = f"span {id} {each.serial}"
+    if not each.paused:
+        yield Rect(key, x0, y - half, x1, y + half, fill=colour)
+        return
+    yield Rect(key, x0, y - half, x1, y + half, theme.panel, mix(colour, theme.muted, 0.6), 1)
+    if x1 - x0 > 60 and lanes.pitch >= 12:
+        yield Rect(f"{key} mask", x0 + 6, y - 7, x0 + 55, y + 7, fill=theme.panel, layer=Layer.TEXT)
+        yield Text(f"{key} word", x0 + 10, y, "paused", theme.muted, "label")
+
+
+def _mark(stage: Stage, times: Times, lane: Lane, mark: Mark, id: int, y: float) -> Iterator[Shape]:
+    theme, x, key = stage.theme, times.x(mark.ts), f"mark {id} {mark.serial}"
+    if mark.kind == "candidate":
+        size = min(8.0, times.strip.pitch * 0.36)
+        yield Polygon(key, x, y, glyphs.scaled(glyphs.DIAMOND, size), theme.term(mark.term), layer=Layer.TOP)
+        return
+    if x + 14 > times.strip.right:
+        return
+    size = min(5.5, times.strip.pitch * 0.32)
+    yield Polygon(key, x + 8, y, glyphs.scaled(glyphs.CROSS, size), fill=theme.muted, layer=Layer.TOP)
+    back = next((each.start for each in lane.spans if each.start > mark.ts), times.now)
+    width, left, shown = stage.measure(mark.kind, "label"), x + 16, times.x(stage.model.now)
+    if left - 3 < shown < left + width + 3:
+        left = shown + 6  # the mark of the moment that is shown would cross it out
+    if times.x(back) - left - 6 >= width:
+        yield Text(f"{key} word", left, y, mark.kind, theme.muted, "label")
+
+
+def _calls(stage: Stage, times: Times, y: float) -> Iterator[Shape]:
+    """How long commands took, the longest the highest, each step of ten alike; shaded while nobody was served."""
+    theme, lanes, calls = stage.theme, times.strip, stage.present.calls
+    yield Text("calls", 20, y, "clients", theme.muted, "label")
+    half = lanes.pitch * 0.42
+    for number, outage in enumerate(calls.outages):
+        x0, x1 = times.x(outage.start), times.x(outage.end)
+        if x1 - x0 >= 1:
+            yield Rect(
+                f"outage {number}", x0, y - half, x1, y + half, fill=mix(theme.muted, theme.panel, 0.3)
+            )
+    points = [(lanes.left, y + half)]
+    for at, ms in calls.slowest(times.start, min(times.end, times.now), int((lanes.right - lanes.left) / 3)):
+        x, top = times.x(at), y + half - 2 * half * _height(ms)
+        points += [(x, y + half), (x, top), (x, y + half)]
+    points.append((times.x(times.now), y + half))
+    yield Line("answers", tuple(points), theme.timer, 2, layer=Layer.NODES)
+
+
+def _height(ms: float) -> float:
+    """Of the lane, 0 to 1: a fifth for a millisecond, and another for each step of ten, up to ten seconds."""
+    return min(1.0, max(0.1, 0.2 + 0.2 * math.log10(max(ms, 0.001))))
+
+
+def _axis(stage: Stage, times: Times) -> Iterator[Shape]:
+    lanes = times.strip
+    zero = stage.present.zero if stage.present.zero is not None else times.start
+    for moment, words in ticks(times.start, times.end, zero, (lanes.right - lanes.left) / TICK_PX):
+        x = times.x(moment)
+        if lanes.left <= x <= lanes.right - 14:
+            yield Text(f"tick {words}", x, lanes.axis, words, stage.theme.muted, "mono", "center")
+
+
+def _shown(stage: Stage, times: Times) -> Iterator[Shape]:
+    """The mark of the moment that is shown; and of the present, where that is another."""
+    lanes, ink = times.strip, stage.theme.ink
+    x = round(times.x(stage.model.now))
+    bottom = lanes.top + lanes.rows * lanes.pitch + 2
+    if not stage.is_present and times.now <= times.end:
+        end = round(times.x(times.now))
+        yield Line("present", ((end, lanes.top - 4), (end, bottom)), stage.theme.live, 1, (3, 3), Layer.TOP)
+    yield Line("now", ((x, lanes.top - 4), (x, bottom)), ink, 2, layer=Layer.TOP)
+    yield Polygon("now head", x, lanes.top - 5, ((-6, -4), (6, -4), (0, 4)), fill=ink, layer=Layer.TOP)
+
+
+def ticks(start: float, end: float, zero: float, most: float) -> Iterator[tuple[float, str]]:
+    """Round moments of an axis, `most` of them or fewer, each with its label: the seconds since `zero`."""
+    step = nice_step((end - start) / max(2.0, most))
+    decimals = max(0, math.ceil(-math.log10(step)))
+    for tick in range(max(0, math.ceil((start - zero) / step)), math.floor((end - zero) / step) + 1):
+        yield zero + tick * step, f"{tick * step:,.{decimals}f} s"
+
+
+def nice_step(wanted: float) -> float:
+    """The next round length of time (1, 2, 5, 10 s, ... whole minutes) that is not below what is wanted."""
+    rounded = next((step for step in STEPS_S if step >= wanted), None)
+    return float(rounded if rounded is not None else math.ceil(wanted / 86400) * 86400)

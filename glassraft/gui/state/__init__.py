@@ -1,0 +1,1 @@
+"""The state that a window draws, built by replaying events."""

@@ -1,0 +1,1 @@
+"""The Tk windows. This is the only package that imports tkinter."""

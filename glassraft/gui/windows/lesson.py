@@ -1,0 +1,140 @@
+"""Windows with a lesson, which asks before it shows. Here it is played in a playground.
+
+Next: process_lesson.py, the same on real processes; learning/playground_runner.py, who says what comes next;
+scene/lesson.py, the
+tab in which that stands.
+"""
+
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from functools import partial
+from typing import TYPE_CHECKING, Final
+
+from glassraft.errors import GlassraftError
+from glassraft.gui.controllers.keys import Key
+from glassraft.gui.drawing import layout
+from glassraft.gui.drawing.layout import Box
+from glassraft.gui.drawing.theme import LIGHT, Theme
+from glassraft.gui.lesson_catalog import NO_LESSONS, Lessons
+from glassraft.gui.scene import Stage
+from glassraft.gui.windows.main import Window
+from glassraft.gui.windows.playground import PlaygroundWindow
+from glassraft.learning.playground_runner import Guide
+from glassraft.learning.runner import Way
+
+if TYPE_CHECKING:
+    import tkinter
+
+LETTERS: Final = "abcdef"
+
+
+def with_lesson(keys: Sequence[Key]) -> Sequence[Key]:
+    """These, but for the keys of the lesson itself."""
+    of_lesson = {" ", "Left", "Right"}
+    on, back = (lambda window: window.go_on()), (lambda window: window.go_back())
+    return (
+        Key("Space →", "go on with the lesson, or skip what moves", {" ": on, "Return": on, "Right": on}),
+        Key("←", "back in the lesson", {"Left": back}),
+        *[key for key in keys if not of_lesson & set(key.acts)],
+    )
+
+
+class Taught(Window, ABC):
+    """What a window with a lesson adds to another."""
+
+    guide: Way
+
+    @abstractmethod
+    def go_on(self) -> None:
+        """What was asked happens, or the next is said."""
+
+    @abstractmethod
+    def go_back(self) -> None:
+        """To what was said before."""
+
+    def _make_room(self, lowest: float = 112.0) -> None:
+        """For the lesson's tab, which is shown; the panel below all others is so high."""
+        self.panels.arrange = partial(layout.lesson_panels, lowest=lowest)
+        self._lay_out()
+        self.view.tabs = (("lesson", "Lesson"), *self.view.tabs)
+        self.view.tab = "lesson"
+
+    def _stage(self, box: Box) -> Stage:
+        return replace(super()._stage(box), guide=self.guide)
+
+    def _clicked(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
+        match self.panels.what_at(name, event):
+            case ("choice", int(at)):
+                self.guide.choose(at)
+                self.panels.redraw("tabs")
+            case ("lesson", "on"):
+                self.go_on()
+            case ("lesson", "back"):
+                self.go_back()
+            case _:
+                super()._clicked(name, event)
+
+    def _key(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+        """While answers stand there, their letters do nothing else: one pressed too late changes no cluster."""
+        guide, letter = self.guide, event.char.lower()
+        is_led = not (guide.is_over or guide.is_off)
+        if is_led and letter and letter in LETTERS[: len(guide.step.choices)]:
+            guide.choose(LETTERS.index(letter))
+            return self.panels.redraw("tabs")
+        super()._key(event)
+
+
+class LessonWindow(Taught, PlaygroundWindow):
+    """One window on one lesson in playgrounds. Raises DisplayMissing where there is no display."""
+
+    keys = with_lesson(PlaygroundWindow.keys)
+    guide: Guide
+
+    def __init__(
+        self,
+        guide: Guide,
+        lessons: Lessons = NO_LESSONS,
+        label: str = "",
+        theme: Theme = LIGHT,
+        *,
+        note: Callable[[Guide], None] = lambda guide: None,
+        moves: bool = True,
+    ) -> None:
+        """`note` is told of each step, to remember how far one is. Without `moves` everything is shown as it ended."""
+        self.guide, self._note, self._is_lively = guide, note, moves
+        super().__init__(guide.playground, lessons, label, theme)
+        self._make_room()
+
+    def go_on(self) -> None:
+        """What was asked happens, or the next is said; while something moves, be done with that first."""
+        if self.playback.plays:
+            return self.playback.to_present()
+        if self.guide.is_off:
+            self._note(self.guide)  # of what happened off the rails, which is out of sight now
+            return self._after(self.guide.follow)
+        if self.guide.is_over:
+            return self.close()
+        self._after(self.guide.go_on, is_seen=self._is_lively)
+
+    def go_back(self) -> None:
+        """To what was said before."""
+        self._after(self.guide.go_back)
+
+    def _after(self, step: Callable[[], None], *, is_seen: bool = False) -> None:
+        """Take this step, and show what came of it, or why it cannot be; `is_seen`: as it happens."""
+        began = self.model.now
+        try:
+            step()
+        except GlassraftError as error:
+            return self._say(str(error))
+        self.view.tab = "lesson"
+        if self.guide.playground is not self.playground:
+            self.take_up(self.guide.playground)
+            is_seen = False
+        if self.playground.here is not self._watching.here:
+            self._watching.look()
+            if is_seen and self._watching.model.now > began:
+                self._watching.replay(began)
+        self._show()
+        self._note(self.guide)

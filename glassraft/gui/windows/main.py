@@ -1,0 +1,377 @@
+"""The window: what the pointer and the keys do, and what can be asked. What it shows is scene/.
+
+Next: frames.py, how it is drawn again and again; panels.py, what lies where.
+"""
+
+import tkinter
+from collections.abc import Callable, Sequence
+from dataclasses import replace
+from functools import partial
+
+from glassraft.errors import GlassraftError
+from glassraft.events import INVARIANTS
+from glassraft.explain import Moment, why_not_leading
+from glassraft.gui.controllers import menus
+from glassraft.gui.controllers.keys import KEYS, NAMED, Key, named
+from glassraft.gui.drawing.layout import Box
+from glassraft.gui.drawing.shapes import Measure, Picture
+from glassraft.gui.export.screenshot import write
+from glassraft.gui.narration import explanations
+from glassraft.gui.narration.source_code import source_of
+from glassraft.gui.scene import (
+    event_list,
+    framed,
+    help,
+    jobs,
+    links,
+    logs,
+    rules,
+    script,
+    spacetime,
+    timeline,
+)
+from glassraft.gui.state.event_history import Place, end_of
+from glassraft.gui.state.view_state import What
+from glassraft.gui.windows.base import FramedWindow
+from glassraft.gui.windows.panels import is_shortcut, is_up
+from glassraft.playground.state_import import as_printed, lines_of, that_go_along
+
+NO_PRE_VOTES = (
+    "# Here elections go by Figure 2 alone: a node whose timer runs out stands at once, without a pre-vote."
+)
+"""What is different from a real cluster, as a remark of the script."""
+
+
+class Window(FramedWindow):
+    """One window on one source, for somebody at it. Raises DisplayMissing where there is no display."""
+
+    keys: Sequence[Key] = KEYS
+
+    # Pointer
+
+    def _bind(self) -> None:
+        root = self.root
+        root.protocol("WM_DELETE_WINDOW", self.close)
+        root.report_callback_exception = self._failed
+        root.bind("<Configure>", self._resized)
+        root.bind("<Key>", self._key)
+        for name, painter in self.panels.painters.items():
+            canvas = painter.canvas
+            canvas.bind("<Motion>", lambda event, name=name: self._moved(name, event))  # type: ignore[misc]
+            canvas.bind("<Leave>", lambda event, name=name: self._left(name))  # type: ignore[misc]
+            canvas.bind("<Button-1>", lambda event, name=name: self._clicked(name, event))  # type: ignore[misc]
+            canvas.bind("<Button-3>", lambda event, name=name: self._clicked(name, event))  # type: ignore[misc]
+        self.panels.painters["time"].canvas.bind("<B1-Motion>", self._dragged)
+        self.panels.painters["cluster"].canvas.bind("<B1-Motion>", self._draws)
+        self.panels.painters["cluster"].canvas.bind("<ButtonRelease-1>", self._let_go)
+        wheels = {"tabs": self._wheel, "logs": self._wheel_in_logs}
+        for wheel in ("<MouseWheel>", "<Button-4>", "<Button-5>"):
+            for name, turned in wheels.items():
+                self.panels.painters[name].canvas.bind(wheel, turned)
+
+    def _resized(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+        if event.widget is self.root:
+            self._size = (event.width, event.height)
+            self._lay_out()
+
+    def _moved(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
+        self._point(name, self.panels.what_at(name, event))
+        self.panels.show_whole(name, event)
+
+    def _left(self, name: str) -> None:
+        self._point(name, None)
+        self.panels.show_whole(name, None)
+
+    def _point(self, name: str, what: What | None) -> None:
+        if what != self.view.over:
+            self.view.over = what
+            self.panels.painters[name].canvas.configure(cursor="hand2" if what and what[0] != "cell" else "")
+            self.panels.redraw(name)
+
+    def _clicked(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
+        self.panels.close_list()
+        self.doer.asked = ""
+        what = self.panels.what_at(name, event)
+        match what:
+            case ("node", int(id)):
+                self.view.selected = id
+                self.panels.redraw()
+                asks = menus.of_sight(id, why_not_leading(self.moment, id).question, self.press)
+                acts = self._acts_on(id) if self._is_now() else []
+                self.panels.open_menu([*acts, *asks], name, what, self._key)
+            case ("link", int(one), int(other)) if event.num == 3:
+                if self._is_now():
+                    self.doer.change_link(one, other)
+            case ("link", *_):
+                self.view.line = [self._place(event)]
+            case ("cell", int(id), int(index), _):
+                card = explanations.of_entry(self.beginning, id, index, self.play_on)
+                self.panels.open_card(card, name, what, self._stage)
+            case ("job", str(job)) if self._live and self.playback.is_present and self.doer.can_ask:
+                self.doer.ask_why(job)
+            case ("job", str(job)):
+                self.panels.open_card(explanations.of_job(self.playback.model, job), name, what, self._stage)
+            case ("tab", str(tab)):
+                self.view.tab = next(known for known, _ in self.view.tabs if known == tab)
+            case ("next", int(id)):
+                self.panels.open_card(explanations.of_next_index(self.moment, id), name, what, self._stage)
+            case ("said", int(serial)):
+                self._ask_why_said(serial, what)
+            case ("cause", int(id), int(clock), *message):
+                self.view.ask_about(id, clock)
+                if message and (about := self._about_message(str(message[0]))):
+                    self.panels.open_card(about, name, what, self._stage)
+            case ("source", str(function)):
+                self._show_source(function)
+            case ("invariants",):
+                self._list("What must always hold", *self._invariants())
+            case ("key", str(key)):
+                self.press(key)
+            case ("more", *keys):
+                entries = menus.of_keys([named(self.keys)[str(key)] for key in keys], self.press)
+                self.panels.open_menu(entries, name, what, self._key)
+            case ("speed",):
+                self.travel(self.playback.slower)
+            case ("moment",):
+                self._dragged(event)
+            case _ if name == "cluster":
+                self.view.selected = None
+                self.view.line = [self._place(event)] if event.num == 1 else []
+        self.panels.redraw()
+
+    # Questions
+
+    @property
+    def moment(self) -> Moment:
+        """What is shown, for who asks why."""
+        return explanations.moment_of(self.playback.model)
+
+    @property
+    def beginning(self) -> Moment:
+        """What is shown, as `play_on` goes on from it."""
+        return as_printed(that_go_along(self.moment))
+
+    def _then(self, position: Place) -> Moment:
+        """What was so there, for who asks why it happened."""
+        return explanations.moment_of(self.playback.then(position))
+
+    def _ask_why_said(self, serial: int, what: What) -> None:
+        """Why that happened which a sentence of the list tells."""
+        said = next((each for each in self.playback.sentences() if each.serial == serial), None)
+        if said is not None and said.ask is not None:
+            stage = self._stage(self.panels.boxes["tabs"])
+            when = f"So it was at {stage.clock(said.position.at)} s."
+            card = explanations.Card(said.ask(self._then(said.position)), when)
+            self.panels.open_card(card, "tabs", what, self._stage)
+
+    def _about_message(self, message: str) -> explanations.Card | None:
+        """Of a message in the tab of messages, as it was once its answer had come."""
+        ended = spacetime.ended(self._stage(self.panels.boxes["tabs"]), message)
+        return explanations.of_message(self._then(end_of(ended)), message)
+
+    def _acts_on(self, id: int) -> Sequence[menus.Entry]:
+        """What can be done to a node."""
+        return menus.of_node(id, self.doer)
+
+    def ask_about_chosen(self) -> None:
+        """Why the chosen node does not lead."""
+        if (id := self._chosen()) is not None:
+            self._answer(explanations.of_node(self.moment, id, self._answer))
+
+    def _answer(self, card: explanations.Card) -> None:
+        """Beside the chosen node."""
+        what = ("node", self.view.selected) if self.view.selected is not None else None
+        self.panels.open_card(card, "cluster", what, self._stage)
+
+    def see_as_chosen(self) -> None:
+        """Show what the chosen node can know, or everything again."""
+        if (id := self._chosen()) is not None:
+            self.view.see_as(id)
+
+    def _chosen(self) -> int | None:
+        """The chosen node; says so where there is none."""
+        if self.view.selected is None:
+            self._say("choose a node first: its number, or a click")
+        return self.view.selected
+
+    def play_on(self, lines: Sequence[str], name: str = "") -> None:
+        """Show what comes of these lines of a scenario, from this moment on; a window may call that so."""
+        self.try_out(lines)
+
+    def _jobs(self) -> list[tuple[str, str]]:
+        """Task and state of the newest jobs; of the past they are not known."""
+        is_known = self._live and self.playback.is_present
+        return [(job.task, job.state) for job in self.model.measures.newest()] if is_known else []
+
+    def try_out(self, lines: Sequence[str] = ()) -> None:
+        """Open a playground in which a simulated cluster goes on from what is shown, first with these lines."""
+        if self._lessons.try_out is None:
+            return self._say("a playground is opened from a checkout")
+        moment = self.moment
+        if not moment.nodes:
+            return self._say("no node has told anything yet, so there is nothing to go on from")
+        script = [*lines_of(moment, self._jobs()), *lines]
+        if any(node.settings.get("pre_vote") for node in moment.nodes.values()):
+            script.insert(len(script) - len(lines), NO_PRE_VOTES)
+        self.doer.open("open a playground", partial(self._lessons.try_out, script, len(lines), self.theme))
+        self._say("a playground opens, which takes some seconds: what you do there harms nobody")
+
+    # A line around nodes
+
+    def _draws(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+        """The pointer is dragged: a line follows it, unless it began on a node."""
+        self.view.draw(self._place(event))
+        self.panels.redraw("cluster")
+
+    def _place(self, event: "tkinter.Event[tkinter.Misc]") -> tuple[float, float]:
+        return event.x / self.panels.scale, event.y / self.panels.scale
+
+    def _let_go(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+        """The nodes that a line was drawn around are parted from the others; a link that was clicked has a menu."""
+        within = links.drawn_around(self._stage(self.panels.boxes["cluster"]))
+        line, self.view.line = self.view.line, []
+        what = self.panels.what_at("cluster", event)
+        if len(line) > 1 and self._is_now():
+            self.doer.part(within)
+        elif len(line) == 1 and what is not None and what[0] == "link" and self._is_now():
+            entries = menus.of_link(int(what[1]), int(what[2]), self.doer)
+            self.panels.open_menu(entries, "cluster", what, self._key)
+        self.panels.redraw("cluster")
+
+    # Time
+
+    def travel(self, go: Callable[[], None]) -> None:
+        """Go to another moment, and leave behind what was said of this one."""
+        go()
+        self.view.notice = ""
+        self.view.story_back = self.view.logs_back = 0
+        self.panels.redraw()
+
+    def _dragged(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+        """The pointer is on the time strip: that moment is shown with the next frame."""
+        self._dragged_to = timeline.moment_at(
+            self._stage(self.panels.boxes["time"]), event.x / self.panels.scale
+        )
+        self.view.story_back = 0
+
+    def _is_now(self) -> bool:
+        """Whether the present is shown; says so where it is not, since only there something can be done."""
+        is_past = self._live and not self.playback.is_present
+        if is_past:
+            self._say(f"this is the past: {NAMED['n'].cap} goes back to where you can act")
+        return not is_past
+
+    def _wheel(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+        self.scroll(3 if is_up(event) else -3)
+
+    def _wheel_in_logs(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+        """Earlier entries, or later ones."""
+        most = logs.most_back(self._stage(self.panels.boxes["logs"]))
+        self.view.logs_back = max(0, min(most, self.view.logs_back + (3 if is_up(event) else -3)))
+        self.panels.redraw("logs")
+
+    def scroll(self, rows: int) -> None:
+        """Go up so many rows in the list that is shown; down with a negative number."""
+        stage, view = self._stage(self.panels.boxes["tabs"]), self.view
+        if view.tab == "jobs":
+            view.jobs_down = max(0, min(jobs.most_down(stage), view.jobs_down - rows))
+        elif view.tab == "rules":
+            view.rules_down = max(0, min(rules.most_down(stage), view.rules_down - rows))
+        elif view.tab == "messages":
+            view.show_less(1 if rows > 0 else -1)
+        else:
+            most = (script if view.tab == "script" else event_list).most_back(stage)
+            view.story_back = max(0, min(most, view.story_back + rows))
+        self.panels.redraw("tabs")
+
+    # Keys
+
+    def _key(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+        if is_shortcut(event):
+            return
+        name = event.char.lower() if event.char and event.char.isprintable() else event.keysym
+        if name not in named(self.keys):
+            return  # such as Shift, on the way to another
+        is_listed = self.panels.list is not None
+        self.panels.close_list()
+        if name != "?" or not is_listed:
+            self.press(name)
+
+    def press(self, name: str) -> None:
+        """Do what a key does, as keys.py has it."""
+        key = named(self.keys)[name]
+        if key.only_now and not self._is_now():
+            return
+        if not key.node:
+            key.acts[name](self)
+        elif (id := self._chosen()) is not None:
+            self.doer.do_either(key.node, id)
+        self.panels.redraw()
+
+    def choose(self, id: int | None) -> None:
+        """Choose a node, if there is one of this number, or none."""
+        if id is None or id in self.model.ids:
+            self.view.select(id)
+
+    def learn(self) -> None:
+        """Open the lessons."""
+        if self._lessons.learn is not None:
+            self.doer.open("open the lessons", partial(self._lessons.learn, self.theme))
+            self._say("the lessons open in a window of their own, which takes a second or two")
+
+    def turn_tab(self, by: int) -> None:
+        """Show the tab that is so many further."""
+        names = [name for name, _ in self.view.tabs]
+        self.view.tab = names[(names.index(self.view.tab) + by) % len(names)]
+
+    def change_theme(self) -> None:
+        """From light to dark, or back."""
+        self.theme = self.theme.turned()
+        self.panels.colour(self.theme)
+
+    def save_picture(self) -> None:
+        """Ask for a file, and write what is shown into it, for a handout."""
+        file = self.panels.ask_file("moment.svg")
+        if file is None:
+            return
+        size = round(self._size[0] / self.panels.scale), round(self._size[1] / self.panels.scale)
+        try:
+            write(file, self.root.title(), size, self.theme, self._pictures)
+        except GlassraftError as error:
+            self._say(str(error))
+        else:
+            self._say(f"written to {file}")
+
+    def _pictures(self, measure: Measure) -> Sequence[tuple[Box, Picture]]:
+        """All panels as they are now."""
+        boxes = self.panels.boxes.items()
+        return [(box, framed(name, replace(self._stage(box), measure=measure))) for name, box in boxes]
+
+    def open_keys(self) -> None:
+        """List the keys."""
+        self._list("Keys", [(key.cap, key.words) for key in self.keys])
+
+    # Help
+
+    def _list(self, title: str, rows: Sequence[tuple[str, str]], alarms: Sequence[str] = ()) -> None:
+        """Lay a list over the panels."""
+        size = help.size(rows, self.panels.fonts.measure)
+        self.panels.open_list(*size, lambda box: help.picture(self._stage(box), title, rows, alarms))
+
+    def _show_source(self, function: str) -> None:
+        """Lay the lines of a rule over the panels."""
+        found = source_of(function)
+        if found is None:
+            return self._say("its source is not on this machine")
+        title, lines = f"raft/{found.file.name}, line {found.line}", found.lines
+        size = help.source_size(title, lines, self.panels.fonts.measure)
+        self.panels.open_list(*size, lambda box: help.source(self._stage(box), title, lines))
+
+    def _invariants(self) -> tuple[Sequence[tuple[str, str]], Sequence[str]]:
+        """Each with its section of the paper; and the words for those that do not hold."""
+        broken = self.playback.broken()
+        words = {
+            name: f"{name}{' is broken' if name in broken else ''}: {each.meaning}"
+            for name, each in INVARIANTS.items()
+        }
+        return [(INVARIANTS[name].section, words[name]) for name in words], [words[name] for name in broken]

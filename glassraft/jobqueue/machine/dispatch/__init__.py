@@ -1,0 +1,1 @@
+"""Selection of the jobs that a worker receives: limits, partitions and task matching."""

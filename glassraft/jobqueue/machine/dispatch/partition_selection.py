@@ -1,0 +1,169 @@
+"""Which jobs a Take gets of a queue that tells partitions apart, at a cost that depends on these jobs alone.
+
+Only open partitions are read, the one to be served first first: by its best job, or, where the queue is
+fair, the one served longest ago. Each is then asked for job after job, and goes back into line. The rows that
+are read are counted: so many for each job granted, however many wait or are blocked.
+"""
+
+import heapq
+from collections.abc import Callable, Iterator, Sequence
+from itertools import zip_longest
+from typing import Final
+
+from glassraft.jobqueue import ids
+from glassraft.jobqueue.machine.dispatch.partition_cache import WITHOUT
+from glassraft.jobqueue.machine.dispatch.partitions import COLUMNS, Partition, find, room
+from glassraft.jobqueue.machine.store import COLUMNS as JOB_COLUMNS
+from glassraft.jobqueue.machine.store import SKIPPED, Book, Job
+
+LOOKED_AT: Final = 32
+"""Partitions in which is counted what could start: enough to know whether to wake several workers."""
+
+BY_PRIORITY: Final = (
+    f"SELECT {COLUMNS} FROM partitions INDEXED BY partitions_by_priority"
+    " WHERE queue = ? AND open = 1 ORDER BY priority DESC, job"
+)
+BY_SERVED: Final = (
+    f"SELECT {COLUMNS} FROM partitions INDEXED BY partitions_by_served"
+    " WHERE queue = ? AND open = 1 ORDER BY served, job"
+)
+READY_OF: Final = (
+    f"SELECT {JOB_COLUMNS} FROM jobs INDEXED BY jobs_ready_of"
+    " WHERE queue = ? AND partition = ? AND state = 'ready' ORDER BY priority DESC, id"
+)
+READY_WITHOUT: Final = (
+    f"SELECT {JOB_COLUMNS} FROM jobs INDEXED BY jobs_ready"
+    " WHERE queue = ? AND partition IS NULL AND state = 'ready' ORDER BY priority DESC, id"
+)
+
+
+class Patience:
+    """What may still be passed over: jobs that are late or not `wanted`, and rows that are no longer right."""
+
+    def __init__(self, wanted: Callable[[Job], bool] | None = None, *, only_looks: bool = False) -> None:
+        """A worker may be there for some jobs only. A leader that `only_looks` changes nothing."""
+        self.wanted = wanted
+        self.only_looks = only_looks
+        self.left = SKIPPED
+
+
+class _Line:
+    """One open partition that a Take has reached: its next job, and how many more may start."""
+
+    def __init__(self, book: Book, row: Partition, patience: Patience) -> None:
+        self._jobs = _ready_jobs(book, row, patience)
+        self.served = row.served
+        self.room = room(book, row, book.partitions.limits_of(row.queue, row.partition))
+        self.job = next(self._jobs, None) if self.room else None
+
+    def serve(self, served: int) -> None:
+        self.served = served
+        self.room -= 1
+        self.job = next(self._jobs, None) if self.room else None
+
+    def place(self, *, is_fair: bool) -> tuple[int, int]:
+        assert self.job is not None
+        return (self.served if is_fair else -self.job.priority, self.job.id)
+
+
+def next_jobs(book: Book, queue: str, count: int, before: int, patience: Patience | None = None) -> list[Job]:
+    """Up to `count` jobs of the queue, in the order in which they are served; the Take has `before` already."""
+    is_fair = book.settings[queue].fair
+    patience = patience or Patience()
+    rows = _open_rows(book, queue, is_fair=is_fair)
+    # A place belongs to one job alone: lines are never compared.
+    line: list[tuple[tuple[int, int], _Line]] = []
+    jobs: list[Job] = []
+    row = next(rows, None)
+    while len(jobs) < count:
+        while (
+            row is not None and patience.left > 0 and (not line or _place(row, is_fair=is_fair) < line[0][0])
+        ):
+            reached = _Line(book, row, patience)
+            if reached.job is not None:
+                heapq.heappush(line, (reached.place(is_fair=is_fair), reached))
+            elif not reached.room and not patience.only_looks:
+                book.partitions.change_of(queue, row.partition)  # open no more: the limits have changed
+                patience.left -= 1
+            row = next(rows, None)
+        if not line:
+            break
+        first = heapq.heappop(line)[1]
+        assert first.job is not None
+        jobs.append(first.job)
+        first.serve(ids.number(book.index, before + len(jobs) - 1))
+        if first.job is not None:
+            heapq.heappush(line, (first.place(is_fair=is_fair), first))
+    return jobs
+
+
+def _place(row: Partition, *, is_fair: bool) -> tuple[int, int]:
+    assert row.job is not None
+    assert row.priority is not None
+    return (row.served if is_fair else -row.priority, row.job)
+
+
+def _open_rows(book: Book, queue: str, *, is_fair: bool) -> Iterator[Partition]:
+    for row in book.read(BY_SERVED if is_fair else BY_PRIORITY, (queue,)):
+        book.rows_read += 1
+        yield Partition._make(row)
+
+
+def _ready_jobs(book: Book, row: Partition, patience: Patience) -> Iterator[Job]:
+    """By priority and id, less those that are not wanted, or whose deadline has passed: the next commands end them."""
+    if row.partition == WITHOUT:
+        rows = book.read(READY_WITHOUT, (row.queue,))
+    else:
+        rows = book.read(READY_OF, (row.queue, row.partition))
+    for each in rows:
+        book.rows_read += 1
+        job = Job._make(each)
+        is_wanted = patience.wanted is None or patience.wanted(job)
+        if is_wanted and not book.rules.deadline_has_passed(job.deadline_ms, book.now_ms):
+            yield job
+        else:
+            patience.left -= 1
+            if patience.left <= 0:
+                return
+
+
+def is_fair(book: Book, queue: str) -> bool:
+    """Whether its partitions take turns."""
+    settings = book.settings.get(queue)
+    return settings is not None and settings.fair
+
+
+def in_turn(book: Book, queue: str, found: Sequence[tuple[int, str]]) -> list[int]:
+    """Jobs that were found with their partitions: as they are, or where the queue is fair, one of each in turn."""
+    if not is_fair(book, queue):
+        return [job for job, _ in found]
+    jobs: dict[str, list[int]] = {}
+    for job, partition in found:
+        jobs.setdefault(partition, []).append(job)
+    rows = {partition: find(book, queue, partition) for partition in jobs}
+    served = {partition: 0 if row is None else row.served for partition, row in rows.items()}
+    line = sorted(jobs, key=lambda partition: (served[partition], jobs[partition][0]))
+    rounds = zip_longest(*(jobs[partition] for partition in line))
+    return [job for each in rounds for job in each if job is not None]
+
+
+def started(book: Book, jobs: Sequence[Job]) -> None:
+    """These jobs were taken, in this order: their partitions were served, and a token is gone for each."""
+    for position, job in enumerate(jobs):
+        change = book.partitions.change_of(job.queue, job.partition)
+        if change is not None:
+            change.started += 1
+            change.served = ids.number(book.index, position)
+
+
+def startable(book: Book, queue: str) -> int:
+    """How many jobs the partitions of a queue allow to start now: exact up to those of LOOKED_AT partitions."""
+    marks = book.partitions
+    known = marks.startable.get(queue)
+    if known is None or known[0] != book.index:
+        found = 0
+        for each in book.read(f"{BY_PRIORITY} LIMIT ?", (queue, LOOKED_AT)):
+            row = Partition._make(each)
+            found += min(row.ready, room(book, row, marks.limits_of(queue, row.partition)))
+        known = marks.startable[queue] = (book.index, found)
+    return known[1]

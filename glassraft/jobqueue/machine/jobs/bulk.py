@@ -1,0 +1,216 @@
+"""Cancel, Retry and Purge of all jobs that a filter means: as a cascade, so that nobody has to wait for it.
+
+A row of `bulk` says how far the operation has come. It covers the ids that there were when it was asked
+for, in their order, and each job once, as it is when its turn comes. A step changes few jobs and looks at
+few rows, by the index of the batch, of the tag, of the partition, of state and queue, or of the task, or else by id.
+Next: filters.py, what can be asked for; by_hand.py, what is done to each.
+"""
+
+import heapq
+import json
+import sqlite3
+from collections.abc import Iterator, Sequence
+from itertools import islice
+from typing import Any, Final, NamedTuple
+
+from glassraft.jobqueue import ids
+from glassraft.jobqueue.canonical import canonical
+from glassraft.jobqueue.commands.filters import STATES_OF
+from glassraft.jobqueue.fields import DAY_MS, LAST_INSTANT_MS
+from glassraft.jobqueue.machine.jobs import admin
+from glassraft.jobqueue.machine.store import Book, Refusal
+from glassraft.jobqueue.machine.workflows.dependencies import must_wait
+
+MAX_BULK: Final = 1_000
+"""Operations that are known at a time."""
+RETENTION_MS: Final = DAY_MS
+"""How long an operation is known once it is done."""
+CHANGED_AT_ONCE: Final = 64
+"""Jobs that a step changes, at most: few, since whoever submits something meanwhile waits for a step."""
+LOOKED_AT_ONCE: Final = 1_024
+"""Rows that a step looks at, at most."""
+ROWS_PER_CHANGE: Final = 16
+"""So many rows looked at cost a step as much of its budget as one job changed."""
+
+COUNT: Final = "SELECT count(*) FROM bulk"
+ONE: Final = "SELECT arguments, op, finished_ms, at, looked_at, changed, refused FROM bulk WHERE id = ?"
+FIRST: Final = "SELECT id FROM jobs ORDER BY id LIMIT 1"
+
+BY_BATCH: Final = (
+    "SELECT id FROM jobs INDEXED BY jobs_by_batch"
+    " WHERE batch = (SELECT id FROM batches WHERE name = ?) AND id > ? AND id < ? ORDER BY id LIMIT ?"
+)
+BY_TAG: Final = "SELECT id FROM tags WHERE tag = ? AND id > ? AND id < ? ORDER BY id LIMIT ?"
+BY_STATE: Final = (
+    "SELECT id FROM jobs INDEXED BY jobs_by_state"
+    " WHERE state = ? AND queue = ? AND id > ? AND id < ? ORDER BY id LIMIT ?"
+)
+BY_TASK: Final = (
+    "SELECT id FROM jobs INDEXED BY jobs_by_task WHERE task = ? AND id > ? AND id < ? ORDER BY id LIMIT ?"
+)
+BY_PARTITION: Final = (
+    "SELECT id FROM jobs INDEXED BY jobs_by_partition"
+    " WHERE partition = ? AND id > ? AND id < ? ORDER BY id LIMIT ?"
+)
+BY_ID: Final = "SELECT id FROM jobs WHERE id > ? AND id < ? ORDER BY id LIMIT ?"
+SEEN: Final = "SELECT state, queue, task, partition, submitted_ms FROM jobs WHERE id = ?"
+TAGGED: Final = "SELECT 1 FROM tags WHERE tag = ? AND id = ?"
+
+
+class _Progress(NamedTuple):
+    """How far an operation has come."""
+
+    at: int
+    looked_at: int
+    changed: int
+    refused: int
+
+
+def cancel(book: Book, arguments: dict[str, Any]) -> dict[str, Any] | Refusal:
+    """As by_hand.cancel; of a filter it answers {"bulk": id}."""
+    return _begin(book, "Cancel", arguments) if "filter" in arguments else admin.cancel(book, arguments)
+
+
+def retry(book: Book, arguments: dict[str, Any]) -> dict[str, Any] | Refusal:
+    """As by_hand.retry; of a filter it answers {"bulk": id}."""
+    return _begin(book, "Retry", arguments) if "filter" in arguments else admin.retry(book, arguments)
+
+
+def purge(book: Book, arguments: dict[str, Any]) -> dict[str, Any] | Refusal:
+    """As by_hand.purge; of a filter it answers {"bulk": id}."""
+    return _begin(book, "Purge", arguments) if "filter" in arguments else admin.purge(book, arguments)
+
+
+def _begin(book: Book, op: str, arguments: dict[str, Any]) -> dict[str, Any] | Refusal:
+    if book.read(COUNT).fetchone()[0] >= MAX_BULK:
+        message = (
+            f"there are {MAX_BULK:,} operations on many jobs, done within the last day or not: try later"
+        )
+        return Refusal("full", message, {"bulk": MAX_BULK})
+    number = book.new_id()
+    least = book.read(FIRST).fetchone()
+    first = number if least is None else min(least[0], number)
+    book.write("bulk", [(number, canonical(arguments), op, book.now_ms, first, first - 1)])
+    book.cascade(number)
+    _tell(book, number, op, "began", _Progress(0, 0, 0, 0))
+    return {"bulk": ids.to_text(number)}
+
+
+def step(book: Book, number: int, budget: int) -> int:
+    """Goes on with an operation, for as much as `budget` jobs changed; returns how much that was.
+
+    What is left is for the next step. Of one that is done long enough, nothing is known any more.
+    """
+    row = book.read(ONE, (number,)).fetchone()
+    if row is None:
+        return 0
+    text, op, finished_ms, *counted = row
+    if finished_ms is not None:
+        book.write("bulk gone", [(number,)])
+        return 0
+    arguments = json.loads(text)
+    begun = _Progress(*counted)
+    budget = min(budget, CHANGED_AT_ONCE)
+    progress, is_over = _go_on(book, op, arguments, begun, number, budget)
+    finished_ms = book.now_ms if is_over else None
+    book.write("bulk went on", [(*progress, finished_ms, number)])
+    book.cascade(number, book.now_ms + RETENTION_MS if is_over else None)
+    if is_over:
+        _tell(book, number, op, "done", progress)
+    looked_at = progress.looked_at - begun.looked_at
+    return min(budget, progress.changed - begun.changed + looked_at // ROWS_PER_CHANGE)
+
+
+def _go_on(
+    book: Book, op: str, arguments: dict[str, Any], progress: _Progress, until: int, budget: int
+) -> tuple[_Progress, bool]:
+    """Looks at the next jobs, and acts on those that are meant; says whether it has seen the last one below `until`."""
+    wanted = arguments["filter"]
+    states = _states(op, wanted)
+    act = _action(book, op, arguments)
+    rows = max(1, min(LOOKED_AT_ONCE, budget * ROWS_PER_CHANGE))
+    at, looked_at, changed, refused = progress
+    left = budget
+    seen = 0
+    # All is read before anything is changed: a change moves rows within the indexes that are walked.
+    for number in list(islice(_walk(book, wanted, states, at, until, rows), rows)):
+        if left <= 0 or must_wait(book):
+            return _Progress(at, looked_at + seen, changed, refused), False
+        at = number
+        seen += 1
+        row = book.read(SEEN, (number,)).fetchone()
+        if row is not None and row[4] >= wanted.get("before_ms", LAST_INSTANT_MS):
+            # Cluster time never goes back, so all later ones are too new as well.
+            return _Progress(until - 1, looked_at + seen, changed, refused), True
+        job = book.job(number) if row is not None and _is_meant(book, wanted, states, number, row) else None
+        if job is not None:
+            is_done = act(ids.to_text(number), job)["ok"]
+            changed, refused = changed + is_done, refused + (not is_done)
+            left -= 1
+    is_over = seen < rows
+    return _Progress(until - 1 if is_over else at, looked_at + seen, changed, refused), is_over
+
+
+def _walk(
+    book: Book, wanted: dict[str, Any], states: tuple[str, ...], at: int, until: int, rows: int
+) -> Iterator[int]:
+    """Ids between the two, rising, among which all are that are meant: by the index that passes over the fewest.
+
+    State by state, a job that goes from one to another meanwhile would be missed.
+    """
+
+    def found(query: str, *values: object) -> Iterator[int]:
+        return (number for (number,) in book.read(query, (*values, at, until, rows)))
+
+    return heapq.merge(*[found(query, *values) for query, *values in _walks(wanted, states)])
+
+
+def _walks(wanted: dict[str, Any], states: tuple[str, ...]) -> list[tuple[str, *tuple[str, ...]]]:
+    """The queries whose rows a filter's operation looks at, with their first values."""
+    if "batch" in wanted:
+        return [(BY_BATCH, wanted["batch"])]  # and of no other: nothing else asks for the batch
+    if "tag" in wanted:
+        return [(BY_TAG, wanted["tag"])]
+    if "partition" in wanted:
+        return [(BY_PARTITION, wanted["partition"])]
+    if "queue" in wanted:
+        return [(BY_STATE, state, wanted["queue"]) for state in states]
+    if "task" in wanted:
+        return [(BY_TASK, wanted["task"])]
+    return [(BY_ID,)]
+
+
+def rows_left(connection: sqlite3.Connection, op: str, wanted: dict[str, Any], at: int, until: int) -> int:
+    """How many rows an operation that has come to `at` still looks at: for whoever reads its progress."""
+    return sum(
+        connection.execute(f"SELECT count(*) FROM ({query})", (*values, at, until, -1)).fetchone()[0]
+        for query, *values in _walks(wanted, _states(op, wanted))
+    )
+
+
+def _states(op: str, wanted: dict[str, Any]) -> tuple[str, ...]:
+    return (wanted["state"],) if "state" in wanted else STATES_OF[op]
+
+
+def _is_meant(
+    book: Book, wanted: dict[str, Any], states: tuple[str, ...], number: int, row: Sequence[Any]
+) -> bool:
+    if row[0] not in states:
+        return False
+    parts = dict(zip(("queue", "task", "partition"), row[1:4], strict=True))
+    if any(name in wanted and wanted[name] != value for name, value in parts.items()):
+        return False
+    return "tag" not in wanted or book.read(TAGGED, (wanted["tag"], number)).fetchone() is not None
+
+
+def _action(book: Book, op: str, arguments: dict[str, Any]) -> admin.Act:
+    if op == "Cancel":
+        return admin.canceller(book)
+    if op == "Retry":
+        return admin.retrier(book, arguments.get("attempts"), dependents=arguments.get("dependents", True))
+    return admin.purger(book)
+
+
+def _tell(book: Book, number: int, op: str, what: str, progress: _Progress) -> None:
+    fields = {"bulk": ids.to_text(number), "op": op, "what": what}
+    book.events.append(("bulk", fields | {"changed": progress.changed, "refused": progress.refused}))

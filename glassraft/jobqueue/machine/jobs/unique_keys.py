@@ -1,0 +1,98 @@
+"""Keys make a job unique in its queue: which job holds a key, and until when.
+
+A key is held from submission until its job is finished and, where the job was submitted with
+unique_for, that long has passed since. A row of its own holds it, so that it outlives a job that has succeeded and was
+removed; any other lets it go then, so that its work can be submitted anew.
+"""
+
+from typing import Final, NamedTuple
+
+from glassraft.jobqueue.machine.schema import KIND_KEY
+from glassraft.jobqueue.machine.store import Book, Job
+
+HELD: Final = "SELECT job, free_ms FROM keys WHERE queue = ? AND key = ?"
+HELD_BY: Final = (
+    "SELECT queue, key, free_ms FROM keys INDEXED BY keys_of_jobs WHERE job = ? ORDER BY queue, key"
+)
+UNIQUE_FOR: Final = "SELECT unique_for_ms FROM jobs WHERE id = ?"
+
+
+class Holder(NamedTuple):
+    """The job that holds a key. `free_ms`: when it is free again; None while the job is not finished."""
+
+    job: int
+    free_ms: int | None
+
+
+def holder(book: Book, queue: str, key: str) -> Holder | None:
+    """Who holds the key in this queue."""
+    row = book.read(HELD, (queue, key)).fetchone()
+    return None if row is None else Holder(*row)
+
+
+def hold(book: Book, queue: str, key: str, job: int) -> None:
+    """The job holds the key from now on; nobody else does."""
+    known = holder(book, queue, key)
+    if known is not None:
+        _let_go(book, queue, key, known)
+    book.write("key", [(queue, key, job, None)])
+
+
+def move(book: Book, job: Job, queue: str) -> None:
+    """The unfinished job goes to another queue, and its key with it."""
+    if job.key is not None:
+        book.write("key gone", [(job.queue, job.key, job.id)])
+        book.write("key", [(queue, job.key, job.id, None)])
+
+
+def job_finished(book: Book, job: Job) -> None:
+    """Its key, if it has one, is free now, or in a while."""
+    if job.key is None:
+        return
+    unique_for_ms = _unique_for_ms(book, job)
+    if not unique_for_ms:
+        book.write("key gone", [(job.queue, job.key, job.id)])
+        return
+    free_ms = book.now_ms + unique_for_ms
+    book.write("key free at", [(free_ms, job.queue, job.key)])
+    book.write("due", [(free_ms, KIND_KEY, job.id)])
+    book.expect(free_ms)
+
+
+def hand_on(book: Book, job: Job) -> bool:
+    """What the job's completion submits may have its key, unless that is held for longer than the job; says whether."""
+    if job.key is None or _unique_for_ms(book, job):
+        return False
+    book.write("key gone", [(job.queue, job.key, job.id)])
+    return True
+
+
+def let_go(book: Book, queue: str, key: str, job: int) -> None:
+    """The finished job holds its key no longer, though it was to."""
+    known = holder(book, queue, key)
+    if known is not None and known.job == job:
+        _let_go(book, queue, key, known)
+
+
+def take_back(book: Book, job: Job) -> None:
+    """After `hand_on`, where the job is not completed after all."""
+    book.write("key", [(job.queue, job.key, job.id, None)])
+
+
+def _unique_for_ms(book: Book, job: Job) -> int | None:
+    (unique_for_ms,) = book.read(UNIQUE_FOR, (job.id,)).fetchone()
+    return unique_for_ms  # type: ignore[no-any-return]
+
+
+def come_free(book: Book, at_ms: int, job: int) -> None:
+    """The time is over for which a finished job still held its key."""
+    for queue, key, free_ms in book.read(HELD_BY, (job,)).fetchall():
+        if free_ms == at_ms:
+            book.write("key gone", [(queue, key, job)])
+
+
+def _let_go(book: Book, queue: str, key: str, known: Holder) -> None:
+    book.write("key gone", [(queue, key, known.job)])
+    if known.free_ms is not None:
+        book.write("due done", [(known.free_ms, KIND_KEY, known.job)])
+        book.expect_less()

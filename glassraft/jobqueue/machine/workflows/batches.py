@@ -1,0 +1,222 @@
+"""Batches: named sets of jobs that stay open until they are closed, with their counts by state.
+
+A batch's id is of the same kind as a job's, so a job can come after a batch of any size by one link. Moves
+are gathered while a command is applied and counted at its end, once a batch. How a job ended is counted
+also when the job was removed since. A batch is over once it is closed and all its jobs have finished.
+Next: dependencies.py and cascade.py, what comes after a batch.
+"""
+
+from collections.abc import Sequence
+from typing import Any, Final, NamedTuple
+
+from glassraft.jobqueue import ids
+from glassraft.jobqueue.fields import DAY_MS
+from glassraft.jobqueue.machine.rejections import refuse
+from glassraft.jobqueue.machine.store import Book, Refusal
+from glassraft.jobqueue.states import NOWHERE, STATES, UNFINISHED
+
+MAX_BATCHES: Final = 100_000
+RETENTION_MS: Final = 7 * DAY_MS
+"""How long a batch is known once it is over, at least; longer, while one of its jobs is."""
+
+OPENED: Final = "opened"
+CLOSED: Final = "closed"
+FINISHED: Final = "finished"
+PRUNED: Final = "pruned"
+
+
+class Batch(NamedTuple):
+    """A row of batches."""
+
+    id: int
+    name: str
+    opened_ms: int
+    closed_ms: int | None
+    finished_ms: int | None
+    linked: int
+    brings_back: int
+    kept: int
+    waiting: int
+    scheduled: int
+    ready: int
+    running: int
+    succeeded: int
+    dead: int
+    cancelled: int
+
+    @property
+    def counts(self) -> dict[str, int]:
+        """Each state with its number of jobs."""
+        return {state: getattr(self, state) for state in STATES}
+
+    @property
+    def bad(self) -> int:
+        """How many of its jobs ended otherwise than by succeeding."""
+        return self.dead + self.cancelled
+
+    @property
+    def is_over(self) -> bool:
+        """Whether it is closed and all its jobs have finished."""
+        return self.closed_ms is not None and not any(getattr(self, state) for state in UNFINISHED)
+
+
+_COLUMNS: Final = ", ".join(Batch._fields)
+BY_ID: Final = f"SELECT {_COLUMNS} FROM batches WHERE id = ?"
+NEEDLESS: Final = (
+    "SELECT id, name FROM batches WHERE finished_ms IS NOT NULL AND kept = 0 AND NOT EXISTS"
+    " (SELECT 1 FROM dependencies INDEXED BY dependencies_held WHERE after = batches.id AND held = 1)"
+    " ORDER BY id LIMIT 1"
+)
+BY_NAME: Final = f"SELECT {_COLUMNS} FROM batches INDEXED BY batches_by_name WHERE name = ?"
+
+
+def open_batch(book: Book, arguments: dict[str, Any]) -> dict[str, Any] | Refusal:
+    """Opens a batch, or finds the open one of this name. Answers {"batch": id, "name", "how": new or existing}.
+
+    A closed one is not opened again: what comes after it may have run.
+    """
+    number = book.new_id()
+    name: str = arguments.get("name") or ids.to_text(number)
+    known = by_name(book, name)
+    if known is not None:
+        if known.closed_ms is not None:
+            return _closed(name)
+        return {"batch": ids.to_text(known.id), "name": name, "how": "existing"}
+    if book.batches >= MAX_BATCHES and not _forget_one(book):
+        message = f"there are {MAX_BATCHES:,} batches, as many as may be: close some, and purge their jobs"
+        return Refusal("full", message, {"batches": MAX_BATCHES})
+    book.batches += 1
+    book.write("batch", [(number, name, book.now_ms)])
+    _tell(book, OPENED, name)
+    return {"batch": ids.to_text(number), "name": name, "how": "new"}
+
+
+def close_batch(book: Book, arguments: dict[str, Any]) -> dict[str, Any] | Refusal:
+    """No further job comes into it; closing it again changes nothing. Answers {"batch": id, "counts": by state}."""
+    batch = by_name(book, arguments["name"])
+    if batch is None:
+        return _not_found(arguments["name"])
+    if batch.closed_ms is None:
+        book.write("batch closed", [(book.now_ms, batch.id)])
+        _tell(book, CLOSED, batch.name)
+        batch = _counted(book, batch, batch._replace(closed_ms=book.now_ms))
+    return {"batch": ids.to_text(batch.id), "counts": batch.counts}
+
+
+def by_id(book: Book, number: int) -> Batch | None:
+    """The batch as it is now, with all that this command has moved."""
+    settle(book)
+    return _find(book, BY_ID, number)
+
+
+def by_name(book: Book, name: str) -> Batch | None:
+    """As `by_id`."""
+    settle(book)
+    return _find(book, BY_NAME, name)
+
+
+def numbers_of(book: Book, items: Sequence[dict[str, Any]]) -> dict[str, int] | Refusal:
+    """The ids of the open batches that the items name, by name; or why some cannot be submitted into theirs."""
+    named = [(position, item["batch"]) for position, item in enumerate(items) if "batch" in item]
+    known = {name: by_name(book, name) for name in dict.fromkeys(name for _, name in named)}
+    numbers = {name: batch.id for name, batch in known.items() if batch and batch.closed_ms is None}
+    if len(numbers) == len(known):
+        return numbers
+    refusals = {name: _not_found(name) if batch is None else _closed(name) for name, batch in known.items()}
+    wrong = [(position, refusals[name].message) for position, name in named if name not in numbers]
+    first = refusals[items[wrong[0][0]]["batch"]]
+    refusal = refuse(first.code_name, items, wrong, first.detail)
+    assert refusal is not None
+    return refusal
+
+
+def settle(book: Book) -> None:
+    """Counts what has moved since the last time."""
+    if not book.batch_moves:
+        return
+    moves: dict[int, list[tuple[str, str, int]]] = {}
+    for (number, before, after), jobs in book.batch_moves.items():
+        moves.setdefault(number, []).append((before, after, jobs))
+    book.batch_moves = {}
+    for number in sorted(moves):
+        batch = _find(book, BY_ID, number)
+        if batch is None:
+            continue
+        counts: dict[str, Any] = batch.counts
+        kept = batch.kept
+        for before, after, jobs in moves[number]:
+            if after == NOWHERE:
+                kept -= jobs  # how it ended stays counted
+                continue
+            counts[after] += jobs
+            if before == NOWHERE:
+                kept += jobs
+            else:
+                counts[before] -= jobs
+        _counted(book, batch, batch._replace(kept=kept, **counts))
+
+
+def bring_back(book: Book, number: int, brings_back: bool) -> None:
+    """A job of it runs again: with `brings_back`, what the batch cancelled does too, once no job of it is bad."""
+    batch = _find(book, BY_ID, number)
+    if batch is not None and batch.linked and bool(batch.brings_back) != brings_back:
+        book.write("batch brings back", [(int(brings_back), number)])
+
+
+def prune(book: Book, batch: Batch, *, is_needed: bool) -> None:
+    """Forgets a batch that is over for long enough, once its jobs are gone and nobody waits for it."""
+    if batch.finished_ms is None or batch.kept or is_needed:
+        return
+    if book.now_ms < batch.finished_ms + RETENTION_MS:
+        book.cascade(batch.id, batch.finished_ms + RETENTION_MS)
+        return
+    _forget(book, batch.id, batch.name)
+
+
+def _forget_one(book: Book) -> bool:
+    """Makes room by forgetting the oldest batch that is over, has no jobs any more, and that nobody waits for."""
+    row = book.read(NEEDLESS).fetchone()
+    if row is None:
+        return False
+    _forget(book, *row)
+    return True
+
+
+def _forget(book: Book, number: int, name: str) -> None:
+    book.write("batch gone", [(number,)])
+    book.batches -= 1
+    _tell(book, PRUNED, name)
+
+
+def _counted(book: Book, was: Batch, now: Batch) -> Batch:
+    """Writes its counts; whoever comes after it is told in the steps to come."""
+    finished_ms = was.finished_ms
+    if not now.is_over:
+        finished_ms = None
+    elif finished_ms is None:
+        finished_ms = book.now_ms
+        _tell(book, FINISHED, now.name, jobs=sum(now.counts.values()), bad=now.bad)
+    now = now._replace(finished_ms=finished_ms)
+    book.write("batch counted", [(finished_ms, now.kept, *now.counts.values(), now.id)])
+    has_news = now.is_over > was.is_over or bool(now.bad) != bool(was.bad)
+    if (now.linked and has_news) or (now.is_over and not now.kept):
+        book.cascade(now.id)
+    return now
+
+
+def _find(book: Book, query: str, what: int | str) -> Batch | None:
+    row = book.read(query, (what,)).fetchone()
+    return None if row is None else Batch._make(row)
+
+
+def _tell(book: Book, what: str, name: str, **counts: int) -> None:
+    book.events.append(("batch", {"batch": name, "what": what, **counts}))
+
+
+def _closed(name: str) -> Refusal:
+    message = f"batch {name!r} is closed, so no job can come into it: open one with another name"
+    return Refusal("batch_closed", message, {"batch": name})
+
+
+def _not_found(name: str) -> Refusal:
+    return Refusal("not_found", f"there is no batch {name!r}: open it first", {"batch": name})

@@ -1,0 +1,102 @@
+"""Jobs that would wait for themselves: one that is to be in a batch, and comes after something that waits for it.
+
+A job comes only after earlier ones, so without batches there are no circles. But a batch stays open: what
+comes into it may be later than what waits for it. Next: submitting.py, which asks.
+"""
+
+from collections.abc import Iterable, Mapping, Sequence
+from typing import Any, Final
+
+from glassraft.jobqueue.machine.rejections import refuse
+from glassraft.jobqueue.machine.store import Book, Refusal
+from glassraft.jobqueue.machine.workflows import batches, dependencies
+from glassraft.jobqueue.machine.workflows.dependencies import Earlier
+from glassraft.jobqueue.states import CANCELLED, DEAD, WAITING
+
+LOOKED_AT: Final = 1_000
+"""Jobs and batches that are looked at for a command, at most. A longer way round is not noticed: its jobs wait."""
+
+MEMBERS: Final = "SELECT id FROM jobs INDEXED BY jobs_by_batch WHERE batch = ? ORDER BY id LIMIT ?"
+
+
+def find_circles(
+    book: Book, items: Sequence[dict[str, Any]], earlier: Earlier, into: Mapping[str, int]
+) -> Refusal | None:
+    """Why items cannot come into their batches; `into` has the ids of the batches that they name."""
+    asking = [
+        (position, into[item["batch"]])
+        for position, item in enumerate(items)
+        if "batch" in item and "after" in item
+    ]
+    if not asking:
+        return None
+    ahead = _Ahead(book, items, earlier, into)
+    wrong = [
+        (
+            position,
+            f"it would wait for itself: it comes after what waits for batch {items[position]['batch']!r}",
+        )
+        for position, batch in asking
+        if ahead.waits_for(position, batch)
+    ]
+    return refuse("bad_argument", items, wrong, {})
+
+
+class _Ahead:
+    """What has to end before a job can begin, over however many others. The command's items are no rows yet."""
+
+    def __init__(
+        self,
+        book: Book,
+        items: Sequence[dict[str, Any]],
+        earlier: Earlier,
+        into: Mapping[str, int],
+    ) -> None:
+        self._book = book
+        self._first = earlier.first
+        self._after = [earlier.of(position) for position in range(len(items))]
+        self._members: dict[int, list[int]] = {}
+        for position, item in enumerate(items):
+            if "batch" in item:
+                self._members.setdefault(into[item["batch"]], []).append(earlier.first + position)
+        self._awaited = {number for after in self._after for number in after}
+        self._left = LOOKED_AT
+        self._harmless: dict[int, set[int]] = {}
+        """By batch, what was found not to wait for it."""
+
+    def waits_for(self, position: int, batch: int) -> bool:
+        """Whether the item waits for the batch."""
+        if batch not in self._harmless:
+            known = batches.by_id(self._book, batch)
+            self._harmless[batch] = set()
+            if known is not None and known.linked:
+                self._awaited.add(batch)
+        if batch not in self._awaited:
+            return False  # nothing does
+        seen = set(self._harmless[batch])
+        to_look_at = list(self._after[position])
+        while to_look_at and self._left > 0:
+            number = to_look_at.pop()
+            if number == batch:
+                return True
+            if number not in seen:
+                seen.add(number)
+                self._left -= 1
+                to_look_at += self._before(number)
+        self._harmless[batch] = seen
+        return False
+
+    def _before(self, number: int) -> Iterable[int]:
+        """What this job or batch waits for itself; or would again, where it was cancelled and is tried again."""
+        if number >= self._first:
+            return self._after[number - self._first]
+        job = self._book.job(number)
+        if job is not None:
+            if job.state not in (WAITING, DEAD, CANCELLED):
+                return ()
+            return [earlier for (earlier,) in self._book.read(dependencies.EARLIER, (number,)).fetchall()]
+        batch = batches.by_id(self._book, number)
+        new = self._members.get(number, [])
+        if batch is None or not (batch.waiting or batch.bad):
+            return new
+        return new + [member for (member,) in self._book.read(MEMBERS, (number, self._left)).fetchall()]

@@ -1,0 +1,112 @@
+"""Reading batches and bulk operations for people, from the tables that batches.py and bulk.py write."""
+
+import sqlite3
+from typing import Any, Final
+
+from glassraft.errors import BadArgument
+from glassraft.jobqueue import ids
+from glassraft.jobqueue.canonical import parse
+from glassraft.jobqueue.fields import check_name
+from glassraft.jobqueue.machine.jobs import bulk
+from glassraft.jobqueue.machine.workflows.batches import BY_ID, BY_NAME, Batch
+
+PAGE: Final = 1_000
+
+_COLUMNS: Final = ", ".join(Batch._fields)
+PAGE_OF: Final = f"SELECT {_COLUMNS} FROM batches WHERE id < ? ORDER BY id DESC LIMIT ?"
+AT_OR_BELOW: Final = "SELECT id, submitted_ms FROM jobs WHERE id <= ? ORDER BY id DESC LIMIT 1"
+BULK: Final = (
+    "SELECT op, arguments, began_ms, finished_ms, at, looked_at, changed, refused FROM bulk WHERE id = ?"
+)
+
+
+def get_batch(connection: sqlite3.Connection, name: str) -> dict[str, Any] | None:
+    """A batch by its name, or else its id; None where there is none.
+
+    {"id", "name", "opened_ms", "is_open", "is_finished", "jobs", "counts": {state: n}}, and where they apply
+    "closed_ms", "finished_ms".
+    """
+    row = connection.execute(BY_NAME, (check_name(name, "a batch's name"),)).fetchone()
+    if row is None:
+        try:
+            row = connection.execute(BY_ID, (ids.from_text(name),)).fetchone()
+        except BadArgument:
+            return None
+    return None if row is None else _shown(Batch._make(row))
+
+
+def list_batches(connection: sqlite3.Connection, after: str) -> dict[str, Any]:
+    """The newest first: {"batches": [as get_batch, ...], "next": id or ""}."""
+    below = ids.from_text(after) if after else 2**63 - 1
+    found = [Batch._make(row) for row in connection.execute(PAGE_OF, (below, PAGE))]
+    return {
+        "batches": [_shown(batch) for batch in found],
+        "next": ids.to_text(found[-1].id) if len(found) == PAGE else "",
+    }
+
+
+def name_of(connection: sqlite3.Connection, number: int) -> str:
+    """The name of the batch that a job was submitted into."""
+    row = connection.execute(BY_ID, (number,)).fetchone()
+    return ids.to_text(number) if row is None else str(Batch._make(row).name)
+
+
+def number_of(connection: sqlite3.Connection, name: str) -> int:
+    """The id that jobs of this batch bear; 0, which is nobody's, where there is none."""
+    found = get_batch(connection, name)
+    return 0 if found is None else ids.from_text(found["id"])
+
+
+def get_bulk(connection: sqlite3.Connection, id: str) -> dict[str, Any] | None:
+    """{"id", "op", "filter", "is_done", "done" (thousandths of the jobs it looks at), "looked_at", "changed",
+    "refused", "began_ms", and "finished_ms" once it is done}; None where nothing is known of it.
+    """
+    number = ids.from_text(id)
+    row = connection.execute(BULK, (number,)).fetchone()
+    if row is None:
+        return None
+    op, arguments, began_ms, finished_ms, at, looked_at, changed, refused = row
+    wanted = parse(arguments)["filter"]
+    left = 0
+    if finished_ms is None:
+        until = min(number, first_since(connection, wanted["before_ms"])) if "before_ms" in wanted else number
+        left = bulk.rows_left(connection, op, wanted, at, until)
+    shown = {
+        "id": ids.to_text(number),
+        "op": op,
+        "filter": wanted,
+        "is_done": finished_ms is not None,
+        "done": 1_000 * looked_at // (looked_at + left) if left else 1_000,
+        "looked_at": looked_at,
+        "changed": changed,
+        "refused": refused,
+        "began_ms": began_ms,
+    }
+    return shown if finished_ms is None else shown | {"finished_ms": finished_ms}
+
+
+def first_since(connection: sqlite3.Connection, ms: int) -> int:
+    """An id such that the jobs below it are those submitted before `ms`: submission goes up with the id."""
+    low, high = 0, 2**63 - 1
+    while low < high:
+        middle = (low + high) // 2
+        row = connection.execute(AT_OR_BELOW, (middle,)).fetchone()
+        if row is None or row[1] < ms:
+            low = middle + 1
+        else:
+            high = row[0]
+    return low
+
+
+def _shown(batch: Batch) -> dict[str, Any]:
+    times = {"closed_ms": batch.closed_ms, "finished_ms": batch.finished_ms}
+    return {
+        "id": ids.to_text(batch.id),
+        "name": batch.name,
+        "opened_ms": batch.opened_ms,
+        "is_open": batch.closed_ms is None,
+        "is_finished": batch.is_over,
+        "jobs": sum(batch.counts.values()),
+        "counts": batch.counts,
+        **{name: ms for name, ms in times.items() if ms is not None},
+    }

@@ -1,0 +1,166 @@
+"""A new server for a cluster that is there: where it serves, its files, and how it asks to be a member."""
+
+import argparse
+import contextlib
+import socket
+import threading
+from collections.abc import Iterator
+from typing import Any
+
+from glassraft.config import Config, NodeAddress
+from glassraft.config.model import MAX_NODE_ID
+from glassraft.config.reader import wrong_with_host
+from glassraft.errors import ConfigError, GlassraftError
+from glassraft.rpc.client_credentials import Access
+from glassraft.rpc.faults import Fault
+from glassraft.rpc.leader_client import LeaderCalls
+from glassraft.rpc.sockets import is_loopback
+from glassraft.storage import node_files
+from glassraft.storage.identity import Identity, read_newest_members
+from glassraft.supervisor.admin_client import add_server, cluster_of, members_of, settled_members
+from glassraft.util import host_port
+from glassraft.util.diagnostics import tell
+
+JOIN_TIMEOUT_S = 3600.0
+"""How long a new server asks to be added: much longer than a large log takes to arrive."""
+
+CHANGE_TIMEOUT_S = 10.0
+"""How long it waits for a change of members that is under way, perhaps its own removal."""
+
+
+def contact_named(text: str) -> tuple[str, int]:
+    """Whom a new server asks for its place."""
+    try:
+        return host_port.from_text(text)
+    except ValueError as error:
+        raise ConfigError(f"--join wants a node of the cluster: {error}") from None
+
+
+@contextlib.contextmanager
+def as_a_member(config: Config) -> Iterator[None]:
+    """Where a cluster refuses a new server, its config.json lacks what the others' has."""
+    try:
+        yield
+    except Fault as fault:
+        if fault.name != "unauthorised":
+            raise
+        raise ConfigError(
+            f'the cluster refuses this server ({fault.message}): write "secrets" and "tls" into {config.path} as its '
+            "other machines have them, and copy the files that they name"
+        ) from fault
+
+
+def address_for_join(config: Config, options: argparse.Namespace) -> NodeAddress:
+    """Where a new server is to serve, and the others to reach it: as the command line says, or else config.json."""
+    listed = config.addresses().get(options.id)
+    host = options.host or (listed[0] if listed else "127.0.0.1")
+    port = options.port or (listed[1] if listed else None)
+    if port is None:
+        raise ConfigError(
+            f"n{options.id} is not listed in {config.path}: say with --port where it is to serve"
+        )
+    if wrong := wrong_with_host(host):
+        raise ConfigError(f"--host is {host}, {wrong}")
+    with contextlib.suppress(OSError, UnicodeError):  # who cannot be found is told of later
+        if is_loopback(host, port) and not _is_here(*contact_named(options.join)):
+            raise ConfigError(
+                f"n{options.id} would serve at {host}, where no other machine reaches it: say with --host at which "
+                "address of this machine the others do"
+            )
+    return NodeAddress(options.id, host, port)
+
+
+def _is_here(host: str, port: int) -> bool:
+    """Whether that is an address of this machine. OSError where nobody knows it."""
+    for family, _, _, _, place in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM):
+        with contextlib.suppress(OSError), socket.socket(family) as found:
+            found.bind((place[0], 0))
+            return True
+    return False
+
+
+def make_joining_files(config: Config, id: int, cluster_id: str) -> None:
+    """The files of a new server for a cluster that is there: it learns who its members are from their log."""
+    if not 1 <= id <= MAX_NODE_ID:
+        raise ConfigError(f"--id is {id}; write a whole number from 1 to {MAX_NODE_ID}")
+    identity = Identity(cluster_id, config.cluster, id, {})
+    node_files.create(config.raft_file(id), config.queue_file(id), identity)
+
+
+def refuse_lost_member(id: int, contact: tuple[str, int], access: Access) -> None:
+    """A member whose files are gone has forgotten its votes and entries: as a voter it could undo what is committed."""
+    with contextlib.closing(LeaderCalls([contact], access=access)) as calls:
+        is_member = id in settled_members(calls, CHANGE_TIMEOUT_S)
+    if is_member:
+        raise ConfigError(
+            f"this server is a member of that cluster, and its files are gone, with all that it promised. "
+            f"Remove it first (python cluster.py remove {id}), then let it join as a new one"
+        )
+
+
+def refuse_moved_member(
+    config: Config, address: NodeAddress, contact: tuple[str, int], access: Access
+) -> None:
+    """A member that the others call elsewhere still reaches them: it might be elected, and nobody could call it."""
+    _, members = read_newest_members(config.raft_file(address.id))
+    known = members.get(address.id)
+    if known is None or not _is_elsewhere(known, address):
+        return  # nobody need be asked, who might wait for this very node to begin
+    with contextlib.closing(LeaderCalls([contact], access=access)) as calls:
+        is_member = address.id in settled_members(calls, CHANGE_TIMEOUT_S)
+        if is_member and (where := _known_elsewhere(calls, address)):
+            raise ConfigError(
+                f"the others call it at {where}, not at {address}. Let it serve there, or remove it first (python "
+                f"cluster.py remove {address.id}), then let it join again"
+            )
+
+
+def _known_elsewhere(calls: LeaderCalls, address: NodeAddress) -> str:
+    """Where the cluster has this member, if that is not where it serves now."""
+    with contextlib.suppress(GlassraftError):
+        _, members = members_of(calls)
+        where, _ = members[address.id]
+        if _is_elsewhere(host_port.from_text(where), address):
+            return where
+    return ""
+
+
+def _is_elsewhere(known: tuple[str, int], address: NodeAddress) -> bool:
+    """Whether the two are not one place. Where nobody knows a name, they may be."""
+    with contextlib.suppress(OSError, UnicodeError):
+        return _places(*known).isdisjoint(_places(address.host, address.port))
+    return False
+
+
+def _places(host: str, port: int) -> set[Any]:
+    """Where that is: one place can have two names, such as localhost. OSError where nobody knows it."""
+    return {found[4] for found in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)}
+
+
+def ask_to_be_added(address: NodeAddress, cluster_id: str, contact: tuple[str, int], access: Access) -> None:
+    """Ask the cluster, on a thread of its own, until the server there votes. Nothing changes where it does already.
+
+    Also with the files of a member that was removed: it has kept what it promised, as one that was away.
+    """
+
+    def ask() -> None:
+        calls = LeaderCalls([contact], access=access)
+        calls.learn_members()  # that one may be on its way out
+        try:
+            if cluster_of(contact, JOIN_TIMEOUT_S, access, say) != cluster_id:
+                raise ConfigError(
+                    f"its files are another cluster's than that of {host_port.to_text(*contact)}: "
+                    "move them away first"
+                )
+            add_server(calls, address.id, (address.host, address.port), JOIN_TIMEOUT_S, say)
+            say("it is a member of the cluster, and votes")
+        except GlassraftError as error:
+            if not (isinstance(error, Fault) and error.name == "already_member"):
+                say(f"it was not added: {error}")
+        finally:
+            calls.close()
+
+    def say(text: str) -> None:
+        tell(f"{address.name}: {text}")
+
+    threading.Thread(target=ask, name="join", daemon=True).start()

@@ -1,0 +1,199 @@
+"""What is checked and prepared on a machine before a cluster's first process starts, for cluster.py.
+
+What cannot work is refused here with one clear line. What is wrong with one node's files alone, that node says itself.
+"""
+
+import argparse
+import contextlib
+import errno
+import socket
+import subprocess
+import sys
+from collections.abc import Iterator, Sequence
+
+from glassraft.auth.credentials import own_access
+from glassraft.config import DEFAULT_PATH, Config, NodeAddress, load
+from glassraft.errors import ConfigError, GlassraftError
+from glassraft.jobqueue import backup_file
+from glassraft.storage.identity import (
+    DiskFailed,
+    Identity,
+    check_sqlite,
+    describe_members,
+    read_identity,
+    read_last_position,
+    read_newest_members,
+)
+from glassraft.supervisor.reporter import say
+from glassraft.supervisor.supervisor import jobs_command
+from glassraft.util.shell_quote import command_line
+
+CONNECT_TIMEOUT_S = 0.5
+
+
+def prepare(arguments: argparse.Namespace) -> Config:
+    """The configuration that cluster.py's arguments ask for, once everything that can be checked before is right.
+
+    Raises GlassraftError with one clear line.
+    """
+    check_sqlite()
+    check_tasks(arguments.tasks)
+    config = load(arguments.config)
+    if arguments.nodes is not None:
+        config = config.with_nodes(arguments.nodes)
+    for warning in config.warnings:
+        say(f"Warning: {warning}")
+    own_access(config)  # which this program and the worker need
+    check_ports(config.nodes)
+    if arguments.restore:
+        backup_file.read(arguments.restore).check()  # before --fresh removes anything
+    config.make_folders()
+    if arguments.fresh and (removed := remove_old_files(config)):
+        say(f"Removed {removed} files of the old cluster.")
+    if arguments.restore and config.raft_files():
+        raise ConfigError(
+            f"{config.folders.data} holds a cluster already, and a backup makes a new one: name another data folder "
+            "in config.json, or remove the old data with --fresh"
+        )
+    changed = stored_members(config)
+    if changed is not None:
+        if changed.addresses() != config.addresses():
+            say(f"The cluster has other members by now than {config.path} says: {names(changed.members())}.")
+        check_ports([node for node in changed.nodes if node not in config.nodes])
+        return hand_over(changed)
+    check_identities(config)
+    return hand_over(config) if arguments.nodes is not None else config
+
+
+def names(node_ids: Sequence[int]) -> str:
+    """n1, n2, n3."""
+    return ", ".join(f"n{node_id}" for node_id in node_ids)
+
+
+def check_tasks(modules: Sequence[str]) -> None:
+    """Refuse modules that the worker could not import. In a process of its own: this one needs none of them."""
+    if not modules:
+        return
+    tried = subprocess.run(jobs_command("tasks", modules), capture_output=True, text=True)
+    if tried.returncode:
+        raise ConfigError(tried.stderr.strip().removeprefix("jobs.py: "))
+
+
+@contextlib.contextmanager
+def leaving_damage_to_its_node() -> Iterator[None]:
+    """What is wrong with one node's files alone, that node says itself when it starts. Raises DiskFailed."""
+    try:
+        yield
+    except DiskFailed:
+        raise
+    except GlassraftError:
+        pass
+
+
+def stored_members(config: Config) -> Config | None:
+    """The same with the members that the nodes' files know of; None where these were never changed."""
+    newest: tuple[int, dict[int, tuple[str, int]]] = (0, {})
+    for file in config.raft_files():
+        with leaving_damage_to_its_node():
+            newest = max(newest, read_newest_members(file), key=lambda members: members[0])
+    return config.with_members(newest[1]) if newest[0] else None
+
+
+def check_ports(nodes: Sequence[NodeAddress]) -> None:
+    """Refuse ports that somebody uses, and addresses that are another machine's."""
+    used = [node.port for node in nodes if is_used(node)]
+    if used:
+        ports = ", ".join(str(port) for port in used)
+        which = f"port {ports} is" if len(used) == 1 else f"ports {ports} are"
+        raise ConfigError(
+            f"{which} in use: is another cluster running here? Stop it, or change the ports in config.json"
+        )
+
+
+def is_used(node: NodeAddress) -> bool:
+    """Whether somebody listens at a node's address. Raises ConfigError where no node could listen there."""
+    try:
+        family, _, _, _, address = socket.getaddrinfo(node.host, node.port, type=socket.SOCK_STREAM)[0]
+        # Both ways: a socket that accepts on all addresses does not everywhere keep others from binding one.
+        with socket.socket(family, socket.SOCK_STREAM) as knocking:
+            knocking.settimeout(CONNECT_TIMEOUT_S)
+            if knocking.connect_ex(address) == 0:
+                return True
+        with socket.socket(family, socket.SOCK_STREAM) as listening:
+            if sys.platform != "win32":
+                listening.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            listening.bind(address)
+    except OSError as error:
+        if error.errno == errno.EADDRINUSE:
+            return True
+        raise ConfigError(
+            f"{node.name} cannot listen at {node}: {error.strerror or error}; cluster.py runs all nodes on "
+            "this machine. For several machines, run on each: python node.py --id N"
+        ) from error
+    return False
+
+
+def remove_old_files(config: Config) -> int:
+    """--fresh: remove what the old cluster's nodes wrote, and nothing else. Returns how many files."""
+    for node_id in config.nodes_with_files():
+        with leaving_damage_to_its_node():  # damaged or another's: then it is well that it goes
+            read_identity(config.raft_file(node_id))
+    files = config.written_files()
+    for file in files:
+        try:
+            file.unlink()
+        except OSError as error:
+            raise ConfigError(f"--fresh cannot remove {file}: {error.strerror or error}") from error
+    return len(files)
+
+
+def check_identities(config: Config) -> None:
+    """Refuse data that was made for another list of nodes, once for all of them."""
+    cluster_id = ""
+    for node_id in config.nodes_with_files():
+        file = config.raft_file(node_id)
+        stored = None
+        with leaving_damage_to_its_node():
+            stored = read_identity(file)
+        if stored is None:
+            continue
+        members = {node.id: str(node) for node in config.nodes}
+        identity = Identity(cluster_id, config.cluster, node_id, members)
+        if not identity.has_members(stored.members) and stored.node_id == node_id:
+            raise ConfigError(other_members(config, stored, members))
+        identity.check(stored, file)
+        cluster_id = stored.cluster_id
+
+
+def other_members(config: Config, stored: Identity, members: dict[int, str]) -> str:
+    """Why data of another list of nodes is refused, and with which options it goes."""
+    count = len(stored.members)
+    same_start = all(members.get(node_id) in (address, None) for node_id, address in stored.members.items())
+    back = f"--nodes {count}" if same_start and count != len(members) else "the old list in config.json"
+    if stored.members.keys() == members.keys() == set(config.nodes_with_files()):
+        back += f"; or, where only the addresses are others now, with `{_go_on_there(config)}`, which keeps all jobs"
+    return (
+        f"{config.folders.data} holds the data of {describe_members(stored.members)}, and now "
+        f"{describe_members(members)} are asked for: a quorum changed by hand loses what was committed. "
+        f"Start with {back}, or with --fresh to begin anew without that data"
+    )
+
+
+def _go_on_there(config: Config) -> str:
+    """What makes a cluster of the node that has most, at its new address; others can be added to it."""
+    best, *others = sorted(
+        config.members(), key=lambda id: read_last_position(config.raft_file(id)), reverse=True
+    )
+    where = [] if config.path == DEFAULT_PATH else ["--config", config.path]
+    lost = ",".join(map(str, sorted(others)))
+    return command_line("python", "node.py", *where, "--id", best, "--recover", lost)
+
+
+def hand_over(config: Config) -> Config:
+    """Write a configuration that no file holds, where the nodes can read it; return it as they will."""
+    file = config.derived_file()
+    try:
+        file.write_text(config.to_json(), encoding="utf-8")
+    except OSError as error:
+        raise ConfigError(f"cannot write {file}: {error.strerror or error}") from error
+    return load(file)

@@ -1,0 +1,159 @@
+"""What a leader sees of its cluster, once a second: how its nodes are, and what people should see to.
+
+GetCluster and Stats show it, and the event log tells when a trouble begins and when it is over.
+Next: node_reports.py, cluster_clock.py and schedules.py, where it comes from; turn.py, which looks.
+"""
+
+from collections.abc import Iterator, Mapping
+from typing import TYPE_CHECKING, Any, Final, NamedTuple
+
+from glassraft.replica.cluster_clock import BELIEVED_AFTER_S
+from glassraft.replica.low_disk import enough_have_room, refused_for, short_nodes
+from glassraft.replica.peer_status import Standing
+
+if TYPE_CHECKING:
+    from glassraft.replica.replica import Replica
+
+LOOK_EVERY_S: Final = 1.0
+
+ASTRAY_MS: Final = 5_000
+"""A clock that is further from the median of all is worth a person's look; until then it moves nothing."""
+
+
+class Trouble(NamedTuple):
+    """Something that the cluster goes on with, and that will not mend itself: what about, and what to do."""
+
+    about: str
+    text: str
+
+
+class Overview:
+    """A leader's, owned by whoever drives; any thread may read `nodes` and `troubles`, which are replaced whole."""
+
+    def __init__(self) -> None:
+        self.nodes: Mapping[str, Mapping[str, Any]] = {}
+        """By id: machine (the version that the node can apply; 0: not known), shortage, clock_ahead_ms."""
+        self.troubles: tuple[Trouble, ...] = ()
+        self._look_at = 0.0
+        self._leads_since: float | None = None
+
+    def look(self, replica: "Replica", now: float) -> None:
+        """Looks again, where the last time is a second ago; what began or is over since is written down."""
+        if self._leads_since is None:
+            self._leads_since = now
+        if now < self._look_at:
+            return
+        self._look_at = now + LOOK_EVERY_S
+        self.nodes = _nodes(replica, now)
+        clocks = (*_of_all_clocks(replica), *_of_clocks(self.nodes))
+        disks = (*_of_disks(replica, self.nodes, now), *_of_snapshots(replica))
+        troubles = (*clocks, *disks, *_of_schedules(replica), *_of_pause(replica))
+        before = {trouble.about for trouble in self.troubles}
+        after = {trouble.about for trouble in troubles}
+        for trouble in troubles:
+            if trouble.about not in before:
+                replica.recorder.trouble(*trouble, is_over=False)
+        for trouble in self.troubles:
+            if trouble.about not in after:
+                replica.recorder.trouble(*trouble, is_over=True)
+        self.troubles = troubles
+
+    def forget(self) -> None:
+        """This node does not lead any longer: another looks now."""
+        self.nodes, self.troubles, self._look_at = {}, (), 0.0
+        self._leads_since = None
+
+    def leads_for_s(self, now: float) -> float:
+        """For how long this node has led; 0 where it does not, or began just now."""
+        return 0.0 if self._leads_since is None else now - self._leads_since
+
+
+def _nodes(replica: "Replica", now: float) -> Mapping[str, Mapping[str, Any]]:
+    machine, own = replica.queue.machine, replica.server.id
+    ahead_ms = replica.cluster_clock.ahead_ms(now, replica.clock.wall_ms())
+    shortage = replica.room.excess(now, machine.cluster.max_bytes) or replica.room.shortage(now)
+    standing = Standing(machine.repertoire.version, shortage)
+    nodes: dict[str, Mapping[str, Any]] = {}
+    for node in sorted(replica.server.members):
+        known = standing if node == own else replica.standings.of(node, now)
+        nodes[str(node)] = {
+            "machine": known.version if known else 0,
+            "shortage": known.shortage if known else "",
+            "clock_ahead_ms": ahead_ms.get(node),
+        }
+    return nodes
+
+
+def _of_all_clocks(replica: "Replica") -> Iterator[Trouble]:
+    ahead_s = replica.cluster_clock.doubted_ms / 1_000
+    if ahead_s:
+        yield Trouble(
+            "the clocks",
+            f"a majority of the nodes' clocks has leapt {ahead_s:,.0f} s ahead: if that is wrong, set them back within "
+            f"{BELIEVED_AFTER_S:g} s, because then the cluster's time follows them, and never goes back",
+        )
+
+
+def _of_clocks(nodes: Mapping[str, Mapping[str, Any]]) -> Iterator[Trouble]:
+    for node, seen in nodes.items():
+        ahead_ms = seen["clock_ahead_ms"]
+        if ahead_ms is not None and abs(ahead_ms) > ASTRAY_MS:
+            side = "ahead of" if ahead_ms > 0 else "behind"
+            yield Trouble(
+                f"clock of n{node}",
+                f"the clock of n{node} is {abs(ahead_ms) / 1_000:.1f} s {side} the median of the nodes' clocks, "
+                "which is the cluster's time: set it right",
+            )
+
+
+def _of_disks(replica: "Replica", nodes: Mapping[str, Mapping[str, Any]], now: float) -> Iterator[Trouble]:
+    for node, seen in nodes.items():
+        if seen["shortage"]:
+            is_spared = int(node) != replica.server.id and enough_have_room(
+                replica, short_nodes(replica, now), now
+            )
+            text = (
+                f"no room on n{node}, so it gets no more entries while the others go on; {seen['shortage']}"
+            )
+            yield Trouble(f"room on n{node}", text if is_spared else refused_for(int(node), seen["shortage"]))
+
+
+def _of_snapshots(replica: "Replica") -> Iterator[Trouble]:
+    snapshots, leader = replica.snapshots, replica.server.id
+    waiting = [node for node, progress in replica.server.progress.items() if progress.transfer]
+    if not waiting:
+        snapshots.failure = ""  # whoever needs one later may find room
+    elif snapshots.failure:
+        for node in waiting:
+            yield Trouble(
+                f"copy for n{node}",
+                f"n{node} needs a copy of the whole queue to catch up, and n{leader}, which leads, cannot make one; "
+                f"{snapshots.failure}, or hand the lead over",
+            )
+
+
+def _of_schedules(replica: "Replica") -> Iterator[Trouble]:
+    by_zone: dict[str, list[str]] = {}
+    for name, zone in replica.firings.held(replica.queue.machine, replica.now_ms()):
+        by_zone.setdefault(zone, []).append(name)
+    for zone, names in by_zone.items():
+        others = f" and {len(names) - 1} more" if len(names) > 1 else ""
+        text = f"schedule {names[0]!r}{others} cannot fire: {no_zone(replica.server.id, zone)}"
+        yield Trouble(f"time zone {zone}", text)
+
+
+def _of_pause(replica: "Replica") -> Iterator[Trouble]:
+    if replica.queue.machine.cluster.paused:
+        yield Trouble(
+            "the pause",
+            "the whole cluster is paused, as a restored one is at first: no job starts until somebody resumes it "
+            "(python jobs.py cluster resume)",
+        )
+
+
+def no_zone(node: int, zone: str) -> str:
+    """Why a leader cannot work out a schedule's times, and what to do."""
+    return (
+        f"the system of n{node}, which leads, knows no time zone {zone!r}: install its time zones there (tzdata), "
+        "or hand the lead over"
+    )

@@ -1,0 +1,91 @@
+"""What a leader puts into the log: clients' commands, and what it proposes by itself.
+
+By itself it proposes Takes that can be served now, schedules and Ticks that are due, and a newer version of the
+machine once all can apply it. Next: handlers.py, for what clients ask; turn.py, which asks after each Ready.
+"""
+
+from typing import Final
+
+from glassraft.jobqueue.commands import commands
+from glassraft.jobqueue.machine import cluster_settings
+from glassraft.jobqueue.machine.machine import Machine
+from glassraft.raft.inputs import Propose
+from glassraft.replica.inputs import NOBODY, CommandArrived
+from glassraft.replica.low_disk import why_no_more
+from glassraft.replica.replica import Replica
+from glassraft.replica.schedules import with_first_due
+
+SLEPT_MS: Final = 5_000
+"""A leap of time by more than this ends no lease: while machines sleep, nothing runs, and nobody can extend one."""
+
+
+def propose(replica: Replica, arrival: CommandArrived, now: float) -> None:
+    """Stamp the command with the cluster's time and put it into the log."""
+    stamp_ms = replica.cluster_clock.stamp(now, replica.clock.wall_ms())
+    slept_ms = replica.cluster_clock.leapt_ms
+    if slept_ms > SLEPT_MS:
+        text = commands.envelope("Tick", commands.tick(slept_ms), stamp_ms)
+        replica.server.step(Propose(NOBODY, text), now)
+    replica.server.step(Propose(arrival.ticket, entry_of(arrival, stamp_ms, replica.queue.machine)), now)
+
+
+def entry_of(arrival: CommandArrived, stamp_ms: int, machine: Machine) -> str:
+    """What the log holds of a command."""
+    op, arguments, _, session, number, low = arrival
+    if op == "SetSchedule":
+        arguments = with_first_due(arguments, stamp_ms)
+    return commands.envelope(op, arguments, stamp_ms, session, number, low, machine.repertoire.needs(op))
+
+
+def wake_takes(replica: Replica, now: float) -> bool:
+    """A leader proposes the Takes that can be served now, or by what came into its log; whether there were any."""
+    if not replica.server.takes_proposals or replica.stopping:
+        return False
+    woken = replica.takes.wake(now)
+    for command in woken:
+        propose(replica, command, now)
+    return bool(woken)
+
+
+def wake(replica: Replica, now: float) -> bool:
+    """A leader proposes what waits for no client: Takes that can be served now, schedules and a Tick that are due."""
+    if not replica.server.takes_proposals or replica.stopping:
+        return False
+    woken = wake_takes(replica, now)
+    fired = _fire_schedules(replica, now)
+    tick_ms = replica.next_tick_ms()
+    if tick_ms is not None and tick_ms <= replica.cluster_clock.read_ms(now, replica.clock.wall_ms()):
+        propose(replica, CommandArrived("Tick", commands.tick(), NOBODY), now)
+        replica.tick_index = replica.server.log.last_index
+        return True
+    return woken or fired or _raise_version(replica, now)
+
+
+def _raise_version(replica: Replica, now: float) -> bool:
+    """Propose that commands of a newer version may follow, once every member has said that it can apply them."""
+    machine = replica.queue.machine
+    if machine.repertoire.version <= machine.version or replica.raise_index > machine.applied_index:
+        return False
+    others = [node for node in replica.server.members if node != replica.server.id]
+    version = min([machine.repertoire.version, *([replica.standings.version(others, now)] if others else [])])
+    if version <= machine.version:
+        return False
+    propose(
+        replica, CommandArrived("SetMachineVersion", cluster_settings.machine_version(version), NOBODY), now
+    )
+    replica.raise_index = replica.server.log.last_index
+    return True
+
+
+def _fire_schedules(replica: Replica, now: float) -> bool:
+    """Propose what is due of the schedules, once all that was proposed before is applied; whether there was any."""
+    machine = replica.queue.machine
+    if replica.firings.next_at_ms(machine) is None:
+        return False
+    now_ms = replica.cluster_clock.read_ms(now, replica.clock.wall_ms())
+    due = replica.firings.due(machine, now, now_ms, why_no_more(replica, now))
+    for arguments in due:
+        propose(replica, CommandArrived("FireSchedule", arguments, NOBODY), now)
+    if due:
+        replica.firings.proposed(replica.server.log.last_index)
+    return bool(due)

@@ -1,0 +1,197 @@
+"""Calls to whichever node leads, over real connections: found, followed, and tried again until there is an answer.
+
+Sessions, which make trying again harmless, are their caller's. Next: leader_search.py, whom to ask and what is in
+doubt; client.py, one connection; client/client.py, who calls.
+"""
+
+import contextlib
+import random
+import threading
+import time
+import weakref
+from collections.abc import Sequence
+from functools import partial
+from typing import Any
+
+from glassraft.errors import ConfigError, GlassraftError
+from glassraft.rpc.client import Connection, ConnectionFailed, Silence, call_once
+from glassraft.rpc.client_credentials import OPEN, Access
+from glassraft.rpc.faults import Fault
+from glassraft.rpc.leader_search import KnownNodes, LeaderSearch
+from glassraft.util.at_fork import begin_in_each_process
+
+TRY_TIMEOUT_S = 2.5
+"""How long one node may be silent before its answer, or take nothing of a call: less than a paused leader needs to be
+forgotten, and many times what a busy one needs."""
+
+LEAST_TRY_S = 0.25
+"""A try that begins has so long, past the call's timeout if need be: cut off, it would be in doubt."""
+
+CONNECT_TIMEOUT_S = 1.0
+PROBE_TIMEOUT_S = 0.75
+"""Of a node that was silent, for the words of a failure: a busy one must not be called gone."""
+
+SILENT_S = 0.7
+"""A leader that is silent for so long may be paused: the others are asked whether another leads by now."""
+
+LOOK_AGAIN_S = 0.1
+LOOK_TIMEOUT_S = 0.25
+
+LEARN_EVERY_S = 10.0
+"""So often a client that calls asks who belongs to the cluster."""
+
+
+class LeaderCalls:
+    """Calls to one cluster. Thread-safe: each thread has connections of its own, all know one leader."""
+
+    def __init__(
+        self,
+        nodes: Sequence[tuple[str, int]],
+        *,
+        timeout_s: float = 15.0,
+        try_timeout_s: float = TRY_TIMEOUT_S,
+        access: Access = OPEN,
+    ) -> None:
+        """`timeout_s` is how long a call may look for an answer. ConfigError where there are no nodes."""
+        if not nodes:
+            raise ConfigError("a client needs the address of at least one node")
+        self.known = KnownNodes(nodes)
+        self.access = access
+        self.timeout_s = timeout_s
+        self.try_timeout_s = try_timeout_s
+        self._learn_at = time.monotonic() + LEARN_EVERY_S
+        self._closings = 0
+        begin_in_each_process(self)
+
+    def begin(self) -> None:
+        """In each process: what another one held when this one was forked off is not there."""
+        self.known.begin()
+        self._chance = random.Random()
+        self._local = threading.local()
+        self._all: weakref.WeakSet[_Connections] = weakref.WeakSet()
+        self._lock = threading.Lock()
+
+    def call(
+        self,
+        method: str,
+        *params: Any,
+        timeout_s: float | None = None,
+        wait_s: float = 0.0,
+        changes: bool = True,
+    ) -> Any:
+        """The answer to a call that only the leader can answer.
+
+        `wait_s` is how long the method itself may wait before it answers; `changes` says whether
+        it has an effect: then trying again must be harmless. Raises the Fault that refuses it;
+        NoQuorum or NoCluster where it surely had no effect within `timeout_s`; OutcomeUnknown
+        where it may have had one.
+        """
+        patience_s = self.timeout_s if timeout_s is None else timeout_s
+        closings = self._closings
+        began = time.monotonic()
+        deadline = began + patience_s + wait_s
+        search = LeaderSearch(
+            self.known, method, changes=changes, now=began, deadline=deadline, chance=self._chance
+        )
+        while not search.is_over(now := time.monotonic()):
+            if self._closings != closings:
+                raise search.given_up("its client was closed")
+            node = search.next_node(now)
+            if node is None:
+                time.sleep(search.next_round(now))
+                continue
+            try_s = min(max(deadline - now, LEAST_TRY_S), self.try_timeout_s + wait_s)
+            try:
+                silence = Silence(SILENT_S + wait_s, LOOK_AGAIN_S, partial(self._leads_as_before, node))
+                value = self.connection(node).call(
+                    method, *params, timeout_s=try_s, longest_s=deadline - now, silence=silence
+                )
+            except ConnectionFailed as failure:
+                now, sent, timed_out = time.monotonic(), failure.sent, failure.timed_out
+                search.no_answer(
+                    node, now, str(failure), sent=sent, timed_out=timed_out, is_refused=failure.is_refused
+                )
+            except Fault as fault:
+                search.refused(node, time.monotonic(), _for_people(fault, method))
+            else:
+                search.answered(node)
+                if time.monotonic() >= self._learn_at:
+                    self.learn_members(node)
+                return value
+        raise search.verdict(self._answers_a_probe)
+
+    def _leads_as_before(self, silent: int) -> bool:
+        """Whether no other node leads the highest term that those say who can be asked."""
+        newest, is_led = 0, False
+        for node in range(len(self.known.nodes)):
+            if node == silent:
+                continue
+            with contextlib.suppress(GlassraftError):
+                answer = self.connection(node).call("Ping", timeout_s=LOOK_TIMEOUT_S)
+                term, leads = answer.get("term", 0), answer.get("role") == "leader"
+                is_led = leads if term > newest else is_led or (leads and term == newest)
+                newest = max(newest, term)
+        return not is_led
+
+    def learn_members(self, node: int = 0) -> None:
+        """Ask a node who belongs to the cluster by now: all those that this client began with may be replaced."""
+        self._learn_at = time.monotonic() + LEARN_EVERY_S
+        with contextlib.suppress(GlassraftError):
+            self.known.learn_of(self.connection(node).call("Ping", timeout_s=PROBE_TIMEOUT_S).get("nodes"))
+
+    def _answers_a_probe(self, node: int) -> bool:
+        address = self.known.nodes[node]
+        try:
+            call_once(address, "system.methodHelp", "Ping", timeout_s=PROBE_TIMEOUT_S, access=self.access)
+        except ConnectionFailed:
+            return False
+        except Fault:
+            pass  # that is an answer, too
+        return True
+
+    def connection(self, node: int) -> Connection:
+        """This thread's connection to the node at that place."""
+        mine: _Connections | None = getattr(self._local, "connections", None)
+        if mine is None:
+            mine = self._local.connections = _Connections(self.known.nodes, self.access)
+            with self._lock:
+                self._all.add(mine)
+        return mine.to(node)
+
+    def close(self) -> None:
+        """End the connections of all threads, and the calls under way with them. Later ones open new connections."""
+        with self._lock:
+            self._closings += 1
+            everyone = list(self._all)
+        for connections in everyone:
+            connections.close()
+
+
+def _for_people(fault: Fault, method: str) -> Fault:
+    """Programs call what nodes of their own release serve: one that does not know it is older."""
+    if fault.name != "unknown_method":
+        return fault
+    words = f"the cluster's nodes cannot do this ({method}) until the program of all of them is updated"
+    return Fault.named(fault.name, words)
+
+
+class _Connections:
+    """One thread's connections, which end with their thread."""
+
+    def __init__(self, nodes: Sequence[tuple[str, int]], access: Access) -> None:
+        self._nodes, self._access = nodes, access
+        self._by_node: dict[int, Connection] = {}
+
+    def to(self, node: int) -> Connection:
+        if node not in self._by_node:
+            host, port = self._nodes[node]
+            self._by_node[node] = Connection(
+                host, port, connect_timeout_s=CONNECT_TIMEOUT_S, access=self._access
+            )
+        return self._by_node[node]
+
+    def close(self) -> None:
+        for connection in list(self._by_node.values()):
+            connection.close()
+
+    __del__ = close

@@ -1,0 +1,81 @@
+"""Why a job waits. Only the leader knows who asks for jobs, so it answers, as of a read that is confirmed.
+
+The turn works it out between two commands, since all that Take goes by is in memory there. Next:
+jobqueue/machine/dispatch/wait_reasons.py, which does.
+"""
+
+import time
+from typing import Any
+
+from glassraft.explanation import Answer
+from glassraft.jobqueue import ids
+from glassraft.jobqueue.machine.dispatch.wait_reasons import Seen, Takers
+from glassraft.replica.inputs import Confirmed, Result, Ticket
+from glassraft.rpc.codec import carriable
+from glassraft.rpc.faults import Fault
+from glassraft.service.backend import QueueBackend, leading_term
+from glassraft.service.queue_reads import confirm
+
+
+class _WhyTicket(Ticket):
+    """Of a read that the turn answers itself."""
+
+    __slots__ = ("_backend", "_job", "_term", "came")
+
+    def __init__(self, backend: QueueBackend, term: int, job: int) -> None:
+        super().__init__()
+        self._backend = backend
+        self._term = term
+        self._job = job
+        self.came: Answer | Exception | None = None
+
+    def settle(self, result: Result) -> None:
+        """Called by the turn, which nothing that is raised here may end: the caller is told."""
+        if isinstance(result, Confirmed):
+            try:
+                self.came = self._look()
+            except Exception as error:
+                self.came = error.with_traceback(None)  # it would hold this ticket, which holds it
+        super().settle(result)
+
+    def _look(self) -> Answer:
+        backend, machine = self._backend, self._backend.queue.machine
+        last_index = backend.last_index()
+        seen = Seen(backend.now_ms(), last_index, self._takers_of, backend.takes.is_awaited)
+        answer = machine.why_waiting(self._job, seen)
+        if answer is None:
+            raise Fault.named("not_found", machine.find_missing(self._job, last_index))
+        return answer
+
+    def _takers_of(self, queue: str) -> Takers:
+        workers, now = self._backend.workers, time.monotonic()
+        return workers.takers_of(self._term, queue, now, self._backend.leads_for_s())
+
+
+class WhyCalls:
+    """One node's."""
+
+    def __init__(self, backend: QueueBackend) -> None:
+        self._backend = backend
+
+    def why(self, job: str) -> dict[str, Any]:
+        """Why a job waits: what must hold, in the order in which it is asked; or that it does not wait."""
+        number = ids.from_text(job)
+        ticket = _WhyTicket(self._backend, leading_term(self._backend), number)
+        confirm(self._backend, ticket)
+        if not isinstance(ticket.came, Answer):
+            raise ticket.came or RuntimeError("a confirmed read has no answer")
+        return _as_wire(ticket.came)
+
+
+def _as_wire(answer: Answer) -> dict[str, Any]:
+    """`holds` is left out where it is None, which XML-RPC does not have."""
+    return {
+        "question": carriable(answer.question),
+        "conditions": [
+            {"words": each.words, "values": carriable(each.values)}
+            | ({} if each.holds is None else {"holds": each.holds})
+            for each in answer.conditions
+        ],
+        "conclusion": carriable(answer.conclusion),
+    }

@@ -1,0 +1,129 @@
+"""Workers of the rich mix: they hand jobs on, learn that they are to stop, and some do not care.
+
+They take from both queues, each in an order of its own. One that does not stop, or does not keep its
+job's timeout, extends its lease for as long as it may: the machine has to end that.
+"""
+
+from functools import partial
+from random import Random
+from typing import TYPE_CHECKING, Any, Final
+
+from glassraft.jobqueue import ids
+from glassraft.jobqueue.commands import commands
+from glassraft.simulation.actors.client_call import Answer
+from glassraft.simulation.actors.workers import Worker
+from glassraft.simulation.actors.workload import QUEUES, RETENTION_MS
+
+if TYPE_CHECKING:
+    from glassraft.simulation.world.world import World
+
+HANDS_ON: Final = 0.2
+"""How often a completion submits jobs."""
+
+OVERRUNS: Final = 0.4
+"""How often a job with a timeout is not ended by its worker in time."""
+
+WEDGED: Final = 0.005
+"""How often one without a timeout is not ended at all, until somebody cancels it."""
+
+LASTS: Final = 0.12
+"""How often a job runs for long under a lease that is kept, so that its worker can learn of a cancellation."""
+
+OBEYS: Final = 0.6
+STUBBORN: Final = 0.85
+"""Of those that learn that they are to stop, so many do, up to so many are stubborn; the rest goes on to its end."""
+
+
+class HandyWorker(Worker):
+    """One worker process."""
+
+    def __init__(self, world: "World", name: str, random: Random) -> None:
+        self._handed_on = 0
+        self._told: set[tuple[str, int]] = set()
+        self._stuck: set[tuple[str, int]] = set()
+        """Attempts of which nothing is reported: mostly since only the machine will end them."""
+        self._asking: set[tuple[str, int]] = set()
+        """Attempts whose Extend is under way: the next one waits for its answer, as the real worker's does."""
+        super().__init__(world, name, random, random.sample(QUEUES, len(QUEUES)))
+
+    def _begin(self, job: str, token: int) -> None:
+        seen = self._world.queue_checks.jobs[ids.from_text(job)]
+        overruns = WEDGED if seen.timeout_ms is None else OVERRUNS
+        if self._random.random() < overruns and not self._world.all_is_calm:
+            self.held.add(job)
+            self._does_not_stop(job, token)
+        elif self._random.random() < LASTS:
+            self.held.add(job)
+            runs_s = self._random.uniform(0.5, 2.5)
+            self._keep(job, token, self._world.time.now + runs_s)
+            self._world.after(runs_s, partial(self._report, job, token))
+        else:
+            super()._begin(job, token)
+
+    def _does_not_stop(self, job: str, token: int) -> None:
+        self._stuck.add((job, token))
+        self._keep(job, token, float("inf"))
+
+    def _extend(self, job: str, token: int, until: float) -> None:
+        if (job, token) in self._asking:
+            return self._keep(job, token, until)
+        self._asking.add((job, token))
+        super()._extend(job, token, until)
+
+    def _report(self, job: str, token: int) -> None:
+        if (job, token) in self._stuck:
+            return
+        if self.dead or self._world.all_is_calm or self._random.random() >= HANDS_ON:
+            return super()._report(job, token)
+        self.held.discard(job)
+        self._handed_on += 1
+        items = [self._next_step(position) for position in range(self._random.choice((1, 1, 2)))]
+        if len(items) > 1 and self._random.random() < 0.5:
+            items[1] |= {"after": [0], "on_dependency": self._random.choice(("cancel", "run"))}
+        arguments = commands.check_complete([[job, token, self.name, items]])
+        done = partial(self._handed, items, self._world.time.now)
+        self._end("Complete", arguments, job, token, token, done)
+
+    def _next_step(self, position: int) -> dict[str, Any]:
+        random = self._random
+        item: dict[str, Any] = {
+            "task": "work",
+            "args": [self.name, self._handed_on, position],
+            "queue": random.choice(QUEUES),
+            "max_attempts": random.choice((1, 3)),
+            "backoff": {"base_ms": 50},
+        }
+        return item | ({"retention_ms": RETENTION_MS} if random.random() < 0.6 else {})
+
+    def _handed(self, items: list[dict[str, Any]], called_at: float, answer: Answer) -> None:
+        self._world.history.handed_on(self.name, called_at, items, answer)
+
+    def _ended(self, op: str, job: str, token: int, argument: Any, called_at: float, answer: Answer) -> None:
+        super()._ended(op, job, token, argument, called_at, answer)
+        if op != "Extend":
+            return
+        self._asking.discard((job, token))
+        if answer.value is None:
+            return
+        item = answer.value["jobs"][0]
+        if not item["ok"]:
+            self.held.discard(job)
+            self._stuck.discard((job, token))
+        elif item.get("cancel_requested") and (job, token) not in self._told:
+            self._told.add((job, token))
+            self._is_to_stop(job, token)
+
+    def _is_to_stop(self, job: str, token: int) -> None:
+        fate = self._random.random()
+        if self.dead or (job, token) in self._stuck or job not in self.held:
+            return
+        if fate < OBEYS:
+            self.held.discard(job)
+            self._stuck.add((job, token))
+            if fate < OBEYS * 0.7:
+                arguments = commands.check_fail([[job, token, "stopped", "", True]])
+                self._end("Fail", arguments, job, token, (token, True))
+            else:
+                self._end("Release", commands.check_release([[job, token, 0]]), job, token, token)
+        elif fate < STUBBORN and not self._world.all_is_calm:
+            self._does_not_stop(job, token)

@@ -1,0 +1,47 @@
+"""When leaders fire schedules: never early, and what had passed is caught up with as the schedule says.
+
+Their times are worked out here again, for schedules that go by seconds. What comes of a firing is the model's.
+"""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from glassraft.simulation.checks.raft_invariants import Broken
+from glassraft.simulation.queue_model.model import QueueModel, Schedule
+
+CAUGHT_UP: Final = 100
+ON_TIME_MS: Final = 10_000
+"""What docs/guarantees.md says of catch_up."""
+
+
+class ScheduleChecks:
+    """The times in the commands of leaders."""
+
+    def __init__(self, model: QueueModel) -> None:
+        self._model = model
+
+    def comes(self, index: int, command: Mapping[str, Any]) -> None:
+        """A command is about to be applied for the first time."""
+        now_ms, arguments = command["t"], command["a"]
+        schedule = self._model.schedules.get(arguments.get("name", ""))
+        if command["op"] == "SetSchedule":
+            is_right = arguments["due_ms"] == now_ms + arguments["every_ms"]
+        elif command["op"] == "FireSchedule" and schedule is not None and schedule.is_due(arguments):
+            times = (arguments["for_ms"], arguments["next_ms"])
+            is_right = schedule.due_ms <= now_ms and times == _expected_times(schedule, now_ms)
+            self._model.saw["schedules_caught_up"] += schedule.due_ms + schedule.options["every_ms"] <= now_ms
+        else:
+            return
+        if not is_right:
+            raise Broken("A schedule keeps its times", f"{index} is {command}; the schedule is {schedule}")
+
+
+def _expected_times(schedule: Schedule, now_ms: int) -> tuple[int | None, int]:
+    """For which due time it has to fire now, and when it is due next."""
+    due_ms, every_ms, catch_up = schedule.due_ms, schedule.options["every_ms"], schedule.options["catch_up"]
+    latest_ms = due_ms + (now_ms - due_ms) // every_ms * every_ms
+    if catch_up == "all":
+        first_ms = max(due_ms, latest_ms - (CAUGHT_UP - 1) * every_ms)
+        return first_ms, first_ms + every_ms
+    is_missed = catch_up == "none" and now_ms - latest_ms > ON_TIME_MS
+    return None if is_missed else latest_ms, latest_ms + every_ms

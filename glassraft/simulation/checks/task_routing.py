@@ -1,0 +1,53 @@
+"""Workers that know some tasks only: each gets jobs of these, and none waits beside one that knows its task.
+
+A worker's tasks are known from the world that made it.
+"""
+
+from collections.abc import Collection, Mapping
+from typing import Final
+
+from glassraft.jobqueue import states
+from glassraft.simulation.checks.raft_invariants import Broken
+from glassraft.simulation.queue_model.job import Job
+from glassraft.simulation.queue_model.model import QueueModel
+
+STARVES_S: Final = 1.5
+"""So long after it became ready, while all is calm, a job was either found or something holds it."""
+
+
+class TaskChecks:
+    """All workers that have said what they know."""
+
+    def __init__(self, model: QueueModel, known: Mapping[str, frozenset[str]]) -> None:
+        self._model = model
+        self._known = known
+        self.ready_at_s: dict[int, float] = {}
+        """World's time; when each job became ready last."""
+
+    def taken(self, index: int, worker: str, started: Collection[Job]) -> None:
+        """A Take leased these."""
+        known = self._known.get(worker)
+        strange = [job for job in started if known is not None and job.task not in known]
+        if strange:
+            raise Broken(
+                "A job goes to who knows its task",
+                f"{index} gives {strange[0].name} to {worker}, which knows {known}",
+            )
+
+    def found_nothing(self, worker: str, queues: Collection[str], at_s: float, calm_since_s: float) -> None:
+        """The worker waited, and was told that there is no job. Limits may hold those of some queues back."""
+        known = self._known.get(worker)
+        if known is None:
+            return
+        before_s = at_s - STARVES_S
+        free = set(queues) - self._model.limits.queues
+        waiting = [
+            job for job in self._model.jobs.values() if job.state == states.READY and job.queue in free
+        ]
+        self._model.saw["left_to_others"] += any(job.task not in known for job in waiting)
+        for job in waiting:
+            if job.task in known and max(self.ready_at_s[job.number], calm_since_s) < before_s:
+                raise Broken(
+                    "No job starves beside a worker that knows its task",
+                    f"{worker} is told at {at_s:.3f} s that there is none, and {job.name} is ready",
+                )

@@ -1,0 +1,156 @@
+"""What may happen next to a whole cluster, by moves: one timer, whom that reaches, and whose answers return.
+
+A move is as much as a person would do at once, so a run of few moves is one that can be told. Answers come in with the
+lowest term first, and what they lead to is lost: a leader that was just elected is heard with its next heartbeat. Any
+message of a move may also be kept, and come late, or twice. Next: messages.py, the same in the smallest steps.
+"""
+
+from collections.abc import Iterator, Sequence
+from functools import cache
+from itertools import combinations
+from typing import Literal, NamedTuple
+
+from glassraft.raft.messages import Message
+from glassraft.simulation.exhaustive.cluster import Cluster, Next
+from glassraft.simulation.exhaustive.history import Past, State
+from glassraft.simulation.exhaustive.message_set import numbers_in
+from glassraft.simulation.exhaustive.transitions import CRASH, CUT_SHORT, EMPTY, PROPOSE, TIMER, Step
+
+Does = Literal["timeout", "heartbeat", "empty heartbeat", "propose", "crash", "late"]
+
+
+class Move(NamedTuple):
+    """One move: of what is sent, that to `reaches` arrives, and the answers of `answers` come back."""
+
+    node: int
+    does: Does
+    reaches: tuple[int, ...] = ()
+    answers: tuple[int, ...] = ()
+    message: Message | None = None
+    """It arrives late; or it was sent now, and is kept."""
+    ends: int = 0
+    """This server's process ends before its disk has what came of it, and begins again."""
+
+
+def after(cluster: Cluster, state: State) -> Iterator[Next[Move]]:
+    """All moves that are possible in this state, and what each leads to."""
+    past, bounds = cluster.pasts[state[-2]], cluster.bounds
+    for id in cluster.members:
+        server = cluster.servers[state[id - 1]]
+        leads = server.role == "leader"
+        if leads and past.proposals < bounds.entries:
+            then = past._replace(proposals=past.proposals + 1)
+            yield _alone(cluster, state, Move(id, "propose"), PROPOSE - past.proposals, then)
+        if leads:
+            yield from _timer(cluster, state, past, TIMER, Move(id, "heartbeat"))
+            yield from _timer(cluster, state, past, EMPTY, Move(id, "empty heartbeat"))
+        elif server.term < bounds.terms:
+            yield from _timer(cluster, state, past, TIMER, Move(id, "timeout"))
+        if past.crashes < bounds.crashes:
+            then = past._replace(crashes=past.crashes + 1)
+            yield _alone(cluster, state, Move(id, "crash"), CRASH, then)
+    for number in numbers_in(state[-1]):
+        yield from _late(cluster, state, number)
+
+
+def _alone(cluster: Cluster, state: State, move: Move, event: int, past: Past) -> Next[Move]:
+    """Something that reaches nobody else."""
+    place = move.node - 1
+    server, _, broken, _ = cluster.steps.take(state[place], event)
+    servers = (*state[:place], server, *state[place + 1 : -2])
+    return cluster.settle(move, servers, cluster.pasts.of(past), state[-1], broken, (place,))
+
+
+def _timer(cluster: Cluster, state: State, past: Past, event: int, move: Move) -> Iterator[Next[Move]]:
+    """A timer runs out, and what is sent then reaches some, of whom some are heard."""
+    own = cluster.steps.take(state[move.node - 1], event)
+    to = {cluster.said[message].receiver: message for message in own.sent}
+    heard = {peer: cluster.steps.take(state[peer - 1], message) for peer, message in to.items()}
+    done: set[tuple[State, int]] = set()
+    for way in _ways(move, cluster.bounds.nodes):
+        yield from _round(cluster, state, state[-2], own, heard, way, done)
+    if past.crashes < cluster.bounds.crashes and cluster.bounds.midway:
+        crashed = cluster.pasts.of(past._replace(crashes=past.crashes + 1))
+        for way in _cut_short(move, cluster.bounds.nodes):
+            yield from _round(cluster, state, crashed, own, heard, way, done)
+        if not cluster.rules_are_kept:  # else who ends before it has saved has said nothing
+            for peer, message in to.items():
+                cut_short = {peer: cluster.steps.take(state[peer - 1], message + CUT_SHORT)}
+                way = move._replace(reaches=(peer,), answers=(peer,), ends=peer)
+                yield from _round(cluster, state, crashed, own, cut_short, way, done)
+
+
+def _round(
+    cluster: Cluster,
+    state: State,
+    past: int,
+    own: Step,
+    heard: dict[int, Step],
+    move: Move,
+    done: set[tuple[State, int]],
+) -> Iterator[Next[Move]]:
+    """One way in which it may go, unless another came to the same, and the same with a message that is kept."""
+    servers, place = list(state[:-2]), move.node - 1
+    broken, sent = own.broken, own.sent
+    answers: list[int] = []
+    for peer in move.reaches:
+        if peer in heard:
+            step = heard[peer]
+            servers[peer - 1] = step.server
+            broken = broken or step.broken
+            sent += step.sent
+            if peer in move.answers:
+                answers += step.sent
+    if len(answers) > 1:  # who hears of a newer term first hears no others: that is as if these were lost
+        answers.sort(key=lambda answer: cluster.said[answer].term)
+    if move.ends == move.node and answers:
+        answers[-1] += CUT_SHORT
+    servers[place], past, found = cluster.hear(own.server, past, answers)
+    broken = broken or found
+    changed = (place, *(peer - 1 for peer in move.reaches))
+    came_to = tuple(servers), past
+    if came_to not in done or broken:
+        done.add(came_to)
+        yield cluster.settle(move, tuple(servers), past, state[-1], broken, changed)
+    then = cluster.pasts[past]
+    if then.late < cluster.bounds.late:
+        past = cluster.pasts.of(then._replace(late=then.late + 1))
+        for message in sent:
+            keeps = move._replace(message=cluster.said[message])
+            yield cluster.settle(keeps, tuple(servers), past, state[-1] | 1 << message, broken, changed)
+
+
+def _late(cluster: Cluster, state: State, number: int) -> Iterator[Next[Move]]:
+    """A message arrives that was kept, and its answer returns or not."""
+    message, mail = cluster.said[number], state[-1] & ~(1 << number)
+    servers = list(state[:-2])
+    place, back = message.receiver - 1, message.sender - 1
+    servers[place], replies, broken, _ = cluster.steps.take(servers[place], number)
+    move = Move(message.receiver, "late", message=message)
+    yield cluster.settle(move, tuple(servers), state[-2], mail, broken, (place,))
+    if replies:
+        servers[back], past, found = cluster.hear(servers[back], state[-2], replies)
+        move = move._replace(answers=(message.receiver,))
+        yield cluster.settle(move, tuple(servers), past, mail, broken or found, (place, back))
+
+
+@cache
+def _ways(move: Move, nodes: int) -> Sequence[Move]:
+    """Whom a round reaches, and who of these is heard; the simplest to tell first."""
+    peers = tuple(peer for peer in range(1, nodes + 1) if peer != move.node)
+    return [
+        move._replace(reaches=reaches, answers=answers)
+        for reaches in _subsets(peers)
+        for answers in _subsets(reaches)
+    ]
+
+
+@cache
+def _cut_short(move: Move, nodes: int) -> Sequence[Move]:
+    """The same, and the process ends before its disk has what came of the last answer."""
+    return [way._replace(ends=way.node) for way in _ways(move, nodes) if way.answers]
+
+
+def _subsets(of: tuple[int, ...]) -> Iterator[tuple[int, ...]]:
+    for size in range(len(of), -1, -1):
+        yield from combinations(of, size)

@@ -1,0 +1,1 @@
+"""Mutation testing: clusters that each break one rule."""

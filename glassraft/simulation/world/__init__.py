@@ -1,0 +1,1 @@
+"""The simulated environment: nodes, network, disks and clocks."""

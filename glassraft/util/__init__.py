@@ -1,0 +1,1 @@
+"""Small utilities that know nothing about Raft or the queue."""

@@ -1,0 +1,1 @@
+"""Executors, which run jobs in processes, threads or an external pool."""

@@ -1,0 +1,91 @@
+"""Jobs in processes: one a plain job, all async jobs together in one. A thread a process talks with it."""
+
+import os
+import time
+from contextlib import suppress
+
+from glassraft.tasks.invocation import Done
+from glassraft.worker.attempts import Attempt
+from glassraft.worker.executors.async_process import LoopChild
+from glassraft.worker.executors.base import NOT_BEGUN, Outcomes, Setup
+from glassraft.worker.executors.process_slot import CannotStart, ProcessDied, Slot
+from glassraft.worker.executors.thread_pool import Crew
+from glassraft.worker.main_module import check_main_guard
+from glassraft.worker.queue_protocol import LOG
+
+
+class ProcessRunner:
+    """Has as many processes as plain jobs ran at a time."""
+
+    def __init__(self, slots: int, setup: Setup, is_async: dict[str, bool], outcomes: Outcomes) -> None:
+        self._slots = slots
+        self._setup = setup
+        self._is_async = is_async
+        self._outcomes = outcomes
+        self._loops = [LoopChild(setup, outcomes)]
+        """The last takes jobs; those before it end with what they run."""
+        self._crew = Crew(slots, self._serve)
+
+    def start(self) -> None:
+        """As Runner: one process a processor, the others when they are needed. Raises BadArgument."""
+        check_main_guard()
+        if not all(self._is_async.values()):
+            self._crew.start(min(self._slots, os.cpu_count() or 1))
+
+    def run(self, attempt: Attempt) -> None:
+        """As Runner."""
+        if self._is_async[attempt.job["task"]]:
+            self._run_async(attempt)
+        else:
+            self._crew.run(attempt)
+
+    def close(self) -> None:
+        """As Runner."""
+        for loop in self._loops:
+            loop.close()
+        self._crew.close(1.0)
+
+    def _run_async(self, attempt: Attempt) -> None:
+        if not self._loops[-1].run(attempt):
+            left = [loop for loop in self._loops if not loop.is_over]
+            self._loops = [*left, LoopChild(self._setup, self._outcomes)]
+            self._loops[-1].run(attempt)
+
+    # A slot's thread
+
+    def _serve(self) -> None:
+        slot = Slot(self._setup)
+        with suppress(CannotStart):  # the first job will say why
+            slot.start()
+        while (attempt := self._crew.next()) is not None:
+            try:
+                slot.start()
+            except CannotStart as error:
+                self._crew.free()
+                self._outcomes.not_started(attempt, str(error))
+            else:
+                self._run(slot, attempt)
+                if slot.worn:
+                    self._replace(slot)
+        slot.close()
+
+    def _replace(self, slot: Slot) -> None:
+        LOG.info("a process for jobs is replaced: %s", slot.worn)
+        slot.close()
+        with suppress(CannotStart):
+            slot.start()
+
+    def _run(self, slot: Slot, attempt: Attempt) -> None:
+        done = NOT_BEGUN
+        has_begun = attempt.begin(slot, time.monotonic())
+        if has_begun:  # whoever ends it from now on, finds a process to end
+            try:
+                done = slot.run(attempt.job)
+            except ProcessDied as error:
+                done = Done(False, error=str(error))
+        is_new = attempt.over()
+        if has_begun and attempt.ended_because is not None:
+            slot.close()  # its process was ended, perhaps just after the job
+        self._crew.free()
+        if is_new:
+            self._outcomes.ended(attempt, done)

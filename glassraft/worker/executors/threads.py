@@ -1,0 +1,89 @@
+"""Jobs in threads of the worker's own process: for tasks that wait more than they compute.
+
+A thread cannot be ended. A job that outlasts its time limit, or its cancellation, is no longer extended, so the
+queue ends the attempt; its slot is free when the function returns. Async jobs run in one event loop, and can be ended.
+"""
+
+import threading
+import time
+from typing import TYPE_CHECKING
+
+from glassraft.tasks import invocation
+from glassraft.tasks.invocation import Done
+from glassraft.worker.attempts import Attempt
+from glassraft.worker.executors.base import NOT_BEGUN, Here, Outcomes, Setup
+from glassraft.worker.executors.event_loop import AsyncRuns
+from glassraft.worker.executors.thread_pool import Crew
+
+if TYPE_CHECKING:
+    from glassraft.client.client import JobQueue
+
+
+class ThreadRunner:
+    """A thread a plain job, and one more for the loop where there are async tasks."""
+
+    def __init__(
+        self,
+        slots: int,
+        setup: Setup,
+        is_async: dict[str, bool],
+        outcomes: Outcomes,
+        queue: "JobQueue | None" = None,
+    ) -> None:
+        self._queue = queue
+        self._setup = setup
+        self._is_async = is_async
+        self._outcomes = outcomes
+        self._crew = Crew(slots, self._serve)
+        self._lock = threading.Lock()
+        self._loop: AsyncRuns | None = None
+        self._in_loop: dict[int, Attempt] = {}
+        self._last = 0
+
+    def start(self) -> None:
+        """As Runner."""
+        if self._setup.initializer is not None:
+            self._setup.initializer()
+        if any(self._is_async.values()):
+            self._loop = AsyncRuns(self._setup.hooks, self._async_ended)
+
+    def run(self, attempt: Attempt) -> None:
+        """As Runner."""
+        if self._is_async[attempt.job["task"]]:
+            self._run_async(attempt)
+        else:
+            self._crew.run(attempt)
+
+    def close(self) -> None:
+        """As Runner."""
+        self._crew.close()
+        if self._loop is not None:
+            self._loop.close()
+
+    def _serve(self) -> None:
+        while (attempt := self._crew.next()) is not None:
+            here = Here(self._queue)
+            done = NOT_BEGUN
+            if attempt.begin(here, time.monotonic()):
+                done = invocation.call(attempt.job, here, self._setup.hooks)
+            self._crew.free()
+            if attempt.over():
+                self._outcomes.ended(attempt, done)
+
+    def _run_async(self, attempt: Attempt) -> None:
+        loop = self._loop
+        assert loop is not None, "start comes first"
+        with self._lock:
+            self._last += 1
+            n = self._last
+            self._in_loop[n] = attempt
+        here = Here(self._queue, lambda: loop.cancel(n))
+        loop.run(n, attempt.job, here)
+        if not attempt.begin(here, time.monotonic()):
+            loop.cancel(n)
+
+    def _async_ended(self, n: int, done: Done) -> None:
+        with self._lock:
+            attempt = self._in_loop.pop(n)
+        if attempt.over():
+            self._outcomes.ended(attempt, done)

@@ -1,0 +1,224 @@
+"""Calls by TLS: certificates of one's own authority, both sides, and what is said where they do not fit."""
+
+import os
+import select
+import shutil
+import socket
+import ssl
+import subprocess
+import threading
+import xmlrpc.client
+from collections.abc import Iterator
+from pathlib import Path
+from queue import SimpleQueue
+
+import pytest
+
+from glassraft.auth.provisioning import make_certificates
+from glassraft.errors import ConfigError
+from glassraft.rpc import sockets
+from glassraft.rpc.authorization import Guard
+from glassraft.rpc.call_context import CALLER, Caller
+from glassraft.rpc.client import Connection, ConnectionFailed
+from glassraft.rpc.client_credentials import Access
+from glassraft.rpc.codec import encode_call
+from glassraft.rpc.fast_http import request_bytes
+from glassraft.rpc.server import RpcServer
+from glassraft.rpc.tls import AUTHORITY, for_server
+from tests.support.live_cluster import eventually
+
+pytestmark = pytest.mark.skipif(shutil.which("openssl") is None, reason="openssl is not installed")
+
+
+@pytest.fixture(scope="module")
+def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """An authority, and a certificate for n1 at 127.0.0.1."""
+    made = tmp_path_factory.mktemp("tls")
+    assert make_certificates(made, "test", {1: "127.0.0.1"}) == [AUTHORITY, "node-1.pem"]
+    return made
+
+
+@pytest.mark.parametrize("cluster", ["a" * 100, "任务队列 " * 20, "Zürich", "/", " "])
+def test_any_name_of_a_cluster_makes_an_authority_that_is_believed(cluster: str, tmp_path: Path) -> None:
+    """A certificate has 64 characters for it. None at all, and Python 3.13 believes nothing."""
+    make_certificates(tmp_path, cluster, {1: "127.0.0.1"})
+    checked = ["openssl", "verify", "-x509_strict", "-CAfile", tmp_path / AUTHORITY, tmp_path / "node-1.pem"]
+    done = subprocess.run(checked, capture_output=True, text=True)
+    assert done.returncode == 0, done.stderr
+
+
+def test_a_file_is_no_folder_for_certificates(tmp_path: Path) -> None:
+    (tmp_path / "tls").touch()
+    with pytest.raises(ConfigError, match="tls: no folder for certificates: File exists"):
+        make_certificates(tmp_path / "tls", "test", {1: "127.0.0.1"})
+
+
+@pytest.mark.parametrize("missing", ["authority.key", AUTHORITY])
+def test_half_of_an_authority_makes_nothing_and_breaks_nothing(
+    folder: Path, tmp_path: Path, missing: str
+) -> None:
+    """A node's machine has no authority.key, and its certificate is what it starts with."""
+    shutil.copytree(folder, tmp_path / "tls")
+    (tmp_path / "tls" / missing).unlink()
+    before = {file.name: file.read_bytes() for file in (tmp_path / "tls").iterdir()}
+    with pytest.raises(ConfigError, match=f"and not {missing}"):
+        make_certificates(tmp_path / "tls", "test", {1: "127.0.0.1"})
+    assert {file.name: file.read_bytes() for file in (tmp_path / "tls").iterdir()} == before
+
+
+def test_a_new_certificate_is_by_the_same_authority_and_its_key_is_its_owners_alone(
+    folder: Path, tmp_path: Path
+) -> None:
+    shutil.copytree(folder, tmp_path / "tls")
+    assert make_certificates(tmp_path / "tls", "test", {1: "127.0.0.1"}) == ["node-1.pem"]
+    assert (tmp_path / "tls" / "node-1.pem").read_bytes() != (folder / "node-1.pem").read_bytes()
+    server = RpcServer("127.0.0.1", 0, tls=for_server(tmp_path / "tls", 1))
+    server.register_function(echo, "Echo")
+    server.start()
+    access = Access(speaks_tls=True, authority=folder / AUTHORITY)
+    connection = Connection("127.0.0.1", server.port, access=access)
+    assert connection.call("Echo", "a", timeout_s=10) == "a"
+    connection.close()
+    server.stop()
+    if os.name == "posix":
+        assert (tmp_path / "tls" / "node-1.key").stat().st_mode & 0o777 == 0o600
+
+
+def echo(value: str) -> str:
+    """Gives it back."""
+    return value
+
+
+@pytest.fixture
+def server(folder: Path) -> Iterator[RpcServer]:
+    server = RpcServer(
+        "127.0.0.1", 0, tls=for_server(folder, 1), guard=Guard(lambda: None, {}, needs_tls=True)
+    )
+    server.register_function(echo, "Echo")
+    server.start()
+    yield server
+    server.stop()
+
+
+def test_calls_large_and_small_and_many_at_a_time(server: RpcServer, folder: Path) -> None:
+    access, answers = Access(speaks_tls=True, authority=folder / AUTHORITY), []
+
+    def call() -> None:
+        connection = Connection("127.0.0.1", server.port, access=access)
+        answers.extend(
+            connection.call("Echo", "x" * size, timeout_s=30) == "x" * size for size in (1, 3_000_000, 9)
+        )
+        connection.close()
+
+    threads = [threading.Thread(target=call) for _ in range(4)]
+    for thread in threads:
+        thread.start()
+    for thread in threads:
+        thread.join()
+    assert answers == [True] * 12
+
+
+def test_one_thread_sends_while_another_receives(server: RpcServer, folder: Path) -> None:
+    """With the library's SSLSocket this can wait for ever (cpython issue 137583)."""
+    connection = Connection(
+        "127.0.0.1", server.port, access=Access(speaks_tls=True, authority=folder / AUTHORITY)
+    )
+    connection.connect()
+    received: list[str] = []
+    reader = threading.Thread(target=lambda: received.extend(connection.receive(30) for _ in range(2_000)))
+    reader.start()
+    for number in range(2_000):
+        connection.send("Echo", [str(number)])
+    reader.join(60)
+    assert received == [str(number) for number in range(2_000)]
+    connection.close()
+
+
+def test_a_stock_client(server: RpcServer, folder: Path) -> None:
+    context = ssl.create_default_context(cafile=folder / AUTHORITY)
+    with xmlrpc.client.ServerProxy(f"https://localhost:{server.port}", context=context) as proxy:
+        assert proxy.Echo("a") == "a"
+
+
+@pytest.mark.skipif(not hasattr(select, "POLLRDHUP"), reason="only Linux tells it from what is still unread")
+def test_a_client_that_takes_its_leave_is_gone(server: RpcServer, folder: Path) -> None:
+    """As those of Go and Java do, by a message that nobody reads while a call is under way."""
+    callers: SimpleQueue[Caller] = SimpleQueue()
+    is_over = threading.Event()
+
+    def wait() -> str:
+        callers.put(CALLER.get())
+        assert is_over.wait(200)
+        return "over"
+
+    server.register_function(wait, "Wait")
+    believed = ssl.create_default_context(cafile=folder / AUTHORITY)
+    opened = socket.create_connection(("127.0.0.1", server.port), timeout=20)
+    with believed.wrap_socket(opened, server_hostname="127.0.0.1") as client:
+        client.sendall(request_bytes("127.0.0.1", encode_call("Wait", [])))
+        caller = callers.get(timeout=20)
+        assert caller.is_there()
+        client.settimeout(0.01)
+        with pytest.raises(TimeoutError):  # it would wait for the server to do the same
+            client.unwrap()
+    try:
+        eventually(lambda: not caller.is_there(), 20)
+    finally:
+        is_over.set()
+
+
+def test_what_does_not_fit_is_said(server: RpcServer, folder: Path) -> None:
+    with (
+        xmlrpc.client.ServerProxy(f"http://localhost:{server.port}") as proxy,
+        pytest.raises(xmlrpc.client.Fault, match="this cluster speaks TLS"),
+    ):
+        proxy.Echo("a")
+    with pytest.raises(
+        ConnectionFailed, match=r"its certificate is not accepted: .* GLASSRAFT_AUTHORITY names"
+    ):
+        Connection("127.0.0.1", server.port, access=Access(speaks_tls=True)).call("Echo", "a")
+
+
+def test_a_certificate_that_will_not_do_is_told_while_calls_may_come_without(
+    folder: Path, tmp_path: Path, capfd: pytest.CaptureFixture[str]
+) -> None:
+    make_certificates(tmp_path, "another", {1: "127.0.0.1"})
+    server = RpcServer("127.0.0.1", 0, tls=for_server(tmp_path, 1))
+    server.register_function(echo, "Echo")
+    server.start()
+    access = Access(speaks_tls=True, authority=folder / AUTHORITY, may_be_plain=True)
+    for _ in range(2):
+        connection = Connection("127.0.0.1", server.port, access=access)
+        assert connection.call("Echo", "a", timeout_s=10) == "a"
+        connection.close()
+    server.stop()
+    assert (
+        capfd.readouterr().err.count('ends once access is "required": its certificate is not accepted') == 1
+    )
+
+
+def test_a_node_without_tls_is_spoken_to_only_while_a_cluster_gets_it(folder: Path) -> None:
+    plain = RpcServer("127.0.0.1", 0)
+    plain.register_function(echo, "Echo")
+    plain.start()
+    tls = {"speaks_tls": True, "authority": folder / AUTHORITY}
+    changing = Connection("127.0.0.1", plain.port, access=Access(**tls, may_be_plain=True))
+    assert changing.call("Echo", "a", timeout_s=10) == "a"
+    changing.close()
+    with pytest.raises(ConnectionFailed, match="no TLS was agreed upon"):
+        Connection("127.0.0.1", plain.port, access=Access(**tls)).call("Echo", "a", timeout_s=10)
+    plain.stop()
+
+
+def test_a_link_local_address_has_a_certificate_without_its_interface(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A host calls the interface as it likes, and no certificate can name one."""
+    make_certificates(tmp_path, "test", {1: "fe80::1%eth0"})
+    server = RpcServer("127.0.0.1", 0, tls=for_server(tmp_path, 1))
+    server.start()
+    connect = sockets.connect
+    monkeypatch.setattr(sockets, "connect", lambda _, port, timeout_s: connect("127.0.0.1", port, timeout_s))
+    access = Access(speaks_tls=True, authority=tmp_path / AUTHORITY)
+    access.connect("fe80::1%eth0", server.port, 20).close()
+    server.stop()

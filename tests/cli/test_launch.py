@@ -1,0 +1,73 @@
+"""Commands that are programs of their own: wherever options stand, the program is run, with its config.json."""
+
+import runpy
+import sys
+from pathlib import Path
+
+import pytest
+
+from glassraft.cli import main
+from glassraft.client.addresses import CLUSTER_VARIABLE
+
+
+@pytest.fixture(autouse=True)
+def run(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A program only ends, with its file's name and its arguments."""
+
+    def end(path: str, run_name: str) -> None:
+        sys.exit(" ".join([Path(path).name, *sys.argv[1:]]))
+
+    monkeypatch.setattr(runpy, "run_path", end)
+    monkeypatch.setattr(sys, "argv", ["glassraft"])
+    monkeypatch.setattr(sys, "path", [*sys.path])
+    monkeypatch.delenv(CLUSTER_VARIABLE, raising=False)
+
+
+def program_of(command: str) -> str:
+    with pytest.raises(SystemExit) as ended:
+        main(command.split())
+    return str(ended.value)
+
+
+@pytest.mark.parametrize(
+    ("command", "program"),
+    [
+        ("--cluster c.json cluster lead", "cluster.py --config c.json lead"),
+        ("cluster lead --cluster c.json", "cluster.py --config c.json lead"),
+        ("cluster --config=c.json remove 3", "cluster.py --config c.json remove 3"),
+        ("cluster members --cluster n1:7401,n2:7401", "cluster.py --config n1:7401,n2:7401 members"),
+        ("cluster add 6 n6:7401", "cluster.py add 6 n6:7401"),
+        ("--cluster c.json cluster run --nodes 3", "cluster.py --config c.json --nodes 3"),
+        ("--cluster c.json node --id 1 --new", "node.py --config c.json --id 1 --new"),
+        ("window --play", "visualizer.py --play"),
+    ],
+)
+def test_options_may_stand_before_and_behind_a_program(command: str, program: str) -> None:
+    assert program_of(command) == program
+
+
+def test_the_environment_names_the_cluster_whose_members_change(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setenv(CLUSTER_VARIABLE, "c.json")
+    assert program_of("cluster remove 3") == "cluster.py --config c.json remove 3"
+    assert program_of("cluster remove 3 --config other.json") == "cluster.py --config other.json remove 3"
+    assert program_of("node --id 1") == "node.py --id 1"
+
+
+@pytest.mark.parametrize(
+    ("command", "complaint"),
+    [
+        ("--json cluster members", "cluster members takes no --json"),
+        ("node --id 1 --patience 5", "node takes no --patience"),
+        ("node --cluster n1:7401", "node wants the cluster's config.json: node --config FILE"),
+        ("--conf c.json node", "options belong behind the command: glassraft node --config FILE"),
+        (
+            "--conf c.json cluster lead",
+            "options belong behind the command: glassraft cluster lead --config FILE",
+        ),
+    ],
+)
+def test_what_a_program_does_not_take_is_said_in_one_line(
+    command: str, complaint: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert main(command.split()) == 2
+    assert capsys.readouterr().err == f"glassraft: {complaint}\n"

@@ -1,0 +1,424 @@
+"""`submit --from`: each job of a file is submitted once, whatever interrupts it and however often one goes on."""
+
+import contextlib
+import gzip
+import json
+import random
+import subprocess
+import sys
+import time
+from collections.abc import Callable, Iterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+import jobs  # its tasks are what is submitted
+from glassraft.cli import main, options
+from glassraft.cli.job_file import read_jobs
+from glassraft.client.client import JobQueue
+from glassraft.embedded.transport import EmbeddedCalls
+from glassraft.errors import BadArgument, NoQuorum, OutcomeUnknown
+from glassraft.jobqueue.commands.job_options import JOB_OPTIONS
+from glassraft.jobqueue.fields import Limits
+from glassraft.rpc.faults import Fault
+from glassraft.tasks import job_specs
+from glassraft.tasks.job_specs import split
+from tests.conftest import MakeCluster
+
+A_COMMAND = 10
+"""Jobs in these tests."""
+
+
+class Killed(BaseException):
+    """What the program does not live to see."""
+
+
+class Calls:
+    """A queue in this process, for which `befalls` says what befalls the submissions that come next."""
+
+    timeout_s = 5.0
+
+    def __init__(self) -> None:
+        self.inner = EmbeddedCalls()
+        self.cluster = "one"
+        self.befalls: list[tuple[BaseException, bool]] = []
+        """Each an exception, and whether the command is done before."""
+
+    def call(self, method: str, *params: Any, **how: Any) -> Any:
+        if method == "Ping":
+            return {"cluster": self.cluster}
+        error, is_done = self.befalls.pop(0) if method == "SubmitMany" and self.befalls else (None, True)
+        answer = self.inner.call(method, *params, **how) if is_done else None
+        if error is not None:
+            raise error
+        return answer
+
+    def close(self) -> None:
+        """The test's own affair."""
+
+
+@pytest.fixture
+def calls(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Calls]:
+    calls = Calls()
+    monkeypatch.setattr(options, "queue_of", lambda _: JobQueue(calls))
+    monkeypatch.setattr(job_specs, "LIMITS", Limits(max_items=A_COMMAND))
+    monkeypatch.chdir(tmp_path)
+    yield calls
+    calls.inner.close()
+
+
+Submit = Callable[..., int]
+
+
+@pytest.fixture
+def file(tmp_path: Path) -> Path:
+    """35 jobs."""
+    file = tmp_path / "jobs.jsonl"
+    file.write_text("".join(f'{{"task": "nap", "args": [{number}]}}\n' for number in range(35)))
+    return file
+
+
+def submitted(calls: Calls) -> list[Any]:
+    """The first argument of each job that is in, in their order."""
+    queue = JobQueue(calls)
+    listed = queue.list(limit=1_000)["jobs"]
+    return [queue.get(job["id"])["args"][0] for job in reversed(listed)]
+
+
+def journals(folder: Path) -> list[str]:
+    return [path.name for path in folder.iterdir() if "submitting" in path.name]
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("seed", range(6))
+def test_each_job_is_in_once_whatever_interrupts(seed: int, calls: Calls, file: Path) -> None:
+    draw = random.Random(seed)
+    for _ in range(20):
+        calls.befalls = [(error, done) for error, done in [drawn(draw) for _ in range(5)] if error] or []
+        try:
+            if main(["submit", "--from", str(file)]) == 0:
+                break
+        except Killed:
+            continue
+        calls.befalls = []
+    else:
+        calls.befalls = []
+        assert main(["submit", "--from", str(file)]) == 0
+    assert submitted(calls) == list(range(35))
+    assert journals(file.parent) == []
+
+
+def drawn(draw: random.Random) -> tuple[BaseException | None, bool]:
+    """What can befall a command; NoQuorum says that it surely was not done."""
+    errors: list[tuple[BaseException | None, bool]] = [
+        (None, True),
+        (NoQuorum("none"), False),
+        (Fault.named("full", "no room"), False),
+        *[
+            (error, done)
+            for error in (KeyboardInterrupt(), OutcomeUnknown("?"), Killed())
+            for done in (True, False)
+        ],
+    ]
+    return draw.choice(errors)
+
+
+def test_the_same_jobs_again_are_other_jobs(
+    calls: Calls, file: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    assert main(["submit", "--from", str(file)]) == main(["submit", "--from", str(file)]) == 0
+    assert submitted(calls) == [*range(35), *range(35)]
+    said = capsys.readouterr()
+    assert len(set(said.out.split())) == 70
+    assert said.err == ""
+
+
+def test_going_on_prints_the_ids_of_all(calls: Calls, file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    calls.befalls = [(OutcomeUnknown("no answer"), True)]
+    assert main(["submit", "--from", str(file)]) == 4
+    said = capsys.readouterr()
+    assert said.out == ""
+    assert said.err.startswith(
+        "the first 0 jobs are in, and the 10 after them may be, which `list` shows: --skip 10 goes on after those, "
+        "--skip 0 with them; the same command goes on by itself\n"
+    )
+    assert main(["submit", "--from", str(file), "--json"]) == 0
+    said = capsys.readouterr()
+    assert [calls.inner.call("Get", id, False) for id in json.loads(said.out)]
+    assert len(json.loads(said.out)) == 35
+    assert said.err == "going on after the first 10 jobs, which are in\n"
+
+
+def test_what_is_refused_can_be_mended(calls: Calls, file: Path) -> None:
+    """The lines that are in have to stay; what comes after them may change."""
+    lines = file.read_text().splitlines()
+    wrong = [*lines[:25], '{"task": "nap", "args": [25], "after": ["c16j00"]}', *lines[26:]]
+    file.write_text("\n".join(wrong))
+    assert main(["submit", "--from", str(file)]) == 2
+    assert submitted(calls) == list(range(20))
+    file.write_text("\n".join(lines))
+    assert main(["submit", "--from", str(file)]) == 0
+    assert submitted(calls) == list(range(35))
+
+
+def test_other_jobs_are_not_taken_for_these(
+    calls: Calls, file: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    calls.befalls = [(None, True), (KeyboardInterrupt(), False)]  # type: ignore[list-item]
+    assert main(["submit", "--from", str(file)]) == 130
+    for change in ("cluster", "option", "file"):
+        calls.cluster = "other" if change == "cluster" else "one"
+        if change == "file":
+            file.write_text("\n" + file.read_text().replace("[3]", "[33]"))
+        capsys.readouterr()
+        assert (
+            main(["submit", "--from", str(file), *(["--priority", "3"] if change == "option" else [])]) == 2
+        )
+        assert "these are not the jobs, options or cluster with which" in capsys.readouterr().err
+    assert submitted(calls) == list(range(10))
+    assert main(["submit", "--from", str(file), "--skip", "10"]) == 0
+    assert submitted(calls) == list(range(35))
+
+
+def test_what_was_under_way_for_too_long_is_not_guessed(
+    calls: Calls, file: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    calls.befalls = [(KeyboardInterrupt(), True)]
+    assert main(["submit", "--from", str(file)]) == 130
+    now = time.time()
+    monkeypatch.setattr(time, "time", lambda: now + 86_400)
+    assert main(["submit", "--from", str(file)]) == 2
+    assert (
+        "it was too long ago to ask whether all is in: the first 0 jobs are in, and"
+        in capsys.readouterr().err
+    )
+    assert submitted(calls) == list(range(10))
+    assert main(["submit", "--from", str(file), "--skip", "0"]) == 0
+    assert submitted(calls) == [*range(10), *range(35)]
+
+
+def test_a_journal_that_cannot_be_written_is_done_without(
+    calls: Calls, file: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    file.with_name("jobs.jsonl.submitting").mkdir()
+    calls.befalls = [(KeyboardInterrupt(), True)]
+    assert main(["submit", "--from", str(file)]) == 130
+    assert capsys.readouterr().err.endswith("--skip 10 goes on after those, --skip 0 with them\n")
+    assert main(["submit", "--from", str(file), "--skip", "10"]) == 0
+    assert submitted(calls) == list(range(35))
+
+
+def test_two_programs_submit_one_file_each(calls: Calls, file: Path) -> None:
+    """The second finds the journal in use, and has none."""
+
+    class Second(list[Any]):
+        def pop(self, _: Any = 0) -> Any:
+            calls.befalls = []
+            assert main(["submit", "--from", str(file)]) == 0
+            return None, True
+
+    calls.befalls = Second([0])
+    assert main(["submit", "--from", str(file)]) == 0
+    assert sorted(submitted(calls)) == sorted([*range(35), *range(35)])
+    assert journals(file.parent) == []
+
+
+def test_skip_keeps_what_after_means(calls: Calls, file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    file.write_text('{"task": "nap"}\n{"task": "nap"}\n{"task": "nap", "after": [1]}')
+    assert main(["submit", "--from", str(file), "--skip", "1"]) == 0
+    first, second = capsys.readouterr().out.split()
+    assert JobQueue(calls).get(second)["after"] == [first]
+    assert main(["submit", "--from", str(file), "--skip", "2"]) == 2
+    assert (
+        "jobs.jsonl:3: after: the job at position 1 is skipped; name it by its id" in capsys.readouterr().err
+    )
+    assert main(["submit", "--from", str(file), "--skip", "-1"]) == 2
+    assert "--skip must be 0 or more, not -1" in capsys.readouterr().err
+
+
+def test_jobs_that_come_after_many_go_in_several_commands() -> None:
+    assert [len(command) for command in split(["{}"] * 22, [1_000] * 22)] == [10, 10, 2]
+
+
+def test_larger_arguments_than_the_cluster_allows_are_refused_with_their_line(
+    calls: Calls, file: Path, capsys: pytest.CaptureFixture[str]
+) -> None:
+    file.write_text(file.read_text() + json.dumps({"task": "nap", "args": ["x" * 5_000]}))
+    JobQueue(calls).set_cluster(payload_bytes=2_000)
+    assert main(["submit", "--from", str(file), "--unchecked"]) == 2
+    assert "jobs.jsonl:36: args is 5,004 bytes of JSON; the limit is 2,000" in capsys.readouterr().err
+    assert submitted(calls) == []
+
+
+def test_what_export_prints_is_taken(calls: Calls, file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    queue = JobQueue(calls)
+    first = queue.submit("nap", 0)
+    queue.batch("b")
+    queue.submit(
+        *("nap", 1),
+        kwargs={"a": [None]}, queue="q", priority=3, delay=60, timeout=5, max_attempts=4, lease=40,
+        backoff={"base": 2, "factor": 1.5, "cap": 60}, start_within=900, retention=6_000, key="k", unique_for=60,
+        on_conflict="replace", after=[first], on_dependency="run", tags=["t", "s"], partition="p", batch="b",
+        on_dead={"task": "pi", "args": [2], "kwargs": {"seed": 1}, "delay": 5, "backoff": {"base": 3}},
+        trace={"a": "b"},
+    )  # fmt: skip
+    queue.submit("nap", 2, backoff={"delays": [1, 2.5]}, at=time.time() + 600)
+    assert main(["export", "--full"]) == 0
+    exported = capsys.readouterr().out
+    file.write_text(exported.replace('"k"', '"another"'))
+    assert main(["submit", "--from", str(file), "--unchecked"]) == 0
+    copies = capsys.readouterr().out.split()
+    assert main(["export", "--full", "--limit", "3"]) == 0
+
+    def as_said(text: str) -> list[dict[str, Any]]:
+        own = ("id", "history", "submitted_ms", "key", "batch")
+        shown = [
+            {name: v for name, v in json.loads(line).items() if name not in own and v != []}
+            for line in text.splitlines()
+        ]
+        return sorted(shown, key=lambda job: str(job["args"]))
+
+    before, again = as_said(exported), as_said(capsys.readouterr().out)
+    assert before[0].pop("at_ms") < again[0].pop("at_ms")
+    assert before[1].pop("at_ms") < again[1].pop("at_ms")  # its delay begins anew
+    assert (before[1].pop("after"), again[1].pop("after")) == ([first], [copies[0]])
+    assert again == before
+
+
+def test_what_was_exported_goes_in_again_in_its_order(calls: Calls, file: Path) -> None:
+    """Also a chain that was purged, and is longer than a command."""
+    queue = JobQueue(calls)
+    queue.set_queue("default", paused=True)
+    before = None
+    for number in range(A_COMMAND + 2):
+        before = queue.submit("nap", number, after=[before] if before else None)
+    with open(file, "w", encoding="utf-8") as exported, contextlib.redirect_stdout(exported):
+        assert main(["export", "--full"]) == 0
+    queue.cancel(queue.list()["jobs"][-1]["id"])  # and with the first all others
+    queue.purge_where(state="cancelled")
+    assert main(["submit", "--from", str(file), "--unchecked"]) == 0
+    assert submitted(calls) == list(range(A_COMMAND + 2))
+    ids = [job["id"] for job in reversed(queue.list()["jobs"])]
+    assert [queue.get(id).get("after", []) for id in ids] == [[], *([id] for id in ids[:-1])]
+
+
+def test_a_file_without_jobs_is_told_of(calls: Calls, file: Path, capsys: pytest.CaptureFixture[str]) -> None:
+    file.write_text("")
+    assert main(["submit", "--from", str(file)]) == 0
+    assert capsys.readouterr() == ("", f"{file} has no jobs\n")
+
+
+def test_a_column_of_whole_numbers_with_gaps_is_taken() -> None:
+    """As pandas writes it."""
+    (line,) = read_jobs('{"task": "nap", "args": [1.0], "priority": 5.0, "queue": null}', "f", {})
+    assert (line.job["priority"], line.job["args"]) == (5, [1.0])
+
+
+def test_what_export_prints_without_arguments_is_refused(
+    calls: Calls, capsys: pytest.CaptureFixture[str]
+) -> None:
+    JobQueue(calls).submit("nap", 1)
+    main(["export"])
+    with pytest.raises(
+        BadArgument, match=r"f:1: `export` printed this job without its arguments; export --full"
+    ):
+        read_jobs(capsys.readouterr().out, "f", {})
+
+
+@pytest.mark.parametrize(
+    ("line", "words"),
+    [
+        ('{"task": "nap", "priority": "5"}', "priority must be a whole number from -1000 to 1000, not '5'"),
+        ('{"task": ["nap"]}', r"task must be text, not \['nap'\]"),
+        ('{"task": "nap", "on_dead": 5}', r"on_dead: a job is a dict, \(task, args\) or"),
+        ('{"task": "nap", "args": [1], "args": [2]}', 'the key "args" is there twice in one object'),
+        ('{"task": "nap", "tags": ["a\\n"], "queue": 5}', "queue must be text"),
+        ('{"task": "nap", "at": 20261218}', "years ago: write a date"),
+        ('{"task": "nap", "after": [1]}', "1 is no position of a job before this one"),
+        ('{"task": "nap", "after": "c16j00"}', "after must be a list of up to 1000 ids"),
+        ('{"task": "nap", "key": ""}', "key must be 1 to 200 characters"),
+    ],
+)
+def test_a_wrong_line_is_refused_by_the_nodes_checks(line: str, words: str) -> None:
+    with pytest.raises(BadArgument, match=rf"f:2:.*{words}"):
+        read_jobs('{"task": "nap"}\n' + line, "f", {})
+
+
+def test_whatever_a_line_says_it_is_read_or_refused() -> None:
+    values = [None, True, 5, -1, 1.5, 10**400, "", "x", [], [1], ["x"], [[]], {}, {"a": 1}, {"base": []}]
+    names = {name.removesuffix("_ms") for name in JOB_OPTIONS} | set(JOB_OPTIONS)
+    told = set()
+    for name in sorted(names):
+        for value in values:
+            with contextlib.suppress(BadArgument):
+                read_jobs(json.dumps({"task": "nap", name: value}), "f", {})
+                told.add(name)
+    assert told >= names - {"task", "unique_for", "unique_for_ms", "on_conflict"}
+
+
+def test_blanks_around_names_are_no_part_of_them() -> None:
+    line = {
+        "task": " nap",
+        "queue": "default ",
+        "key": " k ",
+        "tags": [" t"],
+        "partition": "p ",
+        "batch": " b",
+    }
+    [read] = read_jobs(json.dumps(line), "f", {})
+    assert read.job == {
+        "task": "nap",
+        "queue": "default",
+        "key": "k",
+        "tags": ["t"],
+        "partition": "p",
+        "batch": "b",
+    }
+
+
+def test_an_accent_is_no_character_of_its_own() -> None:
+    """File names on macOS have it so; Python's names of functions never do."""
+    [read] = read_jobs(
+        json.dumps({"task": "gro\u0308\u00dfe", "args": ["o\u0308"]}), "f", {}, is_checked=False
+    )
+    assert (read.job["task"], read.job["args"]) == ("gr\u00f6\u00dfe", ["o\u0308"])
+
+
+def test_a_file_is_read_as_it_was_saved(calls: Calls, tmp_path: Path) -> None:
+    jobs = [{"task": "nap", "args": [number]} for number in range(3)]
+    for text in ("\n".join(map(json.dumps, jobs)), json.dumps(jobs, indent=2)):
+        for encoding in ("utf-8-sig", "utf-16"):
+            (tmp_path / "saved").write_bytes(gzip.compress(text.encode(encoding)))
+            assert main(["submit", "--from", str(tmp_path / "saved")]) == 0
+    assert submitted(calls) == [0, 1, 2] * 4
+
+
+@pytest.mark.thorough
+def test_a_kill_at_any_moment_loses_and_doubles_nothing(make_cluster: MakeCluster, tmp_path: Path) -> None:
+    cluster = make_cluster(1)
+    file = tmp_path / "jobs.jsonl"
+    file.write_text("".join(f'{{"task": "nap", "args": [{number}]}}\n' for number in range(10_000)))
+    command = [
+        sys.executable,
+        jobs.__file__,
+        "submit",
+        "--from",
+        str(file),
+        "--cluster",
+        str(cluster.config.path),
+    ]
+    draw = random.Random(1)
+    for kills in range(3):
+        with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as program:
+            if kills < 2:
+                while not journals(tmp_path) and program.poll() is None:
+                    time.sleep(0.001)
+                time.sleep(draw.random() * 0.1)
+                program.kill()
+            out, _ = program.communicate(timeout=60)
+        if program.returncode == 0:
+            break
+    with JobQueue(cluster.config.path) as queue:
+        assert queue.stats()["states"]["ready"] == 10_000
+        assert queue.get(out.split()[5_432])["args"] == [5_432]

@@ -1,0 +1,215 @@
+"""What people type is what the task is called with: its signature says what a text means."""
+
+import enum
+import os
+import shlex
+from collections.abc import Callable, Mapping
+from pathlib import Path
+from typing import Annotated, Any, Literal, NewType
+
+import pytest
+
+from glassraft.cli.app import parser
+from glassraft.cli.commands.run_worker import served_queues
+from glassraft.cli.task_arguments import read_arguments
+from glassraft.errors import BadArgument
+from glassraft.jobqueue.fields import typed_text
+from glassraft.util.shell_quote import command_line
+
+Customer = NewType("Customer", int)
+
+
+class Colour(enum.Enum):
+    """One that JSON can hold by its values."""
+
+    RED = "1"
+
+
+def of(annotation: Any) -> Callable[..., None]:
+    """A function with one parameter."""
+
+    def function(value: Any) -> None: ...
+
+    function.__annotations__["value"] = annotation
+    return function
+
+
+@pytest.mark.parametrize(
+    "text", ["1.10", "1234e10", "null", "10115", "5e12345", "true", "[1", "{}", 'say "a"']
+)
+def test_a_text_stays_what_was_typed(text: str) -> None:
+    for annotation in (str, "str", Annotated[str, "a postcode"], Literal["1.10", "null"], Colour):
+        assert read_arguments([text], of(annotation)) == [text]
+
+
+def test_text_is_text_whatever_the_locale_and_else_refused() -> None:
+    """Python puts halves of surrogate pairs for bytes that it cannot read; no task could print them."""
+    assert typed_text("Grüße") == "Grüße"
+    assert typed_text(os.fsdecode("Grüße".encode())) == "Grüße"
+    with pytest.raises(BadArgument, match=r"'\\udcff' is no text in UTF-8"):
+        parser().parse_args(["submit", "show", os.fsdecode(b"\xff")])
+
+
+@pytest.mark.parametrize(
+    ("text", "annotation", "value"),
+    [
+        ("1.10", float, 1.1),
+        ("5", float, 5),
+        ("5", int, 5),
+        ("5", Customer, 5),
+        ("true", bool, True),
+        ("1", bool, True),
+        ("0", bool | None, False),
+        ('"10115"', str, "10115"),
+        ("null", str | None, None),
+        ("10115", str | None, "10115"),
+        ("10115", int | str, 10115),
+        ("010", int | str, "010"),
+        ("[1, 2]", list[int], [1, 2]),
+        ('{"a": 1}', Mapping[str, int], {"a": 1}),
+        ("2026", Path, "2026"),
+    ],
+)
+def test_the_signature_says_what_a_text_means(text: str, annotation: Any, value: object) -> None:
+    [read] = read_arguments([text], of(annotation))
+    assert (read, type(read)) == (value, type(value))
+
+
+@pytest.mark.parametrize(
+    ("text", "value"),
+    [
+        *[("5", 5), ("-1.5", -1.5), ("true", True), ("null", None), ("[1,  2.50]", [1, 2.5]), ('"5"', "5")],
+        *[(text, text) for text in ("1.10", "1234e10", "5e12345", "007", "-0", "NaN", "nap", "")],
+    ],
+)
+def test_without_a_signature_a_text_stays_that_would_not_come_back_the_same(text: str, value: object) -> None:
+    for function in (None, of(Any), of("NowhereDefined"), lambda value: None):
+        assert read_arguments([text], function) == [value]
+
+
+def test_a_default_tells_what_a_parameter_takes() -> None:
+    def pay(amount=1.5, *more) -> None: ...  # type: ignore[no-untyped-def]
+
+    assert read_arguments(["9.90", "9.90"], pay) == [9.9, "9.90"]
+    assert read_arguments(["all"], pay) == ["all"]
+
+
+def test_a_parameter_whose_default_is_none_takes_null() -> None:
+    def function(name: str = None, count: int = None) -> None: ...  # type: ignore[assignment]  # noqa: RUF013
+
+    assert read_arguments(["null", "null"], function) == [None, None]
+    assert read_arguments(["10115", "5"], function) == ["10115", 5]
+
+
+def test_each_place_has_its_parameter() -> None:
+    def function(first: str, *rest: int, by: str = "") -> None: ...
+
+    assert read_arguments(["1", "2", "3"], function) == ["1", 2, 3]
+    assert read_arguments(["1", "2"], of(str)) == ["1", 2]  # one too many, which the call's check refuses
+
+
+@pytest.mark.parametrize(
+    ("text", "annotation", "words"),
+    [
+        ("1.5", int, "value is int, which '1.5' is not"),
+        ("2", bool, "value is bool, which '2' is not"),
+        ("many", int | None, "value is int | None, which 'many' is not"),
+        ("[1", list, r"value '\[1':1:3: not JSON"),
+        ('{"a": 1, "a": 2}', Any, 'the key "a" is there twice'),
+    ],
+)
+def test_what_no_argument_can_be_is_refused(text: str, annotation: Any, words: str) -> None:
+    with pytest.raises(BadArgument, match=words.replace("|", r"\|")):
+        read_arguments([text], of(annotation))
+
+
+@pytest.mark.parametrize(
+    ("line", "wanted"),
+    [
+        ("submit nap --delay 5m 1", {"task": "nap", "args": ["1"], "delay": 300}),
+        ("submit --delay 5m nap 1 --json 2", {"task": "nap", "args": ["1", "2"], "json": True}),
+        ("submit --delay 5 nap -- -x -- --json", {"args": ["-x", "--", "--json"], "json": False}),
+        ("submit --delay 5 nap -5", {"args": ["-5"]}),
+        ("wait a --within 5 b", {"ids": ["a", "b"], "within": 5}),
+        ("cancel a --json b", {"ids": ["a", "b"]}),
+        (
+            "--json schedules add n --every 5m nap 1",
+            {"name": "n", "task": "nap", "args": ["1"], "json": True},
+        ),
+    ],
+)
+def test_options_stand_anywhere(line: str, wanted: dict[str, Any]) -> None:
+    options = vars(parser().parse_args(line.split()))
+    assert {name: options[name] for name in wanted} == wanted
+
+
+@pytest.mark.parametrize(
+    ("line", "queues"),
+    [
+        (["a,b"], ["a", "b"]),
+        (["a, b", "c"], ["a", "b", "c"]),
+        (['"a,b"', "eu=west, two words "], ["a,b", "eu=west", "two words"]),
+        (["a=3", "eu=west=1"], {"a": 3, "eu=west": 1}),
+        (['"a,b"=2, c=1'], {"a,b": 2, "c": 1}),
+        (["=5"], ["=5"]),
+    ],
+)
+def test_each_queue_can_be_served(line: list[str], queues: object) -> None:
+    given = [f"--queues={each}" for each in line]
+    assert served_queues(parser().parse_args(["worker", *given]).queues) == queues
+
+
+@pytest.mark.parametrize("text", ["a=3,b", "a=3,a=1", "a=3,b=x"])
+def test_each_queue_has_a_weight_or_none(text: str) -> None:
+    with pytest.raises(BadArgument, match="or a whole weight for each"):
+        served_queues([text])
+
+
+@pytest.mark.parametrize(
+    ("line", "complaint"),
+    [
+        ("submit nap 1 --dely 5m", "unrecognized arguments: --dely"),
+        ("list -- --x", "unrecognized arguments: --x;"),
+        ("wait --within 5", "the following arguments are required: ID"),
+        ("schedules add n nap", "one of the arguments --every --cron is required"),
+    ],
+)
+def test_wrong_options_are_still_told(line: str, complaint: str, capsys: pytest.CaptureFixture[str]) -> None:
+    with pytest.raises(SystemExit, match="2"):
+        parser().parse_args(line.split())
+    assert complaint in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("typed", "words"),
+    [
+        (
+            "--tasks greet.py submit greet",
+            "jobs.py: --tasks belongs behind the command: jobs.py submit --tasks",
+        ),
+        ("--json --queue q list", "jobs.py: --queue belongs behind the command: jobs.py list --queue"),
+        (
+            "worker greet.py",
+            "jobs.py worker: unrecognized arguments: greet.py; tasks are named with --tasks greet.py",
+        ),
+        (
+            "worker 'my tasks.py'",
+            "jobs.py worker: unrecognized arguments: my tasks.py; tasks are named with "
+            + command_line("--tasks", "my tasks.py"),
+        ),
+        ("list 5", "jobs.py list: unrecognized arguments: 5; jobs.py list --help"),
+    ],
+)
+def test_what_stands_in_the_wrong_place_is_shown_the_right_one(
+    typed: str, words: str, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr("sys.argv", ["jobs.py"])
+    with pytest.raises(SystemExit) as ended:
+        parser().parse_args(shlex.split(typed))
+    assert ended.value.code == 2
+    assert capsys.readouterr().err.startswith(words)
+
+
+def test_options_of_all_commands_stand_before_and_behind_them() -> None:
+    found = parser().parse_args(["--config", "list", "--patience=5", "list", "--json"])
+    assert (found.cluster, found.patience, found.json) == ("list", 5, True)

@@ -1,0 +1,52 @@
+"""What a worker's command prints, and what it leaves out where it is to be quiet."""
+
+import logging
+import subprocess
+import sys
+
+import pytest
+
+from glassraft import JobQueue
+from glassraft.cli.commands import run_worker
+from glassraft.worker.queue_protocol import LOG
+from tests.conftest import MakeCluster
+from tests.support.live_cluster import eventually
+from tests.support.scripts import ROOT
+
+
+def test_a_module_that_sets_logging_up_leaves_the_worker_s_words(monkeypatch: pytest.MonkeyPatch) -> None:
+    """logging.config turns off all loggers that were there before, unless it is told not to."""
+    monkeypatch.setattr(logging.root, "handlers", [])
+    monkeypatch.setattr(run_worker, "go_on_unread", lambda: None)
+    monkeypatch.setattr(LOG, "disabled", True)
+    run_worker.log_to_stdout()
+    assert not LOG.disabled
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize(("level", "told"), [("info", True), ("warning", False)])
+def test_a_log_level_leaves_out_what_went_well(make_cluster: MakeCluster, level: str, told: bool) -> None:
+    config = make_cluster(1).config.path
+    command = [
+        sys.executable,
+        ROOT / "jobs.py",
+        "worker",
+        "--config",
+        config,
+        "--supervised",
+        "--log-level",
+        level,
+    ]
+    with (
+        JobQueue(config) as queue,
+        subprocess.Popen(
+            command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, cwd=ROOT
+        ) as worker,
+    ):
+        good = queue.submit("primes", 1, 100)
+        bad = queue.submit("flaky", 1, max_attempts=1)
+        eventually(lambda: len(queue.wait([good, bad], 1)) == 2, 60)
+        out, _ = worker.communicate(timeout=60)  # its standard input ends, and so does it
+    assert worker.returncode == 0
+    assert (f"{good} primes begins" in out, f"{good} primes succeeded" in out) == (told, told)
+    assert f"{bad} flaky failed" in out

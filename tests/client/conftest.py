@@ -1,0 +1,23 @@
+from collections.abc import Iterator
+
+import pytest
+
+from glassraft.client.client import JobQueue
+from glassraft.rpc import leader_client
+from tests.client.fake_cluster import PATIENCE_S, FakeCluster
+
+
+@pytest.fixture
+def cluster(monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeCluster]:
+    monkeypatch.setattr(
+        leader_client, "LEAST_TRY_S", PATIENCE_S
+    )  # no answer is in doubt because other tests run
+    three = FakeCluster()
+    yield three
+    three.close()
+
+
+@pytest.fixture
+def queue(cluster: FakeCluster) -> Iterator[JobQueue]:
+    with JobQueue(cluster.addresses, timeout_s=PATIENCE_S) as client:
+        yield client

@@ -1,0 +1,256 @@
+"""A cluster of fakes that keep one queue as the machine does, and what can befall a command there."""
+
+import inspect
+import json
+import threading
+import time
+from collections import deque
+from collections.abc import Callable
+from typing import Any
+
+from glassraft.client.client import JobQueue
+from glassraft.jobqueue import ids
+from glassraft.rpc.call_context import CALLER
+from glassraft.rpc.connection import WatchedConnection
+from glassraft.rpc.faults import Fault
+from glassraft.rpc.server import RpcServer
+from glassraft.service.service import Service
+
+PATIENCE_S = 20.0
+
+Trouble = Callable[["FakeCluster", int, Callable[[], dict[str, Any]]], dict[str, Any]]
+
+SIGNATURES = {
+    name: inspect.signature(method, eval_str=True) for name, method in Service(1, "").methods().items()
+}
+"""What a node's methods take: the fakes take the same."""
+
+
+class FakeCluster:
+    """Nodes that share one queue, kept as the machine keeps it: sessions, numbers and stored answers.
+
+    `troubles` befall the next commands, one each: they are given the command, to run it or not.
+    """
+
+    def __init__(self, count: int = 3) -> None:
+        self.lock = threading.RLock()
+        self.leader = 0
+        self.jobs: list[dict[str, Any]] = []
+        self.outcomes: dict[str, dict[str, Any]] = {}
+        self.unfinished: dict[str, dict[str, Any]] = {}
+        self.sessions: dict[str, dict[str, Any]] = {}
+        self.commands: list[tuple[str, int, int]] = []
+        self.calls: list[tuple[str, tuple[Any, ...]]] = []
+        self.troubles: deque[Trouble] = deque()
+        self.finished = threading.Condition(self.lock)
+        self.stoppers: list[threading.Thread] = []
+        self.servers: list[RpcServer | None] = []
+        for node in range(count):
+            self.servers.append(self._server(node, 0))
+        self.addresses = [("127.0.0.1", server.port) for server in self.servers if server]
+
+    def _server(self, node: int, port: int) -> RpcServer:
+        def serve(name: str, run: Callable[..., dict[str, Any]]) -> None:
+            def command(*params: Any) -> dict[str, Any]:
+                self.calls.append((name, params))
+                self.check_leads(node)
+                trouble = self.troubles.popleft() if self.troubles else None
+                return trouble(self, node, lambda: run(*params)) if trouble else run(*params)
+
+            # A trouble may hold its thread up, so these promise no future.
+            command.__signature__ = SIGNATURES[name].replace(return_annotation=dict)  # type: ignore[attr-defined]
+            server.register_function(command, name)
+
+        server = RpcServer("127.0.0.1", port, name="fake")
+        for name, run in {
+            "Submit": self.submit,
+            "SubmitMany": self.submit_many,
+            "Take": self.take,
+            "Extend": self.told,
+            "Complete": self.told,
+            "CompleteMany": self.told,
+            "Fail": self.told,
+            "Release": self.told,
+            "Cancel": self.by_hand,
+            "Retry": self.by_hand,
+            "Purge": self.by_hand,
+            "Update": self.by_hand,
+            "SetQueue": self.set_queue,
+            "SetSchedule": self.set_schedule,
+            "DropSchedule": self.fire,
+            "RunSchedule": self.fire,
+            "ListSchedules": self.schedules,
+            "GetSchedule": self.schedule,
+            "Get": self.get,
+            "List": self.told,
+            "Stats": self.told,
+            "Wait": self.wait,
+        }.items():
+            serve(name, run)
+        server.start()
+        return server
+
+    def check_leads(self, node: int) -> None:
+        if node != self.leader:
+            host, port = self.addresses[self.leader]
+            raise Fault.named("not_leader", f"n{node + 1} does not lead", {"host": host, "port": port})
+
+    def kill(self, node: int, *, waits: bool = True) -> None:
+        """Cut the node's connections. Nobody may wait for that from within a call, whose thread is the node's."""
+        server, self.servers[node] = self.servers[node], None
+        if server is not None:
+            self.stoppers.append(threading.Thread(target=server.stop, args=(0,)))
+            self.stoppers[-1].start()
+            if waits:
+                self.stoppers[-1].join()
+
+    def restart(self, node: int) -> None:
+        for stopper in self.stoppers:
+            stopper.join()
+        self.servers[node] = self._server(node, self.addresses[node][1])
+
+    def close(self) -> None:
+        for node in range(len(self.servers)):
+            self.kill(node, waits=False)  # all at once: each takes a moment
+        for stopper in self.stoppers:
+            stopper.join()
+
+    # The queue
+
+    def once(self, session: str, number: int, low: int, run: Callable[[], dict[str, Any]]) -> dict[str, Any]:
+        with self.lock:
+            self.commands.append((session, number, low))
+            if session not in self.sessions:
+                if number > 1:
+                    raise Fault.named("session_expired", "the session has expired")
+                self.sessions[session] = {"low": 1, "answers": {}}
+            known = self.sessions[session]
+            known["low"] = max(known["low"], low)
+            if number < known["low"]:
+                raise Fault.named("stale_number", "below the lowest")
+            assert number - low < 64
+            if number not in known["answers"]:
+                known["answers"][number] = run()
+            answer: dict[str, Any] = known["answers"][number]
+            return answer
+
+    def submit(self, session: str, number: int, low: int, job: str) -> dict[str, Any]:
+        return self.once(session, number, low, lambda: {"job": self.add(json.loads(job)), "index": 1})
+
+    def set_queue(self, session: str, number: int, low: int, queue: str, settings: str) -> dict[str, Any]:
+        return self.once(session, number, low, lambda: {"settings": settings})
+
+    def set_schedule(self, session: str, number: int, low: int, name: str, schedule: str) -> dict[str, Any]:
+        return self.once(session, number, low, lambda: {"schedule": '{"version": 7, "due_ms": 8}'})
+
+    def fire(self, session: str, number: int, low: int, name: str) -> dict[str, Any]:
+        return self.once(session, number, low, lambda: {"event": "skipped", "job": "", "reason": "busy"})
+
+    def schedules(self, after: str, stale: bool) -> dict[str, Any]:
+        """A page holds one."""
+        name = "b" if after else "a"
+        return {"schedules": json.dumps([{"name": name}]), "next": "" if after else "a"}
+
+    def schedule(self, name: str, stale: bool) -> dict[str, Any]:
+        if name == "missing":
+            raise Fault.named("not_found", "there is no schedule 'missing'")
+        return {"schedule": json.dumps({"name": name})}
+
+    def by_hand(self, session: str, number: int, low: int, jobs: str, *_: Any) -> dict[str, Any]:
+        def answer(job: str) -> dict[str, Any]:
+            if job == "missing":
+                return {"job": job, "ok": False, "why": "not_found", "message": "no job", "state": ""}
+            return {"job": str(job), "ok": True, "state": "cancelled"}
+
+        done = {"jobs": json.dumps([answer(job) for job in json.loads(jobs)])}
+        return self.once(session, number, low, lambda: done)
+
+    def submit_many(self, session: str, number: int, low: int, jobs: str) -> dict[str, Any]:
+        return self.once(
+            session, number, low, lambda: {"jobs": json.dumps([self.add(job) for job in json.loads(jobs)])}
+        )
+
+    def add(self, job: dict[str, Any]) -> str:
+        if job["task"] == "wrong":
+            raise Fault.named("bad_argument", "no such task")
+        self.jobs.append(job)
+        return ids.to_text(ids.number(len(self.jobs), 0))
+
+    def take(self, session: str, number: int, low: int, *asked: Any) -> dict[str, Any]:
+        if not self.jobs:
+            return {"jobs": "[]"}  # as a node does that logs nothing
+        return self.once(session, number, low, lambda: {"jobs": json.dumps([self.jobs.pop(0)])})
+
+    def told(self, *params: Any) -> dict[str, Any]:
+        return {"state": "told", "jobs": json.dumps(params), "next": "n", "stats": json.dumps(params)}
+
+    def get(self, job: str, stale: bool) -> dict[str, Any]:
+        known = self.outcomes | self.unfinished
+        if job not in known:
+            raise Fault.named("not_found", f"there is no job {job}")
+        return {"job": json.dumps(known[job])}
+
+    def finish(self, job: str, **outcome: Any) -> None:
+        with self.finished:
+            self.outcomes[job] = {"id": job, "state": "succeeded", **outcome}
+            self.finished.notify_all()
+
+    def wait(self, jobs: str, timeout_ms: int) -> dict[str, Any]:
+        with self.finished:
+            self.finished.wait_for(
+                lambda: any(job in self.outcomes for job in json.loads(jobs)), timeout_ms / 1000
+            )
+            return {"jobs": json.dumps([self.outcomes[j] for j in json.loads(jobs) if j in self.outcomes])}
+
+
+def gone() -> None:
+    """Wait until the node's server ends, and end the caller's connection unanswered, as its process would."""
+    caller = CALLER.get()
+    assert isinstance(caller, WatchedConnection)
+    deadline = time.monotonic() + PATIENCE_S
+    while caller.is_there() and time.monotonic() < deadline:
+        time.sleep(0.001)
+    caller.cut()
+
+
+def answer_lost(cluster: FakeCluster, node: int, run: Callable[[], Any]) -> dict[str, Any]:
+    """The command is committed; the leader dies before it answers, and another leads."""
+    run()
+    return command_lost(cluster, node, run)
+
+
+def command_lost(cluster: FakeCluster, node: int, run: Callable[[], Any]) -> dict[str, Any]:
+    """The leader dies before it commits, and another leads."""
+    cluster.leader = (node + 1) % len(cluster.servers)
+    cluster.kill(node, waits=False)
+    gone()
+    raise AssertionError("nobody reads this")
+
+
+def deposed(cluster: FakeCluster, node: int, run: Callable[[], Any]) -> dict[str, Any]:
+    """The command is committed, but its leader lost the lead meanwhile and cannot say so."""
+    run()
+    cluster.leader = (node + 1) % len(cluster.servers)
+    host, port = cluster.addresses[cluster.leader]
+    raise Fault.named("outcome_unknown", "lost the lead", {"host": host, "port": port})
+
+
+def refused(name: str) -> Trouble:
+    def trouble(cluster: FakeCluster, node: int, run: Callable[[], Any]) -> dict[str, Any]:
+        raise Fault.named(name, f"because of {name}")
+
+    return trouble
+
+
+def alone(cluster: FakeCluster, node: int, run: Callable[[], Any]) -> dict[str, Any]:
+    """The others die, so that the leader can commit nothing and cannot say what will be."""
+    for other in range(len(cluster.servers)):
+        if other != node:
+            cluster.kill(other, waits=False)
+    cluster.leader = -1
+    cluster.addresses.append(("", 0))
+    raise Fault.named("outcome_unknown", "no quorum")
+
+
+def hasty(cluster: FakeCluster) -> JobQueue:
+    return JobQueue(cluster.addresses[:3], timeout_s=0.3)

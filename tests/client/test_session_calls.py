@@ -1,0 +1,53 @@
+"""What is sent again, for how long, and under which session."""
+
+from itertools import pairwise
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from glassraft.client import session_calls
+from glassraft.client.session_calls import NumberedCalls
+from glassraft.errors import GlassraftError, NoQuorum, OutcomeUnknown
+
+TTL_S = 600
+OUTAGE_S = 3000.0
+
+
+class Outage:
+    """Calls to a cluster that nobody leads for a while: each waits for its whole time, and fails as it is told."""
+
+    def __init__(self, monkeypatch: pytest.MonkeyPatch, failure: type[GlassraftError]) -> None:
+        self.timeout_s = 10 * OUTAGE_S
+        self.now = 0.0
+        self.calls: list[tuple[str, int, float]] = []
+        self._failure = failure
+        monkeypatch.setattr(session_calls, "time", SimpleNamespace(monotonic=lambda: self.now))
+
+    def call(self, _method: str, session: str, number: int, *_: Any, timeout_s: float, wait_s: float) -> Any:
+        self.calls.append((session, number, self.now))
+        if self.now >= OUTAGE_S:
+            return {"job": "7"}
+        self.now += timeout_s
+        raise self._failure("nobody leads")
+
+
+def test_a_first_command_in_doubt_is_not_sent_again_once_its_session_may_be_forgotten(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """The nodes would run it a second time: they cannot tell it from the first of another session."""
+    outage = Outage(monkeypatch, OutcomeUnknown)
+    with pytest.raises(OutcomeUnknown):
+        NumberedCalls(outage, TTL_S).call("Submit", "{}")
+    assert outage.now < TTL_S
+
+
+def test_a_first_command_that_was_never_done_waits_on_under_other_sessions(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    outage = Outage(monkeypatch, NoQuorum)
+    assert NumberedCalls(outage, TTL_S).call("Submit", "{}") == {"job": "7"}
+    sessions, numbers, times = zip(*outage.calls, strict=True)
+    assert len(set(sessions)) == len(sessions)
+    assert set(numbers) == {1}
+    assert all(later - earlier < TTL_S for earlier, later in pairwise(times))

@@ -1,0 +1,140 @@
+"""A job whose task is named has the options of its @task where that is known; and whoever meets a key is told."""
+
+import asyncio
+import json
+import time
+from collections.abc import Iterator
+
+import pytest
+
+from glassraft import AsyncJobQueue, JobQueue, task
+from glassraft.cli import main, options
+from glassraft.errors import NoQuorum
+from glassraft.tasks.job_specs import over
+from glassraft.tasks.registry import TASKS
+
+
+@task(
+    name="by name", queue="slow", timeout="1m", start_within=60, unique_for=5, tags=["t"], on_dead="by name"
+)
+def by_name(number: int) -> None:
+    """Never run here."""
+
+
+@pytest.fixture
+def queue() -> Iterator[JobQueue]:
+    with JobQueue.embedded() as queue:
+        yield queue
+
+
+def test_a_named_task_has_its_own_options(queue: JobQueue) -> None:
+    deadline = time.time() + 900
+    jobs = [
+        queue.submit("by name", 1, priority=5),
+        *queue.submit_many([("by name", [1]), {"task": "by name", "args": [1]}]),
+        queue.submit("by name", 1, queue="fast", deadline=deadline, key="k"),
+        queue.submit("by name", 1, on_dead="another"),
+    ]
+    found = [queue.get(job) for job in jobs]
+    assert [job["queue"] for job in found] == ["slow", "slow", "slow", "fast", "slow"]
+    assert {job["timeout_ms"] for job in found} == {60_000}
+    assert found[0]["priority"] == 5
+    assert found[3]["deadline_ms"] == round(deadline * 1_000)  # and not the task's start_within
+    assert [job.get("unique_for_ms") for job in found] == [None, None, None, 5_000, None]
+    own = {"task": "by name", "queue": "slow", "timeout_ms": 60_000, "start_within_ms": 60_000, "tags": ["t"]}
+    assert [job["on_dead"] for job in found] == [own] * 4 + [{"task": "another"}]
+
+
+def test_a_schedule_has_them_too(queue: JobQueue) -> None:
+    queue.schedules.set("s", "by name", 1, every="1h", priority=2)
+    job = queue.schedules.get("s")["job"]
+    assert (job["queue"], job["timeout_ms"], job["priority"]) == ("slow", 60_000, 2)
+
+
+def test_what_excludes_a_general_option_is_said_instead_of_it() -> None:
+    general = {"delay": 1, "start_within": 2, "unique_for": 3}
+    assert over(general, {"at": 5}) == {"at": 5, "start_within": 2}
+    assert over(general, {"deadline": 5, "key": "k"}) == {
+        "delay": 1,
+        "deadline": 5,
+        "unique_for": 3,
+        "key": "k",
+    }
+    assert over(general, {"unique_for": 4}) == {
+        "delay": 1,
+        "start_within": 2,
+        "unique_for": 4,
+    }  # to be refused
+
+
+def test_a_job_tells_how_it_came_to_be(queue: JobQueue) -> None:
+    first = queue.submit("t", key="k")
+    assert (first.how, queue.job(first).how) == ("new", "")
+    assert [job.how for job in queue.submit_many([("t", []), {"task": "t", "key": "k"}])] == [
+        "new",
+        "existing",
+    ]
+    assert queue.submit("t", key="k", on_conflict="replace").how == "replaced"
+
+    async def again() -> list[str]:
+        asking = AsyncJobQueue(queue)
+        jobs = [await asking.submit("t", key="k"), *await asking.submit_many([("t", [])])]
+        await asking.close()
+        return [job.how for job in jobs]
+
+    assert asyncio.run(again()) == ["existing", "new"]
+
+
+def test_the_command_line_tells_of_a_held_key_and_of_an_unknown_task(
+    queue: JobQueue, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(JobQueue, "close", lambda _: None)
+    monkeypatch.setattr(options, "queue_of", lambda _: queue)
+    assert "by name" in TASKS
+    assert main(["submit", "by name", "1", "--key", "k "]) == 0
+    first = capsys.readouterr()
+    assert first.err == ""
+    assert main(["submit", "by name", "1", "--key", "k", "--json"]) == 0
+    said = capsys.readouterr()
+    assert json.loads(said.out) == {"id": first.out.strip(), "how": "existing"}
+    assert said.err == f"job {first.out.strip()} holds the key 'k': nothing was submitted\n"
+    assert main(["submit", "elsewhere", "--unchecked"]) == 0
+    told = "the task 'elsewhere' is not known here, so no option that its @task gives counts; --tasks names its file\n"
+    assert capsys.readouterr().err == told
+
+
+def test_the_command_line_says_how_the_key_of_a_job_comes_free_that_will_not_run(
+    queue: JobQueue, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """A reminder is cancelled, and wanted again."""
+    monkeypatch.setattr(JobQueue, "close", lambda _: None)
+    monkeypatch.setattr(options, "queue_of", lambda _: queue)
+    submit = ["submit", "by name", "17", "--key", "order 17", "--unique-for", "1d"]
+    main(submit)
+    job = capsys.readouterr().out.strip()
+    queue.cancel(job)
+    main(submit)
+    said = capsys.readouterr().err
+    assert said.endswith(
+        "nothing was submitted. It is cancelled: retry it, or purge it, which frees the key\n"
+    )
+    main(["purge", job])
+    capsys.readouterr()
+    main(submit)
+    assert capsys.readouterr().err == ""
+
+
+def test_a_submission_that_was_answered_has_succeeded_though_its_key_s_holder_cannot_be_looked_at(
+    queue: JobQueue, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def nobody_leads(*_: object) -> None:
+        raise NoQuorum("no node leads")
+
+    monkeypatch.setattr(JobQueue, "close", lambda _: None)
+    monkeypatch.setattr(options, "queue_of", lambda _: queue)
+    submit = ["submit", "by name", "17", "--key", "order 17"]
+    assert main(submit) == 0
+    job = capsys.readouterr().out
+    monkeypatch.setattr(JobQueue, "get", nobody_leads)
+    assert main(submit) == 0
+    assert capsys.readouterr().out == job

@@ -1,0 +1,220 @@
+"""A running cluster is backed up, and a new one begins with what it had."""
+
+import json
+import subprocess
+import sys
+from contextlib import closing
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from glassraft import JobQueue
+from glassraft.jobqueue import backup_file
+from glassraft.rpc.client import Connection
+from glassraft.rpc.faults import Fault
+from tests.conftest import MakeCluster
+from tests.node.conftest import RunNode
+from tests.node.node_process import ROOT
+from tests.support.live_cluster import Cluster, Ports, eventually, write_config
+
+GAP = 2**32
+REFUSED = 2
+
+
+def program(*words: object) -> subprocess.CompletedProcess[str]:
+    """A command as people type it."""
+    command = [sys.executable, *map(str, words)]
+    return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=120)
+
+
+def restored(make_cluster: MakeCluster, backup: Path) -> Cluster:
+    """A new cluster that began with it, at other addresses."""
+    cluster = make_cluster(3, start=False, backup=backup)
+    cluster.start()
+    cluster.leader()
+    return cluster
+
+
+def everything(queue: JobQueue) -> dict[str, Any]:
+    """All that users can see of a queue, but for what a restore changes."""
+    jobs = [dict(queue.get(job["id"])) for job in queue.list(limit=1_000)["jobs"]]
+    names = sorted({job["queue"] for job in jobs})
+    cluster = queue.get_cluster()["settings"]
+    return {
+        "jobs": jobs,
+        "queues": {name: queue.get_queue(name) for name in names},
+        "settings": {name: value for name, value in cluster.items() if name != "paused"},
+        "schedules": [queue.schedules.get(each["name"]) for each in queue.schedules.list()],
+        "batches": queue.get_batch("night"),
+    }
+
+
+def fill(queue: JobQueue) -> None:
+    """Something of all that a queue can hold; nothing of it runs, or changes by itself."""
+    first = queue.submit("t", 1, key="k", tags=["a"], partition="ada", queue="q", priority=3)
+    queue.submit("t", after=[first], queue="q", on_dead={"task": "sorry"})
+    queue.submit("t", delay=100_000, retention=700_000, timeout=5, backoff={"delays": [1, 2]})
+    queue.batch("night")
+    queue.submit("t", batch="night", queue="q")
+    done = queue.submit("t", {"x": "\x00ü"}, queue="done")
+    [taken] = queue.take("w", ["done"], 1)
+    queue.complete(done.id, taken["token"], {"r": [1, None]})
+    queue.set_queue("q", max_running=1, rate=(5, 60), fair=True, partitions={"ada": {"max_running": 2}})
+    queue.set_cluster(cancel_grace=5, kept_dead=2_000)
+    queue.schedules.set("nightly", "t", cron="0 3 * * *", zone="UTC")
+
+
+@pytest.mark.thorough
+def test_a_new_cluster_has_all_that_the_old_one_had(make_cluster: MakeCluster, tmp_path: Path) -> None:
+    old = make_cluster(3)
+    follower = old.config.node(old.followers(old.leader().id)[0])
+    file = tmp_path / "backup"
+    with JobQueue(old.config.path) as queue:
+        fill(queue)
+        running = queue.submit("t", queue="running").id
+        [lost] = queue.take("w", ["running"], 1)
+        expected = everything(queue)
+        told = program("jobs.py", "backup", file, "--cluster", follower, "--json")
+        assert (told.returncode, told.stderr) == (0, "")
+        queue.submit("t", queue="too late")
+        ended = old.state(follower.id)["last_log_index"]
+    about = json.loads(told.stdout)
+    assert (about["jobs"]["running"], about["jobs"]["succeeded"], about["schedules"]) == (1, 1, 1)
+    assert json.loads(program("jobs.py", "backup", "--check", file, "--json").stdout) == about
+    assert "1 running" in program("jobs.py", "backup", "--check", file).stdout
+
+    new = restored(make_cluster, file)
+    with JobQueue(new.config.path) as queue:
+        eventually(lambda: queue.get(running)["state"] == "ready")
+        found = everything(queue)
+        was = [job for job in expected["jobs"] if job["id"] != running]
+        assert [job for job in found["jobs"] if job["id"] != running] == [later(job, found) for job in was]
+        assert {**found, "jobs": []} == {**expected, "jobs": [], "queues": found["queues"]}
+        assert found["queues"]["q"] == expected["queues"]["q"]
+        assert queue.take("w", ["q", "running"], 9) == []
+        with pytest.raises(Fault, match="no longer valid"):
+            queue.complete(running, lost["token"], None)
+        assert program("jobs.py", "cluster", "resume", "--cluster", new.config.path).stdout == "resumed\n"
+        [taken] = queue.take("w", ["running"], 1)
+        assert taken["token"] > ended + GAP
+        assert queue.submit("t").id > max(job["id"] for job in expected["jobs"])
+        identities = {state["cluster"] for state in new.caught_up().values()}
+        assert len(identities) == 1
+        assert identities != {old.state(1)["cluster"]}
+        assert len({state["digest"] for state in new.caught_up().values()}) == 1
+
+
+def later(job: dict[str, Any], found: dict[str, Any]) -> dict[str, Any]:
+    """A finished job is kept for longer: the time since the backup does not count."""
+    if "prune_ms" not in job:
+        return job
+    [now] = [each for each in found["jobs"] if each["id"] == job["id"]]
+    assert 0 <= now["prune_ms"] - job["prune_ms"] < 120_000
+    return job | {"prune_ms": now["prune_ms"]}
+
+
+@pytest.mark.thorough
+def test_a_client_learns_that_its_session_is_over(make_cluster: MakeCluster, tmp_path: Path) -> None:
+    old = make_cluster(1)
+    with JobQueue(old.config.path) as queue:
+        queue.submit("t")
+        queue.backup(tmp_path / "backup")
+    old.close()
+    new = restored(make_cluster, tmp_path / "backup")
+    with new.connection(new.leader().id) as connection, pytest.raises(Fault, match="session") as refused:
+        connection.call("Submit", "5e" * 16, 2, 2, '{"task":"t"}')
+    assert refused.value.name == "session_expired"
+
+
+@pytest.mark.thorough
+def test_nodes_go_on_meanwhile(make_cluster: MakeCluster, tmp_path: Path) -> None:
+    """No election, and what was acknowledged before the backup is in it."""
+    cluster = make_cluster(
+        3, heartbeat_ms=100, election_timeout_ms=(1_000, 2_000)
+    )  # others use the machine, too
+    term = cluster.leader().term
+    with JobQueue(cluster.config.path) as queue:
+        jobs = [job.id for job in queue.submit_many([("t", ["x" * 5_000])] * 500)]
+        reading = subprocess.Popen(
+            [sys.executable, "jobs.py", "backup", tmp_path / "b", "--cluster", cluster.config.path],
+            cwd=ROOT,
+            stdout=subprocess.DEVNULL,
+        )
+        while reading.poll() is None:
+            queue.submit("t")
+    assert reading.returncode == 0
+    backup = backup_file.read(tmp_path / "b")
+    assert backup.size > 500 * 5_000
+    with backup_file.opened(backup.path) as connection:
+        assert connection.execute("SELECT count(*) FROM jobs").fetchone()[0] >= len(jobs)
+    assert cluster.leader().term == term
+    eventually(lambda: not list(cluster.config.folders.data.glob("*.backup.db*")))
+
+
+@pytest.mark.thorough
+def test_a_backup_that_is_killed_leaves_no_file(make_cluster: MakeCluster, tmp_path: Path) -> None:
+    cluster = make_cluster(1)
+    with JobQueue(cluster.config.path) as queue:
+        queue.submit_many([("t", ["x" * 50_000])] * 600)
+        reading = subprocess.Popen(
+            [sys.executable, "jobs.py", "backup", tmp_path / "b", "--cluster", cluster.config.path], cwd=ROOT
+        )
+        eventually(lambda: list(tmp_path.glob("b.*.part")))
+        reading.kill()
+        reading.wait()
+        assert not (tmp_path / "b").exists()
+        queue.backup(tmp_path / "b").check()  # once the node has given up the first
+
+
+@pytest.mark.thorough
+def test_machines_agree_on_the_backup(
+    make_cluster: MakeCluster, ports: Ports, tmp_path: Path, run_node: RunNode
+) -> None:
+    """Each restores by itself. One that is killed before it has met all others begins anew."""
+    old = make_cluster(1)
+    with JobQueue(old.config.path) as queue:
+        job = queue.submit("t").id
+        queue.backup(tmp_path / "one")
+        queue.submit("t")
+        queue.backup(tmp_path / "other")
+    taken = ports.take(2)
+    configs = {id: write_config(tmp_path / str(id), taken) for id in (1, 2)}
+    first = run_node(configs[1], "--new", "--from", str(tmp_path / "one"))
+    with closing(Connection(*configs[1].addresses()[1])) as calls:
+        eventually(lambda: calls.connect() is None)  # it has its copy, and waits for the other
+    assert list(configs[1].folders.data.glob("*.new"))
+    first.close()
+    assert not configs[1].raft_file(1).exists()
+    first = run_node(configs[1], "--new", "--from", str(tmp_path / "one"))
+    assert first.process.stdout is not None
+    assert "waits for n2" in first.process.stdout.readline()
+    for words in (["--from", str(tmp_path / "other")], []):
+        status, errors = run_node(configs[2], "--new", *words, id=2).end_with_errors()
+        assert (status, "n1 begins with another backup" in errors) == (REFUSED, True), errors
+    run_node(configs[2], "--new", "--from", str(tmp_path / "one"), id=2).serves()
+    with JobQueue(configs[1].path) as queue:
+        assert [each["id"] for each in queue.list()["jobs"]] == [job]
+
+
+@pytest.mark.thorough
+def test_a_service_restores_once_and_then_starts_as_ever(
+    make_cluster: MakeCluster, ports: Ports, tmp_path: Path, run_node: RunNode
+) -> None:
+    """Its unit has one command for all starts."""
+    backup = tmp_path / "orders.backup"
+    with JobQueue(make_cluster(1).config.path) as queue:
+        queue.backup(backup)
+    config = write_config(tmp_path / "new", ports.take(1))
+    for _ in range(2):
+        node = run_node(config, "--new-once", "--from", str(backup)).serves()
+        assert node.stop() == 0
+
+
+@pytest.mark.parametrize("words", [["--from", "b"], ["--from", "b", "--join", "127.0.0.1:1"]])
+def test_only_a_new_cluster_begins_with_a_backup(
+    ports: Ports, tmp_path: Path, words: list[str], run_node: RunNode
+) -> None:
+    status, errors = run_node(write_config(tmp_path, ports.take(1)), *words).end_with_errors()
+    assert status == REFUSED
+    assert "it goes with --new" in errors

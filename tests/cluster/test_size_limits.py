@@ -1,0 +1,100 @@
+"""Sizes are bounded on real nodes: what adds jobs is refused, and what makes room goes on."""
+
+import contextlib
+import json
+import time
+
+import pytest
+
+from glassraft import Fault
+from glassraft.client.client import JobQueue
+from glassraft.supervisor import LeaderWatch
+from tests.conftest import MakeCluster
+from tests.support.live_cluster import Cluster, eventually
+
+
+@pytest.mark.thorough
+def test_a_nearly_full_disk_refuses_submissions_and_says_what_to_do(make_cluster: MakeCluster) -> None:
+    """Each node keeps a tebibyte free, which is more than the disk of this test has."""
+    cluster = make_cluster(3, disk={"min_free_bytes": 2**40, "min_free_percent": 90})
+    accepted: list[str] = []
+    with JobQueue(str(cluster.config.path)) as queue:
+        with pytest.raises(
+            Fault, match=r"no room on n\d, so nothing more is submitted; its disk has .* free"
+        ) as caught:
+            accepted.extend(
+                queue.submit("t") for _ in range(100)
+            )  # a new leader has yet to hear from the others
+        assert caught.value.name == "full"
+        assert len(queue.take("w", count=100)) == len(accepted)
+        nodes = eventually(lambda: all_seen(queue))
+        assert all(node["shortage"].startswith("its disk has") for node in nodes.values())
+        assert len(queue.stats()["troubles"]) == 3
+    warned: list[str] = []
+    with contextlib.closing(LeaderWatch(cluster.config, lambda picture: None, warned.append)):
+        eventually(lambda: len(warned) >= 3)
+        time.sleep(1.5)
+    assert sorted(text.split(",")[0] for text in warned) == [f"no room on n{id}" for id in (1, 2, 3)]
+
+
+def restart(cluster: Cluster, node: int, least: int) -> None:
+    """Start this node again as one that keeps so many bytes free; the others go on as they are."""
+    path = cluster.config.path
+    value = json.loads(path.read_text(encoding="utf-8"))
+    value["disk"] = {"min_free_bytes": least, "min_free_percent": 0}
+    path.write_text(json.dumps(value), encoding="utf-8")
+    cluster.restart(node)
+
+
+@pytest.mark.thorough
+def test_one_machine_without_room_holds_up_only_itself(make_cluster: MakeCluster) -> None:
+    cluster = make_cluster(3)
+    short = cluster.followers(cluster.leader().id)[0]
+    restart(cluster, short, 2**40)
+    with JobQueue(str(cluster.config.path)) as queue:
+        # A new leader spares nobody before the third has said that it has room.
+        eventually(lambda: all(node["machine"] for node in queue.get_cluster()["nodes"].values()))
+        warned = eventually(lambda: queue.stats()["troubles"])
+        assert warned[0].startswith(
+            f"no room on n{short}, so it gets no more entries while the others go on; its disk"
+        )
+        before = cluster.state(short)["last_log_index"]
+        for _ in range(10):
+            queue.submit("t")
+        assert cluster.state(short)["last_log_index"] == before
+        restart(cluster, short, 0)
+        cluster.caught_up()
+        assert eventually(lambda: not queue.stats()["troubles"])
+
+
+def all_seen(queue: JobQueue) -> dict[str, dict[str, str]] | None:
+    """How the nodes are, once all have told."""
+    nodes: dict[str, dict[str, str]] = queue.get_cluster()["nodes"]
+    return nodes if all(node["shortage"] and node["machine"] for node in nodes.values()) else None
+
+
+def fill(queue: JobQueue) -> list[str]:
+    """Submits until that is refused, which takes a second; returns the jobs that are in."""
+    queue.set_cluster(max_bytes=1024**2)
+    jobs: list[str] = []
+    with pytest.raises(Fault, match=r"holds .* more than max_bytes, 1,048,576 bytes: purge") as caught:
+        jobs.extend(queue.submit("t", "x" * 200_000) for _ in range(10_000))
+    assert caught.value.name == "full"
+    return jobs
+
+
+@pytest.mark.thorough
+def test_beyond_max_bytes_submissions_are_refused_until_there_is_room(make_cluster: MakeCluster) -> None:
+    with JobQueue(str(make_cluster(1).config.path)) as queue:
+        jobs = fill(queue)
+        assert len(jobs) >= 4
+        while taken := queue.take("w", count=len(jobs)):
+            queue.complete_many((job["id"], job["token"], None) for job in taken)
+        queue.purge_many(jobs)
+        assert eventually(lambda: queue.submit("t"))
+
+
+def test_an_embedded_queue_is_bounded_too() -> None:
+    with JobQueue.embedded() as queue:
+        assert len(fill(queue)) >= 4
+        assert queue.take("w", count=100)

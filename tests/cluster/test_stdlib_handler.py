@@ -1,0 +1,45 @@
+"""Nodes whose connections are served by the library's own handler, untouched: nothing hides in ours."""
+
+import sys
+from pathlib import Path
+
+import pytest
+
+from glassraft import JobQueue
+from glassraft.supervisor import Supervisor, wait_for_leader
+from tests.support.live_cluster import START_S, Ports, write_config
+from tests.support.scripts import ROOT
+
+ELECT_S = 40.0
+NODE = f"""
+import functools, sys, xmlrpc.server
+sys.path.insert(0, {str(ROOT)!r})
+import node
+
+xmlrpc.server.SimpleXMLRPCRequestHandler.protocol_version = "HTTP/1.1"  # its documented setting
+
+node.RpcServer = functools.partial(node.RpcServer, handler=xmlrpc.server.SimpleXMLRPCRequestHandler)
+sys.exit(node.main())
+"""
+
+
+@pytest.mark.thorough
+def test_a_cluster_runs_with_the_librarys_own_handler(ports: Ports, tmp_path: Path) -> None:
+    """Set to HTTP/1.1, so that connections stay open: slower, and the same in all else."""
+    config = write_config(tmp_path, ports.take(3), heartbeat_ms=200, election_timeout_ms=(1000, 2000))
+    config.make_folders()
+
+    def command(id: int) -> list[str]:
+        begins = [] if config.raft_file(id).exists() else ["--new", "c0ffee"]
+        return [sys.executable, "-c", NODE, "--id", str(id), "--config", str(config.path), *begins]
+
+    with Supervisor(config, node_command=command) as supervisor, JobQueue(config.path) as queue:
+        supervisor.start_all()
+        for id in config.members():
+            assert supervisor.wait_ready(id, START_S), supervisor.node(id).last_errors()
+        before = wait_for_leader(config, ELECT_S)
+        jobs = queue.submit_many([("primes", [1, number]) for number in range(20)])
+        supervisor.kill(before.id)
+        wait_for_leader(config, ELECT_S, other_than=before.id, after_term=before.term)
+        jobs += [queue.submit("primes", 1, 100)]
+        assert {job["id"] for job in queue.list()["jobs"]} == {job.id for job in jobs}

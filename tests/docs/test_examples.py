@@ -1,0 +1,39 @@
+"""The Python that README.md and docs/guide.md show runs."""
+
+import re
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+import glassraft
+from glassraft import configure
+from glassraft.tasks import default_queue
+from tests.support.scripts import ROOT
+
+
+@pytest.fixture(autouse=True)
+def as_before(tasks_as_before: None) -> Iterator[None]:
+    """Nothing of the examples stays registered or configured."""
+    yield
+    configure(None)
+
+
+@pytest.mark.parametrize("path", [ROOT / "README.md", ROOT / "docs" / "guide.md"], ids=lambda path: path.name)
+def test_the_examples_run(path: Path, tmp_path: Path) -> None:
+    """One after another, in a queue that runs jobs at once where they name a cluster's."""
+    examples = re.findall(
+        r"^```python\n(.*?)^```", path.read_text(encoding="utf-8"), re.DOTALL | re.MULTILINE
+    )
+    assert examples
+    names: dict[str, object] = {"__name__": "__main__"}
+    opened: set[object] = set()
+    for example in examples:
+        example = re.sub(r'Queue\(("config.json")?\)', "Queue.inline()", example)
+        example = example.replace("from mail_tasks import welcome\n", "")  # an example above is that file
+        example = example.replace('"accounts.db"', repr(str(tmp_path / "accounts.db")))
+        exec(compile(example, path.name, "exec"), names)
+        opened |= {names.get("queue"), default_queue._queue}
+    for queue in opened:
+        if isinstance(queue, glassraft.JobQueue):
+            queue.close()

@@ -1,0 +1,633 @@
+"""What only queues without servers have: their file, their clock, jobs at once, and glassraft.testing."""
+
+import asyncio
+import copy
+import os
+import pickle
+import subprocess
+import sys
+import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from datetime import timedelta
+from pathlib import Path
+from typing import Any, Final
+
+import pytest
+
+import glassraft
+from glassraft import (
+    AsyncJob,
+    AsyncJobQueue,
+    BadArgument,
+    Batch,
+    Bulk,
+    Fault,
+    GlassraftError,
+    Job,
+    JobFailed,
+    JobQueue,
+    NoJob,
+    NotFinished,
+    ResultsGone,
+    StorageError,
+    chain,
+    current_job,
+    task,
+    using,
+)
+from glassraft.client import async_client
+from glassraft.client.async_bulk import AsyncBatch, AsyncBulk
+from glassraft.embedded.transport import EmbeddedCalls
+from glassraft.storage.identity import DiskFailed
+from glassraft.storage.queue_store import QueueStore
+from glassraft.tasks.upstream_results import results_of
+from glassraft.testing import ManualClock, assert_submitted, drain, submitted
+from tests.support import library_tasks as tasks
+from tests.support.forks import in_a_fork
+from tests.support.live_cluster import eventually
+from tests.support.scripts import run_script
+
+HOUR_S = 3_600.0
+
+
+@pytest.fixture
+def clock() -> ManualClock:
+    return ManualClock(1_700_000_000)
+
+
+@pytest.fixture
+def queue(clock: ManualClock) -> Iterator[JobQueue]:
+    with JobQueue.embedded(clock=clock) as queue, using(queue):
+        yield queue
+
+
+# The file
+
+
+def test_what_was_submitted_is_there_after_a_restart(tmp_path: Path) -> None:
+    with JobQueue.embedded(tmp_path / "queue.db") as queue:
+        job = queue.submit(tasks.plus, 1)
+    with JobQueue.embedded(tmp_path / "queue.db") as queue:
+        assert queue.job(job).state == "ready"
+        assert [each.id for each in drain(queue)] == [job]
+        assert queue.result(job) == 2
+
+
+def test_a_process_that_is_killed_loses_nothing_that_was_submitted(tmp_path: Path) -> None:
+    program = (
+        "import os, sys; from glassraft import JobQueue; queue = JobQueue.embedded(sys.argv[1]);"
+        "print(queue.submit('plus', 1), flush=True); os.kill(os.getpid(), 9)"
+    )
+    command = [sys.executable, "-c", program, str(tmp_path / "queue.db")]
+    job = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False).stdout.strip()
+    with JobQueue.embedded(tmp_path / "queue.db") as queue:
+        assert queue.get(job)["state"] == "ready"
+
+
+def test_a_file_is_open_once(tmp_path: Path) -> None:
+    with (
+        JobQueue.embedded(tmp_path / "queue.db"),
+        pytest.raises(StorageError, match="open already, here or in another process"),
+    ):
+        JobQueue.embedded(tmp_path / "queue.db")
+    JobQueue.embedded(tmp_path / "queue.db").close()
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="links are not for everybody there")
+def test_a_file_is_open_once_whatever_it_is_called(tmp_path: Path) -> None:
+    """Two that write to one file take each other's numbers."""
+    (tmp_path / "latest.db").symlink_to("queue.db")
+    for first, second in (("queue.db", "latest.db"), ("latest.db", "queue.db")):
+        with (
+            JobQueue.embedded(tmp_path / first),
+            pytest.raises(StorageError, match="open already, here or in another process"),
+        ):
+            JobQueue.embedded(tmp_path / second)
+
+
+def test_a_file_that_is_something_else_is_refused_each_time(tmp_path: Path) -> None:
+    (tmp_path / "queue.db").write_text("my notes")
+    for _ in range(2):
+        with pytest.raises(StorageError, match=r"queue\.db"):
+            JobQueue.embedded(tmp_path / "queue.db")
+
+
+def test_the_time_that_a_file_was_closed_costs_no_lease(tmp_path: Path, clock: ManualClock) -> None:
+    with JobQueue.embedded(tmp_path / "queue.db", clock=clock) as queue:
+        job = queue.submit(tasks.plus, 1)
+        [taken] = queue.take("w", lease=30)
+    clock.move(HOUR_S)
+    with JobQueue.embedded(tmp_path / "queue.db", clock=clock) as queue:
+        assert queue.complete(job, taken["token"], 2) == "succeeded"
+
+
+def test_a_closed_queue_refuses_and_lets_nobody_wait(queue: JobQueue) -> None:
+    with ThreadPoolExecutor(1) as threads:
+        waits = threads.submit(queue.take, "w", wait=60)
+        eventually(lambda: queue._calls.takes._waiting)
+        queue.close()
+        with pytest.raises(Fault) as refused:
+            waits.result(10)
+    assert refused.value.name == "shutting_down"
+    with pytest.raises(Fault, match="closed"):
+        queue.stats()
+
+
+# The clock
+
+
+def test_a_clock_is_moved_to_what_comes_due(queue: JobQueue, clock: ManualClock) -> None:
+    job = tasks.plus.options(delay=60).submit(1)
+    assert drain() == []
+    clock.move(59)
+    assert job.state == "scheduled"
+    clock.move(1)
+    assert job.state == "ready"
+    assert drain() == [job]
+    with pytest.raises(BadArgument, match="not back"):
+        clock.move(-1)
+
+
+def test_a_lease_runs_out_as_the_clock_moves(queue: JobQueue, clock: ManualClock) -> None:
+    job = tasks.plus.submit(1)
+    [taken] = queue.take("w", lease=30)
+    queue.extend("w", [(job, taken["token"])], lease=30)
+    clock.move(31)
+    assert job.refresh()["error"] == "lease expired (worker w)"
+
+
+def test_a_schedule_fires_as_the_clock_moves(queue: JobQueue, clock: ManualClock) -> None:
+    queue.schedules.set("each hour", task="plus", args=[1], every=HOUR_S)
+    assert list(submitted("plus")) == []
+    clock.move(HOUR_S)
+    [(job, _)] = submitted("plus")
+    assert drain() == [job]
+
+
+def test_time_passes_by_itself() -> None:
+    with JobQueue.embedded() as queue:
+        job = queue.submit("plus", 1, delay=0.2)
+        [taken] = queue.take("w", wait=10)
+        assert taken["id"] == job
+
+
+# Inline
+
+
+def test_inline_needs_no_waiting() -> None:
+    with JobQueue.inline() as queue:
+        job = queue.submit(tasks.plus, 1)
+        assert queue.get(job)["state"] == "succeeded"
+        late = queue.submit(tasks.plus.options(delay=HOUR_S), 1)
+        assert late.result(0) == 2
+
+
+@task
+def submits_another(value: int) -> int:
+    """Waits for a job of its own, which where jobs are run at once is no deadlock."""
+    mine = current_job().id
+    found = tasks.plus.submit(value).result(0)
+    assert current_job().id == mine
+    return found
+
+
+def test_a_job_that_is_run_at_once_can_submit_another() -> None:
+    with JobQueue.inline() as queue, using(queue):
+        assert submits_another.submit(4).result(0) == 5
+    with pytest.raises(NoJob):
+        current_job()
+
+
+def test_what_can_never_be_handed_on_is_tried_once_as_by_a_worker() -> None:
+    @task(name="hands_on_a_set")
+    def hands_on_a_set() -> None:
+        current_job().submit_on_success("next", {1})
+
+    with JobQueue.inline() as queue:
+        shown = queue.submit(hands_on_a_set).refresh()
+    assert (shown["state"], shown["attempt"]) == ("dead", 1)
+
+
+def test_a_task_that_nobody_knows_is_dead_at_once() -> None:
+    with JobQueue.inline() as queue, pytest.raises(JobFailed, match="no task 'unheard of' is known here"):
+        queue.submit("unheard of").result(0)
+
+
+def test_an_async_task_runs_at_once_also_where_a_loop_runs() -> None:
+    async def program() -> int:
+        with JobQueue.inline() as queue:
+            return queue.submit(tasks.sleeps_a_little, 4).result(0)  # type: ignore[return-value]
+
+    assert asyncio.run(program()) == 4
+
+
+# asyncio
+
+
+def test_a_wait_that_is_cancelled_holds_nothing_up() -> None:
+    async def program() -> None:
+        async with AsyncJobQueue.embedded() as queue:
+            job = await queue.submit(tasks.plus, 1)
+            with pytest.raises(asyncio.TimeoutError):
+                await asyncio.wait_for(job.result(), 0.1)
+            with pytest.raises(NotFinished):
+                await job.result(0.1)
+            with pytest.raises(NotFinished, match="1 jobs have not finished"):
+                _ = [each async for each in queue.as_finished([job], 0.1)]
+            assert await job.cancel() == "cancelled"
+            assert await job.retry() == "ready"
+            await queue.update(job, priority=3)
+            assert (await job.refresh())["priority"] == 3
+            assert (await queue.set_queue("default", paused=True))["paused"]
+            assert await queue.cancel_many([job]) == [{"job": job, "ok": True, "state": "cancelled"}]
+            assert [each["ok"] for each in await queue.retry_many([job])] == [True]
+            await queue.cancel_many([job])
+            assert [each["ok"] for each in await queue.purge_many([job])] == [True]
+            assert repr(job) == f"AsyncJob({job.id!r})"
+
+    began = time.monotonic()
+    asyncio.run(program())
+    assert time.monotonic() - began < 10
+
+
+def test_any_number_of_waits_keeps_nobody_from_calling() -> None:
+    async def program() -> None:
+        async with AsyncJobQueue.embedded() as queue:
+            batch = await queue.batch()
+            job = await batch.submit(tasks.plus, 1)
+            waits = [asyncio.create_task(batch.wait(60)) for _ in range(2 * async_client.THREADS)]
+            await asyncio.sleep(0)  # all of them begin
+            await job.cancel()
+            await batch.close()
+            assert all(counts["cancelled"] == 1 for counts in await asyncio.gather(*waits))
+
+    asyncio.run(program())
+
+
+def test_those_who_wait_for_jobs_take_no_thread_from_others(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(async_client, "THREADS", 2)
+    monkeypatch.setattr(async_client, "POLL_S", 60.0)
+    monkeypatch.setattr(async_client, "SHORTEST_POLL_S", 60.0)
+
+    async def program() -> None:
+        async with AsyncJobQueue.embedded() as queue:
+            jobs = [await queue.submit(tasks.plus, 1) for _ in range(4)]
+            waits = [asyncio.create_task(job.wait()) for job in jobs]
+            await asyncio.sleep(0)  # all of them begin
+            await asyncio.wait_for(queue.cancel_many(jobs), 20)
+            assert await asyncio.gather(*waits) == [True] * 4
+
+    asyncio.run(program())
+
+
+def test_a_closed_queue_says_so() -> None:
+    async def program() -> None:
+        queue = AsyncJobQueue.embedded()
+        await queue.close()
+        with pytest.raises(Fault, match="this queue is closed"):
+            await queue.stats()
+
+    asyncio.run(program())
+
+
+def test_who_waits_while_a_queue_is_closed_is_told_so() -> None:
+    with JobQueue.embedded() as queue, ThreadPoolExecutor(1) as threads:
+        job = queue.submit(tasks.plus, 1)
+        waits = threads.submit(job.result)
+        eventually(lambda: queue._calls.finished._watches)
+        queue.close()
+        with pytest.raises(Fault, match="this queue is closed"):
+            waits.result(20)
+
+
+INTERRUPTED: Final = """
+import random, signal, threading
+from glassraft import JobQueue
+
+chance = random.Random(1)
+signal.signal(signal.SIGALRM, signal.default_int_handler)
+with JobQueue.embedded() as queue:
+    for _ in range(300):
+        try:
+            signal.setitimer(signal.ITIMER_REAL, chance.uniform(0.0002, 0.004))
+            while True:
+                queue.submit("t", delay=chance.choice((0, 3600)))
+        except KeyboardInterrupt:
+            pass
+    other = threading.Thread(target=queue.stats)
+    other.start()
+    other.join()
+    queue.submit("t")
+    rows = "SELECT (SELECT count(*) FROM jobs), (SELECT count(*) FROM arguments), count(*) FROM history"
+    states = queue.stats()["states"]
+    later = states["scheduled"]
+    counted = states["ready"] + later
+    assert later and queue._calls.queue.connection.execute(rows).fetchone() == (counted, counted, later)
+"""
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="there is no such signal")
+def test_a_submission_may_be_interrupted_at_any_moment(tmp_path: Path) -> None:
+    """As by Ctrl-C: others go on, whatever it was doing, and a job is there whole and counted, or not at all."""
+    run_script(INTERRUPTED, tmp_path, timeout_s=30)
+
+
+def test_a_job_is_sent_to_another_process_as_its_id(queue: JobQueue) -> None:
+    job = tasks.plus.submit(1)
+    assert pickle.loads(pickle.dumps(job)) == job.id
+    assert type(pickle.loads(pickle.dumps(job))) is str
+    assert repr(job) == f"Job({job.id!r})"
+
+
+def test_a_copy_of_a_job_is_the_job(queue: JobQueue) -> None:
+    """As dataclasses.asdict makes one."""
+    job = tasks.plus.submit(1)
+    assert copy.copy(job) is job
+    assert copy.deepcopy([job])[0] is job
+
+
+@pytest.mark.parametrize(("twin", "of"), [(AsyncBatch, Batch), (AsyncBulk, Bulk), (AsyncJob, Job)])
+def test_asyncio_twins_have_all_names(twin: type, of: type) -> None:
+    assert {name for name in dir(of) if not name.startswith("_")} <= set(dir(twin))
+
+
+def test_a_cluster_is_paused_as_a_queue_is(queue: JobQueue) -> None:
+    assert queue.set_cluster(paused=True)["paused"] == 1
+
+
+def test_map_is_told_from_python_s_own() -> None:
+    with pytest.raises(BadArgument, match="and <class 'str'> is none"):
+        glassraft.map(str, [1])  # type: ignore[arg-type]
+
+
+def test_a_disk_that_refuses_is_said_and_nothing_is_served_any_more(
+    queue: JobQueue, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    calls = queue._calls
+    assert isinstance(calls, EmbeddedCalls)
+
+    def refuse() -> None:
+        raise DiskFailed("full")
+
+    monkeypatch.setattr(calls.queue, "commit", refuse)
+    with pytest.raises(DiskFailed):
+        tasks.plus.submit(1)
+    monkeypatch.undo()
+    with pytest.raises(DiskFailed):
+        queue.stats()
+
+
+def test_a_queue_that_could_not_be_opened_is_not_left_open(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    def refuse(queue: QueueStore) -> None:
+        raise DiskFailed("full")
+
+    monkeypatch.setattr(QueueStore, "commit", refuse)
+    with pytest.raises(DiskFailed, match="full") as kept:
+        JobQueue.embedded(tmp_path / "queue.db")
+    monkeypatch.undo()
+    with JobQueue.embedded(tmp_path / "queue.db") as queue:
+        assert queue.submit(tasks.plus, 1).state == "ready"
+    assert kept.traceback
+
+
+def test_whom_a_refusing_disk_does_not_concern_is_answered_and_who_waits_is_told(
+    queue: JobQueue, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """What was submitted is durable, and said to be, or it would be submitted again; the Takes behind it fail."""
+    calls = queue._calls
+    assert isinstance(calls, EmbeddedCalls)
+    commits = iter([calls.queue.commit])
+
+    def commit_once() -> None:
+        commit = next(commits, None)
+        if commit is None:
+            raise DiskFailed("full")
+        commit()
+
+    def take(worker: str) -> Any:
+        return calls.call("Take", "", 0, 0, worker, '["default"]', 1, 10_000, 60_000)
+
+    with ThreadPoolExecutor() as threads:
+        takes = [threads.submit(take, worker) for worker in "ab"]
+        eventually(lambda: len(calls.takes._waiting) == 2)
+        monkeypatch.setattr(calls.queue, "commit", commit_once)
+        jobs = queue.submit_many([tasks.plus.spec(1), tasks.plus.spec(2)])
+        for each in takes:
+            with pytest.raises(Fault, match="being closed"):
+                each.result(timeout=10)
+    assert len(jobs) == 2
+    with pytest.raises(DiskFailed):
+        queue.stats()
+
+
+# glassraft.testing
+
+
+def test_what_was_submitted_is_asserted(queue: JobQueue) -> None:
+    job = tasks.plus.options(queue="sums").submit(1, b=2)
+    assert assert_submitted(tasks.plus) == job
+    assert assert_submitted(tasks.plus, a=1, b=2) == job
+    assert assert_submitted(tasks.plus.options(queue="sums"), 1, 2) == job
+    with pytest.raises(AssertionError, match=r"there are sums: plus\(1, b=2\)"):
+        assert_submitted(tasks.plus, 2)
+    with pytest.raises(AssertionError, match="as expected"):
+        assert_submitted(tasks.plus.options(queue="other"))
+    with pytest.raises(AssertionError, match="there is none"):
+        assert_submitted(tasks.gives_up)
+
+
+def test_draining_leaves_what_is_paused(queue: JobQueue) -> None:
+    tasks.plus.submit(1)
+    queue.set_queue("default", paused=True)
+    assert drain() == []
+
+
+def test_the_fixtures(tmp_path: Path) -> None:
+    (tmp_path / "test_mine.py").write_text(
+        "from glassraft.testing import assert_submitted, drain\n"
+        "from tests.support.library_tasks import plus\n"
+        "def test_mine(job_queue, job_clock):\n"
+        "    plus.options(delay=60).submit(1)\n"
+        "    job_clock.move(60)\n"
+        "    [job] = drain()\n"
+        "    assert assert_submitted(plus, 1).result(0) == 2\n"
+    )
+    command = [
+        sys.executable,
+        "-m",
+        "pytest",
+        "-q",
+        "-p",
+        "glassraft.pytest_plugin",
+        "--rootdir",
+        str(tmp_path),
+    ]
+    root = Path(__file__).parents[2]
+    done = subprocess.run(
+        [*command, "-p", "no:cacheprovider", str(tmp_path / "test_mine.py")],
+        cwd=root,
+        capture_output=True,
+        text=True,
+        timeout=60,
+        check=False,
+    )
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+# What is loaded
+
+
+def modules_after(program: str) -> set[str]:
+    code = f"import sys; {program}; print(*(name for name in sys.modules if name.startswith('glassraft')))"
+    run = subprocess.run([sys.executable, "-c", code], capture_output=True, text=True, timeout=60, check=True)
+    return set(run.stdout.split())
+
+
+def test_the_package_loads_what_is_asked_for() -> None:
+    assert modules_after("import glassraft") == {"glassraft", "glassraft._compat"}
+    loaded = modules_after("from glassraft import JobQueue, task, Worker; JobQueue([('localhost', 1)])")
+    servers = ("glassraft.replica", "glassraft.storage", "glassraft.embedded.driver", "glassraft.raft.server")
+    assert [name for name in loaded if name.startswith(servers)] == []
+
+
+def test_every_public_name_is_there() -> None:
+    import glassraft
+
+    assert set(glassraft.__all__) <= set(dir(glassraft))
+    assert all(getattr(glassraft, name) is not None for name in glassraft.__all__)
+    with pytest.raises(AttributeError, match="no attribute 'Broker'"):
+        _ = glassraft.Broker  # type: ignore[attr-defined]
+
+
+def test_wait_brings_all_that_have_finished_however_much_that_is(queue: JobQueue) -> None:
+    """An answer holds a mebibyte: the rest is asked for again."""
+    jobs = [queue.submit("t") for _ in range(30)]
+    for job in queue.take("w", count=30):
+        queue.complete(job["id"], job["token"], "x" * 100_000)
+    assert len(queue.wait(jobs, 0)) == 30
+    assert len(list(queue.as_finished(jobs, 0))) == 30
+
+
+def test_whole_jobs_are_listed_in_pages_that_fit(queue: JobQueue) -> None:
+    jobs = [queue.submit("t", "x" * 200_000, tags=["a"]).id for _ in range(8)]
+    first = queue.list(whole=True)
+    rest = queue.list(whole=True, after=first["next"])
+    assert [len(page["jobs"]) for page in (first, rest)] == [6, 2]
+    assert first["jobs"] + rest["jobs"] == [queue.get(job) for job in reversed(jobs)]
+    assert rest["next"] == ""
+    with pytest.raises(Fault, match="whole must be true or false, not 1"):
+        queue.list(whole=1)
+
+
+def test_waiting_for_many_ends_in_time(queue: JobQueue, monkeypatch: pytest.MonkeyPatch) -> None:
+    """A hundred at a time are waited for, and all together no longer than was asked for."""
+    jobs = queue.submit_many([("t", [])] * 1_000)
+    waits_ms = []
+    call = queue._calls.call
+
+    def note(method: str, some: str, wait_ms: int, **options: Any) -> Any:
+        waits_ms.append(wait_ms)
+        return call(method, some, wait_ms, **options)
+
+    monkeypatch.setattr(queue._calls, "call", note)
+    assert queue.wait(jobs, 0.2) == {}
+    assert 0 < sum(waits_ms) <= 200
+    assert len(waits_ms) <= 30
+
+
+def test_what_finished_meanwhile_is_told_however_long_the_first_result_took(queue: JobQueue) -> None:
+    jobs = [queue.submit("t") for _ in range(250)]
+    for job in queue.take("w", count=250):
+        queue.complete(job["id"], job["token"], None)
+    seen = 0
+    for _ in queue.as_finished(jobs, 0.05):
+        if not seen:
+            time.sleep(0.1)
+        seen += 1
+    assert seen == 250
+
+
+def test_a_batch_whose_results_are_pruned_is_not_taken_for_whole(queue: JobQueue) -> None:
+    with queue.batch("b") as batch:
+        for _ in range(3):
+            batch.submit("t")
+    for job in queue.take("w", count=3):
+        queue.complete(job["id"], job["token"], 1)
+    assert len(results_of([batch], queue)) == 3
+    queue.purge(next(iter(results_of([batch], queue))))
+    with pytest.raises(ResultsGone, match=r"of the 3 jobs .* 2 are left"):
+        results_of([batch], queue)
+
+
+@pytest.mark.skipif(not hasattr(os, "fork"), reason="this system does not fork")
+def test_a_queue_in_this_process_is_of_no_other(queue: JobQueue) -> None:
+    assert in_a_fork(lambda: refusal_of(queue)).startswith("this queue belongs to the process that opened it")
+    assert queue.submit("t").state == "ready"
+
+
+def refusal_of(queue: JobQueue) -> str:
+    try:
+        return str(queue.submit("t"))
+    except GlassraftError as error:
+        return str(error)
+
+
+def test_what_programs_imported_from_the_rooms_is_there() -> None:
+    from glassraft import client, tasks
+
+    assert client.JobQueue is glassraft.JobQueue
+    assert tasks.task is glassraft.task
+    assert tasks.Task is glassraft.Task
+    assert not hasattr(client, "nothing_such")
+
+
+def test_what_is_written_otherwise_than_meant_is_said() -> None:
+    """Nothing of it is passed over, and each says what to write."""
+
+    @task
+    def sent_by_mail(to: str) -> None: ...
+
+    with JobQueue.inline() as queue:
+        with pytest.raises(BadArgument, match="not in both"):
+            queue.submit("sent_by_mail", 2, args=[1])
+        with pytest.raises(BadArgument, match=r"options go into sent_by_mail\.options\(delay=\.\.\.\)"):
+            queue.submit(sent_by_mail, "x", delay=5)  # type: ignore[call-arg]
+        with pytest.raises(BadArgument, match="submit_many"):
+            queue.submit(sent_by_mail.spec("x"))  # type: ignore[call-overload]
+        with pytest.raises(BadArgument, match=r"put a \* before the list"):
+            chain([sent_by_mail.spec("a"), sent_by_mail.spec("b")], queue=queue)
+        with pytest.raises(BadArgument, match=r"sent_by_mail\.spec\(\.\.\.\)"):
+            chain(sent_by_mail, sent_by_mail, queue=queue)  # type: ignore[arg-type]
+
+
+def test_times_are_written_alike_wherever_one_waits() -> None:
+    with JobQueue.embedded() as queue:
+        job = queue.submit("nobody_runs_it")
+        for timeout in (0.01, "10ms", timedelta(milliseconds=10)):
+            with pytest.raises(NotFinished, match=r"not finished within 0\.01 s"):
+                job.result(timeout=timeout)
+        with pytest.raises(BadArgument):
+            job.result(timeout="soon")
+
+
+def test_a_file_that_is_no_queue_is_not_a_servers(tmp_path: Path) -> None:
+    (tmp_path / "text.db").write_text("some text " * 100)
+    with pytest.raises(GlassraftError, match="put a backup in its place") as refused:
+        JobQueue.embedded(tmp_path / "text.db")
+    assert "server" not in str(refused.value)
+    with pytest.raises(GlassraftError, match="there is no folder"):
+        JobQueue.embedded(tmp_path / "nowhere" / "shop.db")
+
+
+@pytest.mark.parametrize("after", [5, "c16j00", {"c16j00": 1}])
+def test_jobs_that_come_after_no_list_are_refused_one_by_one_and_together(after: Any) -> None:
+    with JobQueue.embedded() as queue:
+        for submit in (
+            lambda: queue.submit("t", after=after),
+            lambda: queue.submit_many([{"task": "t", "after": after}]),
+        ):
+            with pytest.raises(Fault, match="after must be a list of up to 1000 ids or positions, not"):
+                submit()

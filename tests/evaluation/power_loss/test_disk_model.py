@@ -1,0 +1,113 @@
+"""What a disk may have after a power failure: every way that is possible, and no other."""
+
+from collections.abc import Sequence
+from random import Random
+
+from glassraft.evaluation.power_loss.disk_model import (
+    ABOVE,
+    FIRST_FILES,
+    NAMES,
+    Appear,
+    Change,
+    Disk,
+    Link,
+    Remove,
+    Rename,
+    Resize,
+    Sync,
+    Write,
+)
+
+OLD = FIRST_FILES
+TRIES = 300
+
+
+def ways(files: dict[str, bytes], *steps: Change | Sync) -> set[tuple[tuple[str, bytes], ...]]:
+    """All folders that may be left after these steps, each as its names with their contents."""
+    disk = Disk(files)
+    for moment, step in enumerate(steps):
+        if isinstance(step, Sync):
+            disk.sync(step)
+        else:
+            disk.change(moment, step)
+    return {tuple(disk.left(Random(seed)).items()) for seed in range(TRIES)}
+
+
+def contents(files: dict[str, bytes], *steps: Change | Sync) -> set[bytes]:
+    """The same for the one file that is there."""
+    return {content for ((_, content),) in ways(files, *steps)}
+
+
+def sectors(text: str) -> bytes:
+    """A letter for each sector."""
+    return b"".join(letter.encode() * 512 for letter in text)
+
+
+def test_what_was_synced_is_there_and_the_rest_may_be() -> None:
+    written = Write(OLD, 0, b"new"), Sync(OLD, since=1), Write(OLD, 3, b"er")
+    assert contents({"a": b"old"}, *written) == {b"new", b"newer"}
+
+
+def test_what_was_written_after_a_sync_began_is_not_synced_by_it() -> None:
+    written = Write(OLD, 0, b"1"), Write(OLD, 1, b"2")
+    assert contents({"a": b"--"}, *written, Sync(OLD, since=1)) == {b"1-", b"12"}
+
+
+def test_sectors_reach_the_disk_in_any_order() -> None:
+    assert contents({"a": sectors("--")}, Write(OLD, 0, sectors("xy"))) == {
+        sectors(each) for each in ("--", "x-", "-y", "xy")
+    }
+
+
+def test_a_sector_never_has_a_later_write_without_an_earlier_one() -> None:
+    assert contents({"a": b"--"}, Write(OLD, 0, b"x"), Write(OLD, 1, b"y")) == {b"--", b"x-", b"xy"}
+
+
+def test_a_file_may_have_its_new_length_without_its_new_content() -> None:
+    assert contents({"a": sectors("a")}, Write(OLD, 512, sectors("bc"))) == {
+        *(sectors(each) for each in ("a", "ab", "abc")),
+        sectors("a") + bytes(512) + sectors("c"),
+    }
+
+
+def test_a_file_is_cut_off_or_not() -> None:
+    assert contents({"a": b"long"}, Resize(OLD, 1)) == {b"l", b"long"}
+
+
+def names(files: Sequence[str], *steps: Change | Sync) -> set[str]:
+    """The names in each of the folders that may be left."""
+    return {" ".join(name for name, _ in way) for way in ways(dict.fromkeys(files, b""), *steps)}
+
+
+def test_a_new_file_may_have_no_name_though_its_content_is_synced() -> None:
+    made = Link("new", 1), Write(1, 0, b"x"), Sync(1, since=2)
+    assert ways({}, *made) == {(), (("new", b"x"),)}
+    assert ways({}, *made, Sync(NAMES, since=3)) == {(("new", b"x"),)}
+
+
+def test_a_file_has_its_old_name_or_its_new_one() -> None:
+    assert names(["old"], Rename("old", "new", OLD)) == {"old", "new"}
+
+
+def test_names_reach_the_disk_in_any_order() -> None:
+    assert names(["a", "b"], Remove("a"), Remove("b")) == {"a b", "a", "b", ""}
+
+
+def test_a_new_folder_may_be_gone_with_all_that_is_in_it() -> None:
+    made = Appear(), Link("new", 1), Sync(NAMES, since=2)
+    assert ways({}, *made) == {(), (("new", b""),)}
+    assert ways({}, *made, Sync(ABOVE, since=3)) == {(("new", b""),)}
+
+
+def test_the_next_process_sees_what_may_still_be_lost() -> None:
+    disk = Disk({"a": b"old"})
+    disk.change(5, Write(OLD, 0, b"new"))
+    disk.change(6, Rename("a", "b", OLD))
+    copy = disk.copy()
+    assert copy.seen() == {"b": b"new"}
+    assert {tuple(copy.left(Random(seed)).items()) for seed in range(TRIES)} == {
+        ((name, content),) for name in ("a", "b") for content in (b"old", b"new")
+    }
+    copy.sync(Sync(OLD, since=0))
+    copy.sync(Sync(NAMES, since=0))
+    assert {tuple(copy.left(Random(seed)).items()) for seed in range(TRIES)} == {(("b", b"new"),)}

@@ -1,0 +1,131 @@
+"""Other queues by the same work: what is measured, on one in memory, and each that is installed once."""
+
+import queue
+from contextlib import ExitStack
+from typing import ClassVar
+
+import pytest
+
+from glassraft.evaluation.benchmarks.machine_baseline import Floors
+from glassraft.evaluation.competitors import cli, workload
+from glassraft.evaluation.competitors.base import Peer, Replicated
+from glassraft.evaluation.competitors.cli import PEERS, Found
+from glassraft.evaluation.competitors.workload import Figures
+from glassraft.evaluation.harness.analysis import percentiles
+
+FLOORS = Floors(percentiles([0.5]), percentiles([1.0]), percentiles([0.25]))
+
+
+class InMemory(Replicated):
+    """Two nodes that share a queue, of which the first fails once it is killed."""
+
+    name: ClassVar = "In memory"
+    settings: ClassVar = "none"
+    nodes: ClassVar = 2
+
+    def start(self, stack: ExitStack) -> None:
+        self.jobs: queue.SimpleQueue[bytes] = queue.SimpleQueue()
+        self.dead: set[int] = set()
+        self.asked: list[int] = []
+
+    def client(self, node: int = 0) -> "User":
+        return User(self, node)
+
+    def worker(self) -> "User":
+        return User(self, 0)
+
+    def kill_leader(self) -> None:
+        self.dead.add(0)
+
+
+class User:
+    def __init__(self, peer: InMemory, node: int) -> None:
+        self.peer, self.node = peer, node
+
+    def submit(self, payload: bytes) -> None:
+        self.peer.asked.append(self.node)
+        if self.node in self.peer.dead:
+            raise OSError("it is dead")
+        self.peer.jobs.put(payload)
+
+    def work(self) -> bool:
+        try:
+            return bool(self.peer.jobs.get_nowait())
+        except queue.Empty:
+            return False
+
+    def close(self) -> None:
+        pass
+
+
+class Unstartable(InMemory):
+    name: ClassVar = "Unstartable"
+
+    def start(self, stack: ExitStack) -> None:
+        raise OSError("no room")
+
+
+class NotHere(InMemory):
+    name: ClassVar = "Not here"
+    packages: ClassVar = ("no_such_package",)
+    programs: ClassVar = ("no-such-program",)
+    install: ClassVar = "apt-get install it"
+
+
+def test_all_of_the_work_is_measured_and_a_client_goes_on_to_the_next_node(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    monkeypatch.setattr(workload, "BEFORE_S", 0.01)
+    monkeypatch.setattr(workload, "AFTER_S", 0.01)
+    with InMemory() as peer:
+        found = workload.measure(peer, workload.Amount(single=5, seconds=0.01, cycle=8))
+        assert peer.asked[-1] == 1
+    assert found.memory_mb is None
+    assert found.gap_s is not None
+    assert found.gap_s >= workload.PAUSE_S
+    assert found.processor_ms >= 0
+    assert all((found.single_ms, found.small_per_s, found.large_per_s, found.cycle_per_s))
+
+
+def test_a_peer_that_fails_is_told_and_the_others_are_measured(monkeypatch: pytest.MonkeyPatch) -> None:
+    figures = Figures(2.0, 1.5, 1234.0, 99.5, None, 0.25, 40.0)
+    monkeypatch.setattr(workload, "measure", lambda peer, amount: figures)
+    steps: list[str] = []
+    found = cli.measure(
+        [Unstartable, InMemory], 2, workload.QUICK, lambda steps_=1, note="": steps.append(note)
+    )
+    assert steps == ["Unstartable", "In memory"] * 2  # by turns
+    assert found[InMemory].rounds == [figures, figures]
+    assert found[Unstartable].failure == "OSError: no room"
+
+
+def test_the_table_has_medians_and_names_what_is_not_installed(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(cli, "PEERS", [InMemory, NotHere])
+    assert cli.installed() == [InMemory]
+    assert NotHere.missing() == ["no-such-program", "no_such_package"]
+    rounds = [Figures(ms, ms / 2, 1000 * ms, 99.5, None, 0.25, 40.0) for ms in (1.0, 9.0, 2.0)]
+    table, settings = cli.sections({InMemory: Found("1", rounds)}, FLOORS)
+    assert table.rows[1] == (
+        "In memory",
+        "2.00",
+        "1.00",
+        "2,000",
+        "100",
+        "-",
+        "0.25",
+        "40",
+        "4.0 / 2.0 / 8.0",
+    )
+    assert settings.rows[-1] == ("Not here", "not installed", "apt-get install it")
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("kind", PEERS, ids=lambda peer: peer.name)
+def test_each_peer_that_is_installed_does_the_work(kind: type[Peer]) -> None:
+    if kind.missing():
+        pytest.skip(f"{' and '.join(kind.missing())} not installed: {kind.install}")
+    with kind() as peer:
+        assert peer.version
+        found = workload.measure(peer, workload.Amount(single=5, seconds=0.1, cycle=8))
+    assert found.single_ms > 0
+    assert (found.gap_s is None) == (kind.nodes == 1)

@@ -1,0 +1,201 @@
+"""Looks for a run of real servers in which an entry gets lost: the other way to answer what vanish.py works out.
+
+A plain `Server` is frozen to a tuple and made anew from it, so that no run has to be played twice. It goes by moves:
+a timer runs out or a heartbeat is due, some of the others hear it, and either no answer returns, or the answers do, or
+all talk until they are quiet; and each message that was under way may arrive at any time, once.
+"""
+
+from collections import deque
+from collections.abc import Iterable, Iterator, Mapping
+from itertools import combinations
+from random import Random
+from typing import Any, Literal
+
+from glassraft.raft.inputs import Event, Persisted, Propose, TimeIs
+from glassraft.raft.log import Log
+from glassraft.raft.messages import AppendEntries, Entry, Message, RequestVote, RequestVoteReply
+from glassraft.raft.ready import HardState
+from glassraft.raft.server import Server
+from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
+from glassraft.simulation.world.node import Node
+
+Frozen = tuple[Any, ...]
+"""Id, term, vote, log, commit index, role, and a candidate's votes. A leader learns anew what the others have."""
+
+Talk = Literal["no answers", "answers", "until quiet", "no last answers"]
+
+
+def frozen(server: Server) -> Frozen:
+    """The server as a value."""
+    log = server.log
+    entries = tuple(Entry(index, log.term_at(index), "command", "") for index in range(1, log.last_index + 1))
+    votes = tuple(sorted(server.votes.items())) if server.role == "candidate" else ()
+    return server.id, server.current_term, server.voted_for, entries, server.commit_index, server.role, votes
+
+
+def frozen_node(node: Node) -> Frozen:
+    """A simulated machine's server; what a process that ended has forgotten is gone."""
+    if node.replica is not None:
+        return frozen(node.server)
+    log, state = node.disk.open(), node.disk.hard_state
+    entries = tuple(Entry(index, log.term_at(index), "command", "") for index in range(1, log.last_index + 1))
+    return node.id, state.term, state.voted_for, entries, 0, "follower", ()
+
+
+class Search:
+    """The servers n1 to nN."""
+
+    def __init__(self, size: int) -> None:
+        self.ids = tuple(range(1, size + 1))
+        self._known: dict[tuple[Frozen, Event], tuple[Frozen, tuple[Message, ...]]] = {}
+
+    def finds_a_loss(
+        self, servers: Iterable[Frozen], late: Iterable[Message], entry: tuple[int, int], terms: int, cap: int
+    ) -> tuple[bool | None, int]:
+        """Whether in some run another is committed in the entry's place; None: not all was tried. And the states seen.
+
+        A run ends where the entry is committed: from then on it stays (§5.4.3).
+        """
+        index, term = entry
+        first = self._plain({each[0]: each for each in servers}, tuple(late))
+        last_term = max(each[1] for each in first[0].values()) + terms
+        seen = {self._key(*first)}
+        waiting = deque([first])
+        while waiting:
+            for after in self._moves(*waiting.popleft(), last_term):
+                committed = {each[3][index - 1].term for each in after[0].values() if each[4] >= index}
+                if committed - {term}:
+                    return True, len(seen)
+                after = self._plain(*after)
+                key = self._key(*after)
+                if committed or key in seen:
+                    continue
+                if len(seen) >= cap:
+                    return None, len(seen)
+                seen.add(key)
+                waiting.append(after)
+        return False, len(seen)
+
+    def _plain(
+        self, servers: dict[int, Frozen], late: tuple[Message, ...]
+    ) -> tuple[dict[int, Frozen], tuple[Message, ...]]:
+        """Without what matters no longer: commit indexes, messages of terms that are over, hopeless candidates."""
+        late = tuple(message for message in late if message.term >= servers[message.receiver][1])
+        standing = {
+            message.sender if isinstance(message, RequestVote) else message.receiver
+            for message in late
+            if not isinstance(message, AppendEntries)
+        }
+        return {
+            id: (*each[:4], 0, "follower", ())
+            if each[5] == "candidate" and id not in standing
+            else (*each[:4], 0, *each[5:])
+            for id, each in servers.items()
+        }, late
+
+    def _key(self, servers: Mapping[int, Frozen], late: tuple[Message, ...]) -> tuple[Any, ...]:
+        return tuple(servers[id] for id in self.ids), late
+
+    def _moves(
+        self, servers: dict[int, Frozen], late: tuple[Message, ...], last_term: int
+    ) -> Iterator[tuple[dict[int, Frozen], tuple[Message, ...]]]:
+        for place, message in enumerate(late):
+            after, _ = self._step(servers[message.receiver], message)
+            yield {**servers, message.receiver: after}, late[:place] + late[place + 1 :]
+        for id in self.ids:
+            leads = servers[id][5] == "leader"
+            if not leads and servers[id][1] >= last_term:
+                continue
+            others = [other for other in self.ids if other != id]
+            talks: tuple[Talk, ...] = ("no answers", "answers", "until quiet")
+            if leads:
+                talks = ("no last answers", "until quiet")
+            for count in range(1 if leads else 0, len(others) + 1):
+                for group in combinations(others, count):
+                    for talk in talks if group else talks[:1]:
+                        yield self._talk(servers, id, group, talk), late
+
+    def _talk(
+        self, servers: dict[int, Frozen], id: int, group: tuple[int, ...], talk: Talk
+    ) -> dict[int, Frozen]:
+        """Its timer runs out, or its heartbeat is due; a leader without an entry of its term gets one first."""
+        servers = dict(servers)
+        leads = servers[id][5] == "leader"
+        if leads and (not servers[id][3] or servers[id][3][-1].term != servers[id][1]):
+            servers[id], _ = self._step(servers[id], Propose(None, ""))
+        servers[id], sent = self._step(servers[id], TimeIs())
+        before = servers[id]
+        rounds = {"no answers": 1, "answers": 2}.get(talk, 50)
+        for _ in range(rounds):
+            replies: list[Message] = []
+            for message in sent:
+                if message.receiver in (id, *group):
+                    servers[message.receiver], more = self._step(servers[message.receiver], message)
+                    replies += more
+            sent = tuple(replies)
+            if not sent:
+                break
+        return {**servers, id: before} if talk == "no last answers" else servers
+
+    def _step(self, server: Frozen, event: Event) -> tuple[Frozen, tuple[Message, ...]]:
+        known = self._known.get((server, event))
+        if known is None:
+            known = self._known[server, event] = self._stepped(server, event)
+        return known
+
+    def _stepped(self, state: Frozen, event: Event) -> tuple[Frozen, tuple[Message, ...]]:
+        server = self._thawed(state)
+        if isinstance(event, TimeIs):
+            server.election_deadline = server.heartbeat_due = 0.0
+        else:
+            server.election_deadline = server.heartbeat_due = float("inf")
+        server.step(event, 0.0)
+        sent: list[Message] = []
+        while True:
+            ready = server.ready()
+            sent += ready.messages_now
+            if ready.must_persist:
+                server.step(Persisted(server.hard_state, server.log.last), 0.0)
+            sent += ready.messages_after
+            if not ready.leads_on:
+                return frozen(server), tuple(_plain(message) for message in sent)
+
+    def _thawed(self, state: Frozen) -> Server:
+        id, term, vote, entries, commit, role, votes = state
+        starts = [
+            (entry.term, entry.index)
+            for place, entry in enumerate(entries)
+            if place == 0 or entries[place - 1].term != entry.term
+        ]
+        server = Server(
+            id,
+            self.ids,
+            random=Random(0),
+            hard_state=HardState(term, vote),
+            log=Log(terms=starts, tail=entries),
+            applied=commit,
+            settings=AS_PRINTED,
+        )
+        server.role, server.votes = role, dict(votes)
+        if role == "leader":
+            server.leader_id = id
+            server.progress = {peer: server.new_progress() for peer in server.peers}
+            for progress in server.progress.values():
+                progress.must_send = False
+        return server
+
+
+def _plain(message: Message) -> Message:
+    """Without what changes nothing here: rounds, commands, and reasons in words."""
+    plain = {"round": 0, "why": "", "entries": tuple(map(_empty, getattr(message, "entries", ())))}
+    return message._replace(**{name: value for name, value in plain.items() if name in message._fields})
+
+
+def _empty(entry: Entry) -> Entry:
+    return Entry(entry.index, entry.term, "command", "")
+
+
+def late(message: Message) -> list[Message]:
+    """A message that is under way, if it may matter: pre-votes and acknowledgements do not."""
+    binds = isinstance(message, RequestVote | RequestVoteReply) and not message.pre_vote
+    return [_plain(message)] if binds or getattr(message, "entries", ()) else []

@@ -1,0 +1,248 @@
+"""Whether an entry can still get lost: the paper's figures, runs in which logs alone mislead, and moments by chance."""
+
+from collections.abc import Callable
+
+import pytest
+
+from glassraft.explain import Fate, can_vanish, how_to_keep, how_to_lose
+from glassraft.explain.cluster_state import holds
+from tests.explain.harness import Stage
+from tests.explain.random_states import judge
+from tests.explain.test_commit import lesson
+
+Make = Callable[[str], Stage]
+
+
+def play_the_loss(stage: Stage, index: int, term: int) -> tuple[str, ...]:
+    """Its lines, after which another entry is committed there, and no running node has this one."""
+    lines = how_to_lose(stage.moment(), index, term)
+    after = stage.run("\n".join(lines)).moment()
+    assert any(node.commit_index >= index for node in after.nodes.values())
+    assert not [id for id in after.running if holds(after.node(id), index, term)]
+    assert stage.broken() == []
+    return lines
+
+
+FIGURE_8_C = "\n".join([lesson("06_an_old_entry_on_a_majority.txt", 4), "hold * -> *"])
+
+
+def test_figure_8_c_is_lost_by_n5_and_saved_by_an_entry_of_term_4(stage: Make) -> None:
+    cluster = stage(FIGURE_8_C)
+    assert can_vanish(cluster.moment(), 2, 2) == Fate(
+        "can vanish", "Yes: n5 can win with n3 and n4.", winner=5, voters=(5, 3, 4)
+    )
+    assert play_the_loss(cluster, 2, 2) == (
+        "restart n5",
+        "# n5 needs n3 and n4, whose logs are no more up to date than its own.",
+        "drop",
+        "cut n3 n4 n5",
+        "timeout n5",
+        "flow",
+        "timeout n5",
+        "flow",
+        "propose n5 other",
+        "heartbeat n5",
+        "flow",
+        "# All others get its log.",
+        "heal",
+        "heartbeat n5",
+        "flow",
+    )
+    saved = stage(FIGURE_8_C)
+    saved.run("\n".join(how_to_keep(saved.moment(), 2, 2)))
+    assert can_vanish(saved.moment(), 2, 2).verdict == "committed"
+
+
+def test_an_entry_of_the_leaders_own_term_on_a_majority_is_safe_before_anybody_knows(stage: Make) -> None:
+    cluster = stage("cluster 5 leader=n1\nheartbeat n1\nhold * -> *\npropose n1 a")
+    assert can_vanish(cluster.moment(), 2, 1).conclusion == "Yes: n2 can win with n4 and n5."
+    cluster.run("release n1 -> n2\nrelease n1 -> n3")
+    assert can_vanish(cluster.moment(), 2, 1) == Fate(
+        "safe", "No: all who can still win an election have it, though nobody knows that yet."
+    )
+    cluster.run("release n2 -> n1\nrelease n3 -> n1")
+    assert can_vanish(cluster.moment(), 2, 1).verdict == "committed"
+    assert how_to_lose(cluster.moment(), 2, 1) == ()
+
+
+def test_half_of_an_even_cluster_can_make_an_entry_safe(stage: Make) -> None:
+    cluster = stage("cluster 4 leader=n1\nheartbeat n1\nhold * -> *\npropose n1 a\nrelease n1 -> n2")
+    assert (
+        can_vanish(cluster.moment(), 2, 1).verdict == "safe"
+    )  # n3 and n4 are two of the three that are needed
+
+
+def test_who_leads_without_an_entry_needs_no_election_to_replace_it(stage: Make) -> None:
+    cluster = stage("cluster 3 leader=n1\nheartbeat n1\ncut n1\npropose n1 a\ntimeout n3\nheartbeat n3")
+    assert can_vanish(cluster.moment(), 2, 1).conclusion == "Yes: n3 leads without it."
+    assert "timeout n2" not in play_the_loss(cluster, 2, 1)
+
+
+LATE_VOTES = """
+    # n1 has entry 2 of term 1 alone. n3 and n4 vote for n5 in term 2, and their votes are late.
+    cluster 5 leader=n1 batch=1 empty_entries=off
+    propose n1 w
+    heartbeat n1
+    hold * -> *
+    propose n1 e
+    drop
+    timeout n5
+    release n5 -> n3
+    release n5 -> n4
+    drop n5 -> *
+    # n1 leads term 3, and puts the old entry on n2 and n3.
+    crash n1
+    restart n1
+    timeout n1
+    drop n1 -> *
+    timeout n1
+    release n1 -> n2
+    release n1 -> n3
+    release n2 -> n1
+    release n3 -> n1
+    heartbeat n1
+    release n1 -> n2
+    release n1 -> n3
+    release n2 -> n1
+    release n3 -> n1
+    release n1 -> n2
+    release n1 -> n3
+    drop n2 -> n1
+    drop n3 -> n1
+    drop n1 -> *
+"""
+
+
+def test_late_votes_elect_who_could_not_win_by_its_log(stage: Make) -> None:
+    cluster = stage(LATE_VOTES)
+    moment = cluster.moment()
+    assert [holds(moment.node(id), 2, 1) for id in (1, 2, 3, 4, 5)] == [True, True, True, False, False]
+    fate = can_vanish(moment, 2, 1)
+    assert (fate.verdict, fate.winner) == ("can vanish", 5)
+    assert fate.conclusion.endswith("once messages arrive that are under way.")
+    lines = play_the_loss(cluster, 2, 1)
+    assert lines[:2] == ("release n3 -> n5 RequestVoteReply", "release n4 -> n5 RequestVoteReply")
+
+    lost = stage(LATE_VOTES + "drop\n")  # without the votes only logs count
+    assert can_vanish(lost.moment(), 2, 1).verdict == "safe"
+
+
+LATE_ENTRIES = """
+    # n3 has entries 2 and 3 of term 1 alone.
+    cluster 5 leader=n3 empty_entries=off
+    propose n3 w
+    heartbeat n3
+    hold * -> *
+    propose n3 x y
+    drop
+    # n1 leads term 2, and puts its entry 2 on n2, which leads term 3 and has entry 3 alone.
+    timeout n1
+    release n1 -> n2
+    release n1 -> n4
+    release n2 -> n1
+    release n4 -> n1
+    drop
+    propose n1 e
+    release n1 -> n2
+    drop
+    timeout n2
+    release n2 -> n1
+    release n2 -> n4
+    release n1 -> n2
+    release n4 -> n2
+    drop
+    propose n2 z
+    drop
+    # n3 leads term 4. What it sends to n2 in place of entries 2 and 3 is late.
+    crash n3
+    restart n3
+    timeout n3
+    timeout n3
+    timeout n3
+    release n3 -> n4
+    release n3 -> n5
+    release n4 -> n3
+    release n5 -> n3
+    release n3 -> n2 AppendEntries
+    release n2 -> n3 AppendEntriesReply
+    release n3 -> n2 AppendEntries
+    release n2 -> n3 AppendEntriesReply
+    # n1 leads term 5, and puts entry 2 on n3.
+    crash n1
+    restart n1
+    timeout n1
+    timeout n1
+    release n1 -> n3 RequestVote 2
+    release n1 -> n4 RequestVote 2
+    release n3 -> n1
+    release n4 -> n1
+    release n1 -> n3 AppendEntries
+    release n3 -> n1 AppendEntriesReply
+    release n1 -> n3 AppendEntries
+"""
+
+
+def test_late_entries_shorten_a_log_that_would_have_refused_its_vote(stage: Make) -> None:
+    cluster = stage(LATE_ENTRIES)
+    moment = cluster.moment()
+    assert [moment.node(id).log for id in (1, 2, 3, 4, 5)] == [
+        [[1, 1, 1], [2, 2, 2]],
+        [[1, 1, 1], [2, 2, 2], [3, 3, 3]],
+        [[1, 1, 1], [2, 2, 2]],
+        [[1, 1, 1]],
+        [[1, 1, 1]],
+    ]
+    assert can_vanish(moment, 2, 2).conclusion == (
+        "Yes: n2 can win with n4 and n5 once messages arrive that are under way."
+    )
+    assert play_the_loss(cluster, 2, 2)[0] == "release n3 -> n2 AppendEntries"
+
+    lost = stage(LATE_ENTRIES + "drop\n")
+    assert can_vanish(lost.moment(), 2, 2).verdict == "safe"
+
+
+def test_a_learner_elects_nobody_and_a_removed_server_neither(stage: Make) -> None:
+    learning = stage("""
+        cluster 3 leader=n1 spare=1
+        heartbeat n1
+        crash n2 n3
+        add n1 n4
+        hold * -> *
+        propose n1 a
+    """)
+    assert can_vanish(learning.moment(), 3, 1).voters == (2, 3)
+    play_the_loss(learning, 3, 1)
+
+    removed = stage("""
+        cluster 4 leader=n1
+        heartbeat n1
+        cut n4
+        remove n1 n4
+        heartbeat n1
+        hold * -> *
+        propose n1 a
+        release n1 -> n2
+    """)
+    moment = removed.moment()
+    assert moment.node(4).members == [1, 2, 3, 4]  # nobody told it
+    assert [id for id in (1, 2, 3, 4) if holds(moment.node(id), 3, 1)] == [1, 2]
+    assert can_vanish(moment, 3, 1).verdict == "safe"  # two of the three that are left
+
+
+@pytest.mark.parametrize(
+    ("seeds", "cap"),
+    [(range(first, first + 10), 300) for first in range(1, 101, 10)]
+    + [
+        pytest.param(range(first, first + 25), 6_000, marks=pytest.mark.lengthy)
+        for first in range(101, 201, 25)
+    ],
+    ids=str,
+)
+def test_what_is_said_of_moments_by_chance_is_so(seeds: range, cap: int) -> None:
+    found = {seed: judge(seed, cap=cap) for seed in seeds}
+    wrong = {
+        seed: verdict
+        for seed, verdict in found.items()
+        if verdict and verdict.outcome not in ("played", "no loss", "undecided")
+    }
+    assert wrong == {}

@@ -1,0 +1,211 @@
+"""A display of the test's own (Xvfb), and a person at the window: real clicks and keys by xdotool."""
+
+import os
+import shutil
+import subprocess
+import time
+from collections.abc import Callable, Iterator, Sequence
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from glassraft.explanation import Answer, Condition
+from glassraft.gui.controllers.base import Action, Link, NodeChange
+from glassraft.gui.event_sources.base import Source
+
+SIZE = (1440, 960)
+
+
+@pytest.fixture(scope="session")
+def display() -> Iterator[str]:
+    """The name of a display that this run alone uses."""
+    if shutil.which("Xvfb") is None:
+        pytest.skip("Xvfb is not installed (apt-get install xvfb), so there is no display to draw on")
+    pytest.importorskip("tkinter", reason="Python has no tkinter (apt-get install python3-tk)")
+    read, write = os.pipe()
+    screen = f"{SIZE[0]}x{SIZE[1]}x24"
+    server = subprocess.Popen(
+        ["Xvfb", "-displayfd", str(write), "-screen", "0", screen, "-nolisten", "tcp", "-noreset"],
+        pass_fds=[write],
+        stderr=subprocess.DEVNULL,
+    )
+    os.close(write)
+    with os.fdopen(read) as numbers:
+        number = numbers.readline().strip()
+    if not number:
+        pytest.skip("Xvfb found no free display")
+    yield f":{number}"
+    server.terminate()
+    server.wait(10)
+
+
+class Hands:
+    """Controls that remember what they were asked to do, and on which thread."""
+
+    def __init__(self, folder: Path) -> None:
+        self.folder = folder
+        self.asked: list[tuple[str, int]] = []
+        self.links: Sequence[Link] = []
+        """Those that were changed last."""
+        self.threads: set[str] = set()
+        self.refusals: dict[str, str] = {"restart": "it runs", "resume": "it is not paused"}
+
+    def _note(self, what: str, id: int) -> None:
+        import threading
+
+        self.threads.add(threading.current_thread().name)
+        self.asked.append((what, id))
+
+    def change(self, what: NodeChange, id: int) -> None:
+        """Remember."""
+        self._note(what, id)
+
+    def add_node(self) -> str:
+        """Remember."""
+        self._note("add", 0)
+        return "n6 was started"
+
+    def set_links(
+        self, links: Sequence[Link], *, cut: bool, one_way: bool = False, delay_ms: int = 0, loss: int = 0
+    ) -> None:
+        """Remember."""
+        how = f"slow {delay_ms}, lossy {loss}" if delay_ms or loss else "connect"
+        self._note(("cut" if cut else how) + " one way" * one_way, len(links))
+        self.links = list(links)
+
+    def submit_samples(self) -> str | None:
+        """Remember."""
+        self._note("submit", 0)
+        return "6 sample jobs were submitted"
+
+    def why(self, job: str) -> Answer:
+        """Remember, and say that it is next."""
+        self._note("why", 0)
+        taken = Condition("one of them is free", False, "4 of its queue run")
+        return Answer(f"Why does job {job} wait?", (taken,), "It is next.")
+
+    def can(self, action: Action, id: int) -> tuple[bool, str]:
+        """Whatever is not refused."""
+        return action not in self.refusals, self.refusals.get(action, "")
+
+    def log_path(self, id: int) -> Path | None:
+        """A file that is not there."""
+        return self.folder / f"node-{id}.jsonl"
+
+
+class AtTheScreen:
+    """Someone with a mouse and a keyboard. Tk's loop runs only while that person waits."""
+
+    def __init__(self, root: Any, display: str) -> None:
+        """`root` is Tk's, of the window that is to live."""
+        self.root = root
+        self._environment = {**os.environ, "DISPLAY": display}
+
+    def waits(self, until: Callable[[], bool], timeout_s: float = 15.0) -> None:
+        """Let the window live until something has come about."""
+        deadline = time.monotonic() + timeout_s
+        while not until():
+            assert time.monotonic() < deadline, "it never came about"
+            self.root.update()
+            time.sleep(0.002)
+
+    def does(self, *words: str) -> None:
+        """What xdotool calls so."""
+        subprocess.run(["xdotool", *words], env=self._environment, check=True)
+
+
+class Person(AtTheScreen):
+    """Someone at the cluster's window."""
+
+    def __init__(self, window: "object", display: str) -> None:
+        from glassraft.gui.windows.main import Window
+
+        assert isinstance(window, Window)
+        super().__init__(window.root, display)
+        self.window = window
+
+    def waits_for_frames(self, count: int) -> None:
+        """Let the window draw so many frames."""
+        wanted = self.window.frames + count
+        self.waits(lambda: self.window.frames >= wanted)
+
+    def clicks(self, panel: str, what: tuple[str | int, ...], button: int = 1) -> None:
+        """Move the real pointer to a place in a panel and press its button."""
+        spot = next(spot for spot in self.window.panels.spots[panel] if spot.what == what)
+        canvas = self.window.panels.painters[panel].canvas
+        x = canvas.winfo_rootx() + round((spot.box.x0 + spot.box.x1) / 2)
+        y = canvas.winfo_rooty() + round((spot.box.y0 + spot.box.y1) / 2)
+        self.does("mousemove", str(x), str(y), "click", str(button))
+
+    def drags(self, panel: str, *places: tuple[float, float]) -> None:
+        """Draw a line in a panel, from place to place, and let go."""
+        canvas = self.window.panels.painters[panel].canvas
+        (x, y), *others = [
+            (canvas.winfo_rootx() + round(x), canvas.winfo_rooty() + round(y)) for x, y in places
+        ]
+        self.does("mousemove", str(x), str(y), "mousedown", "1")
+        for x, y in others:
+            self.does("mousemove", str(x), str(y))
+            self.waits_for_frames(1)
+        self.does("mouseup", "1")
+
+    def presses(self, *keys: str) -> None:
+        """Press keys, by their X names."""
+        self.does("key", *keys)
+
+    def points(self, x: int, y: int) -> None:
+        """Move the pointer."""
+        self.does("mousemove", str(x), str(y))
+
+    def looks(self) -> dict[bytes, int]:
+        """What is on the screen: each colour and how many pixels have it."""
+        shot = subprocess.run(
+            ["import", "-window", "root", "-depth", "8", "rgb:-"],
+            env=self._environment,
+            stdout=subprocess.PIPE,
+            check=True,
+        ).stdout
+        colours: dict[bytes, int] = {}
+        for at in range(0, len(shot), 3):
+            colour = shot[at : at + 3]
+            colours[colour] = colours.get(colour, 0) + 1
+        return colours
+
+
+OpenWindow = Callable[..., Person]
+
+
+def shown(person: Person, panel: str) -> list[str]:
+    """The texts that a panel shows now."""
+    painter = person.window.panels.painters[panel]
+    return [painted.options["text"] for painted in painter._painted.values() if painted.kind == "text"]
+
+
+@pytest.fixture
+def hands(tmp_path: Path) -> Hands:
+    """Controls that only remember."""
+    return Hands(tmp_path)
+
+
+@pytest.fixture
+def open_window(display: str, hands: Hands, monkeypatch: pytest.MonkeyPatch) -> Iterator[OpenWindow]:
+    """`open_window(source, members)`: a window, and a person at it; closed after the test."""
+    monkeypatch.setenv("DISPLAY", display)
+    from glassraft.gui.windows.main import Window
+
+    opened: list[Window] = []
+
+    def open_it(source: Source, members: list[int], **more: Any) -> Person:
+        window = Window("Glassraft", members, hands, source, **more)
+        opened.append(window)
+        person = Person(window, display)
+        person.points(1400, 950)
+        window.start()
+        person.waits_for_frames(3)
+        return person
+
+    yield open_it
+    for window in opened:
+        if window.is_open:
+            window.close()

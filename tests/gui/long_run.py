@@ -1,0 +1,85 @@
+"""Makes a long run of five nodes, and measures how soon the window has all of it.
+
+    python -m tests.gui.long_run /tmp/long 1000000     # write the event files of so many events
+    python -m tests.gui.long_run /tmp/long             # show them in a window, which needs a display
+
+Not a test. The rhythm is a real cluster's under some fifty submissions a second, with an election now and then.
+"""
+
+import contextlib
+import json
+import sys
+import time
+from pathlib import Path
+
+from glassraft.gui.controllers.base import LookingOn
+from glassraft.gui.event_sources.base import RecordedSource
+from glassraft.gui.windows.main import Window
+from tests.gui.event_streams import MEMBERS, Script
+
+ENTRIES_A_TERM = 2000
+PAUSE_S = 0.02
+
+
+def write(folder: Path, count: int) -> None:
+    """The files of a run of at least so many events."""
+    folder.mkdir(parents=True, exist_ok=True)
+    script, written = Script(time.time()), 0
+    script.start(*MEMBERS)
+    with contextlib.ExitStack() as stack:
+        files = {id: stack.enter_context((folder / f"node-{id}.jsonl").open("w")) for id in MEMBERS}
+        while written < count:
+            if script.ends[MEMBERS[0]] % ENTRIES_A_TERM == 0:
+                leader = MEMBERS[script.terms[MEMBERS[0]] % len(MEMBERS)]
+                script.at += 1.5
+                script.elect(leader, *(id for id in MEMBERS if id != leader))
+                _reach_all(script, "noop")
+            script.append(script.leader, 1)
+            _reach_all(script, "Submit")
+            for event in script.events:
+                files[event["node"]].write(json.dumps(event, separators=(",", ":")) + "\n")
+            written += len(script.events)
+            script.events.clear()
+            script.at += PAUSE_S
+
+
+def _reach_all(script: Script, what: str) -> None:
+    """The leader's last entry is copied, committed and run everywhere."""
+    leader, last = script.leader, script.ends[script.leader]
+    followers = [id for id in MEMBERS if id != leader]
+    for follower in followers:
+        script.replicate(leader, follower, 1, what)
+    for id in (leader, *followers):
+        script.commit(id, last, last - 1, MEMBERS if id == leader else None)
+        script.apply(id, last, last, (f"c{last}j00", "", "ready"))
+    script.write(leader, "answer", method="Submit", ms=1.0 + last % 7 / 10, outcome="ok", index=last, jobs=1)
+
+
+class Timed(Window):
+    """A window that says how long the first picture and the last took, and closes."""
+
+    def __init__(self, folder: Path) -> None:
+        self.began, self.first_s = time.perf_counter(), 0.0
+        source = RecordedSource(folder)
+        super().__init__("long", source.ids, LookingOn("the run is over", folder), source)
+
+    def _step(self) -> None:
+        super()._step()
+        passed_s = time.perf_counter() - self.began
+        if self.frames and not self.first_s:
+            self.first_s = passed_s
+        if self.frames and self._unread is None:
+            count = sum(node.last_seq for node in self.model.fold.nodes.values())
+            print(
+                f"{count:,} events: the first picture after {self.first_s:.1f} s, all after {passed_s:.1f} s"
+            )
+            self.close()
+
+
+if __name__ == "__main__":
+    if len(sys.argv) == 3:
+        write(Path(sys.argv[1]), int(sys.argv[2]))
+    elif len(sys.argv) == 2:
+        Timed(Path(sys.argv[1])).run()
+    else:
+        sys.exit(__doc__)

@@ -1,0 +1,69 @@
+"""A lesson in its window: what keys do to the lesson, and what they leave alone."""
+
+import shutil
+from collections.abc import Iterator
+from pathlib import Path
+
+import pytest
+
+from glassraft.learning.course import parts_of
+from glassraft.learning.playground_runner import Guide
+from tests.gui.conftest import Person
+
+pytestmark = pytest.mark.skipif(shutil.which("xdotool") is None, reason="xdotool is not installed")
+
+LESSON = """\
+# Lesson 24: Two steps
+cluster 3
+
+# Who leads?
+# ? n1 | n1 leads term 1
+# ? n2
+timeout n1
+
+# Nothing is asked.
+heartbeat n1
+
+# A word is misspelt.
+timeot n1
+"""
+
+
+@pytest.fixture
+def pupil(display: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Person]:
+    """Somebody who has the lesson before them."""
+    monkeypatch.setenv("DISPLAY", display)
+    from glassraft.gui.windows.lesson import LessonWindow
+
+    (tmp_path / "24_two.txt").write_text(LESSON, "utf-8")
+    guide = Guide(parts_of(tmp_path / "24_two.txt"))
+    window = LessonWindow(guide, moves=False)
+    person = Person(window, display)
+    person.points(700, 400)  # keys go to the window under the pointer
+    window.start()
+    person.waits_for_frames(3)
+    yield person
+    window.close()
+    guide.close()
+
+
+def test_a_letter_pressed_too_late_changes_no_cluster(pupil: Person) -> None:
+    guide = pupil.window.guide
+    pupil.presses("b")
+    pupil.waits(lambda: guide.guess == 1)
+    pupil.presses("space")
+    pupil.waits(lambda: guide.has_happened)
+    happened = guide.playground.here
+    pupil.presses("a", "v")  # a letter that is no answer still does what it does elsewhere
+    pupil.waits(lambda: pupil.window.view.tab == "messages")
+    assert (guide.playground.here, guide.guess) == (happened, 1)
+
+
+def test_a_step_that_cannot_be_carried_out_says_why(pupil: Person) -> None:
+    window, guide = pupil.window, pupil.window.guide
+    while guide.at < guide.count - 1:
+        guide.go_on()
+    pupil.presses("space")
+    pupil.waits(lambda: window.view.notice != "")
+    assert window.view.notice.startswith("'timeot n1': 'timeot' is no word of a scenario")
+    assert (guide.at, guide.has_happened) == (guide.count - 1, False)

@@ -1,0 +1,356 @@
+"""The window on a playground, by real clicks: messages, timers, steps, and the paper's Figure 8 by the mouse alone."""
+
+import shutil
+from collections.abc import Callable, Iterator
+from pathlib import Path
+
+import pytest
+
+from glassraft.events import Fold
+from glassraft.gui.drawing.layout import Around
+from glassraft.playground.playground import Playground
+from glassraft.simulation.scenario import play
+from glassraft.util.shell_quote import command_line
+from tests.gui.conftest import Person, shown
+
+pytestmark = pytest.mark.skipif(shutil.which("xdotool") is None, reason="xdotool is not installed")
+
+
+class Player(Person):
+    """Someone at a playground, with nothing but a mouse."""
+
+    def clicks(self, panel: str, what: tuple[str | int, ...]) -> None:
+        """A place in a panel, or on the card that lies over them; on a ring, where it begins."""
+        panels = self.window.panels
+        self.waits(lambda: any(spot.what == what for spot in panels.spots[panel]))
+        box = next(spot.box for spot in panels.spots[panel] if spot.what == what)
+        if isinstance(box, Around):
+            x, y = box.x + (box.inner + box.outer) / 2, box.y + 1
+        else:
+            x, y = (box.x0 + box.x1) / 2, (box.y0 + box.y1) / 2
+        canvas = panels.list if panel == "list" else panels.painters[panel].canvas
+        self.does(
+            "mousemove",
+            str(canvas.winfo_rootx() + round(x)),
+            str(canvas.winfo_rooty() + round(y)),
+            "click",
+            "1",
+        )
+
+    def after(self, act: Callable[[], None]) -> None:
+        """Do something, and wait until a step came of it."""
+        before = self.playground.here
+        act()
+        self.waits(lambda: self.playground.here is not before)
+        self.waits_for_frames(2)
+
+    @property
+    def playground(self) -> Playground:
+        return self.window.playground
+
+    def times_out(self, id: int) -> None:
+        self.after(lambda: self.clicks("cluster", ("timer", id)))
+
+    def chooses(self, label: str) -> None:
+        """Of the menu that is open, with the pointer."""
+        self.waits(lambda: bool(self.window.panels.menu and self.window.panels.menu.winfo_ismapped()))
+        menu = self.window.panels.menu
+        last = menu.index("end")
+        at = next(at for at in range(last + 1) if menu.entrycget(at, "label") == label)
+        x, y = menu.winfo_rootx() + 20, menu.winfo_rooty() + menu.yposition(at) + 8
+        self.does("mousemove", str(x - 3), str(y), "mousemove", str(x), str(y), "click", "1")
+
+    def message(self, chosen: str, does: str) -> None:
+        """Click the message that is called so, the last that was sent, and say what becomes of it."""
+        waiting = self.playground.here.waiting
+        at = max(at for at, each in enumerate(waiting) if each.chosen.rpartition(" ")[0] == chosen)
+
+        def act() -> None:
+            self.clicks("cluster", ("message", at))
+            self.chooses(does)
+
+        self.after(act)
+
+    def controls(self, key: str) -> None:
+        """Click a button above the runs."""
+        self.after(lambda: self.clicks("time", ("key", key)))
+
+    def node(self, id: int, does: str) -> None:
+        """Click a node, and choose."""
+
+        def act() -> None:
+            self.clicks("cluster", ("node", id))
+            self.chooses(f"{does} n{id}")
+
+        self.after(act)
+
+    def elects(self, id: int, *voters: int) -> None:
+        """Its timer runs out, and these vote for it; nobody else hears of it."""
+        self.times_out(id)
+        for voter in voters:
+            self.message(f"n{id} -> n{voter} RequestVote", "Deliver it")
+            self.message(f"n{voter} -> n{id} RequestVoteReply", "Deliver it")
+
+    def log(self, id: int) -> list[int]:
+        """The terms of its entries."""
+        fold = Fold()
+        for event in self.playground.events:
+            fold.apply(event)
+        return [term for first, last, term in fold.nodes[id].log for _ in range(first, last + 1)]
+
+
+@pytest.fixture
+def player(display: str, monkeypatch: pytest.MonkeyPatch) -> Iterator[Player]:
+    monkeypatch.setenv("DISPLAY", display)
+    from glassraft.gui.windows.playground import PlaygroundWindow
+
+    playground = Playground.of(5)
+    window = PlaygroundWindow(playground)
+    player = Player(window, display)
+    player.points(1400, 950)
+    window.start()
+    player.waits_for_frames(3)
+    yield player
+    if window.is_open:
+        window.close()
+    playground.close()
+
+
+def test_a_click_on_a_timer_lets_it_run_out(player: Player) -> None:
+    player.times_out(2)
+    assert player.playground.here.line == "timeout n2"
+    assert len(player.playground.here.waiting) == 4
+
+
+def test_a_message_is_lost_by_its_menu(player: Player) -> None:
+    player.times_out(2)
+    player.message("n2 -> n1 RequestVote", "Lose it")
+    assert player.playground.here.line == "drop n2 -> n1 RequestVote 1"
+    assert len(player.playground.here.waiting) == 3
+
+
+def test_keys_let_messages_arrive_and_take_steps_back(player: Player) -> None:
+    player.times_out(1)
+    player.after(lambda: player.presses("space"))
+    assert player.playground.here.line == "release n1 -> n2 RequestVote 1"
+    player.after(lambda: player.presses("f"))
+    assert player.playground.here.line == "flow"
+    player.after(lambda: player.presses("comma"))
+    player.after(lambda: player.presses("comma"))
+    assert player.playground.here.line == "timeout n1"
+    player.after(lambda: player.presses("period"))
+    assert player.playground.here.line == "release n1 -> n2 RequestVote 1"
+
+
+def test_a_message_that_is_gone_is_no_longer_pointed_at(player: Player) -> None:
+    """The picture goes on, though the pointer rests where the message was."""
+    player.times_out(1)
+    window = player.window
+    window.view.over = ("message", 3)
+    player.after(lambda: player.presses("g"))
+    player.waits_for_frames(3)
+    assert not window.playground.here.waiting
+    assert window.view.over is None
+    assert window._failures == set()
+
+
+def test_a_long_script_is_scrolled_to_its_beginning(player: Player) -> None:
+    """Also where its lines tell nothing of which a sentence could be made."""
+    player.after(lambda: [player.playground.act("wait 0.1") for _ in range(60)])
+    player.window.view.tab = "script"
+    player.window.scroll(1_000)
+    player.waits(lambda: ("step", 0) in {spot.what for spot in player.window.panels.spots["tabs"]})
+
+
+def test_a_click_on_a_step_goes_there(player: Player) -> None:
+    player.times_out(1)
+    player.after(lambda: player.clicks("time", ("step", 0)))
+    assert player.playground.here is player.playground.start
+
+
+def test_a_run_keeps_its_name_when_it_goes_on(player: Player, monkeypatch: pytest.MonkeyPatch) -> None:
+    names: list[str] = []
+
+    def asked(panels: object, question: str, now: str) -> str:
+        names.append(now)
+        return "hello"
+
+    monkeypatch.setattr(type(player.window.panels), "ask_words", asked)
+    player.times_out(1)
+    player.presses("n")
+    player.waits(lambda: "hello" in shown(player, "time"))
+    player.after(lambda: player.presses("f"))
+    assert "hello" in shown(player, "time")
+    player.after(lambda: player.presses("comma"))
+    player.after(lambda: player.presses("g"))  # a branch, which is another run
+    assert shown(player, "time").count("hello") == 1
+    player.presses("n")
+    player.waits(lambda: shown(player, "time").count("hello") == 2)
+    assert names == ["", ""]
+
+
+def test_what_cannot_be_done_is_said(player: Player) -> None:
+    player.clicks("time", ("key", " "))
+    player.waits(lambda: "no message waits" in player.window.view.notice)
+    player.clicks("header", ("key", "s"))
+    player.waits(lambda: "nobody leads" in player.window.view.notice)
+
+
+@pytest.mark.thorough
+def test_a_node_and_a_refusal_are_asked_about(player: Player) -> None:
+    player.elects(1, 2, 3)
+    player.times_out(4)  # term 1 is taken, so nobody there votes for it
+    player.message("n4 -> n2 RequestVote", "Deliver it")
+    player.clicks("cluster", ("node", 4))
+    player.chooses("Why does n4 not lead?")
+    player.waits(lambda: player.window.panels.card is not None)
+    card = player.window.panels.card
+    assert card.answer.conclusion == (
+        "n1 has won term 1. n1, n3 and n5: the request is under way; n2: voted for another in this term."
+    )
+    assert card.also == "Who could win an election now? n1, n2, n3, n4 and n5."
+    player.clicks("list", ("answer", 0))
+    player.waits(lambda: player.window.panels.card not in (None, card))
+    assert player.window.panels.card.answer.question == "Why does a read at n4 get no answer?"
+    at = next(
+        at for at, each in enumerate(player.playground.here.waiting) if (each.sender, each.receiver) == (2, 4)
+    )
+    player.clicks("cluster", ("message", at))
+    player.chooses("Why did n2 refuse n4 its vote?")
+    player.waits(lambda: player.window.panels.card is not None)
+    assert player.window.panels.card.answer.section == "§5.2"
+
+
+@pytest.mark.thorough
+def test_a_click_on_a_sentence_asks_why_that_happened_then(player: Player) -> None:
+    """n2 votes for n4 in term 2, but had refused it in term 1: that is what the sentence tells of."""
+    player.elects(1, 2, 3)
+    player.times_out(4)
+    player.message("n4 -> n2 RequestVote", "Deliver it")
+    player.times_out(4)
+    player.message("n4 -> n2 RequestVote", "Deliver it")
+    player.window.view.tab = "story"
+    refused = next(each for each in player.window.model.sentences if "refuses n4" in each.text)
+    player.clicks("tabs", ("said", refused.serial))
+    player.waits(lambda: player.window.panels.card is not None)
+    card = player.window.panels.card
+    assert (card.answer.question, card.answer.section) == ("Why did n2 refuse n4 its vote?", "§5.2")
+    assert card.answer.reason.values == "n1 has it"
+
+
+def test_an_election_begins_by_a_nodes_menu_and_a_message_shows_its_arguments(player: Player) -> None:
+    player.after(
+        lambda: (player.clicks("cluster", ("node", 2)), player.chooses("n2's election timer runs out"))
+    )
+    player.clicks("cluster", ("message", 0))
+    player.waits(lambda: bool(player.window.panels.menu and player.window.panels.menu.winfo_ismapped()))
+    assert player.window.panels.menu.entrycget(1, "label") == "with: term 1, lastLogIndex 0, lastLogTerm 0"
+
+
+def test_what_plays_a_saved_run_can_be_pasted(
+    player: Player, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    file = tmp_path / "a run.txt"
+    monkeypatch.setattr(type(player.window.panels), "ask_file", lambda panels, usual: file)
+    player.window.save()
+    assert command_line("python", "visualizer.py", "--play", file) in player.window.view.notice
+
+
+@pytest.mark.parametrize("key", ["i", "w", "n"])
+def test_a_window_can_be_closed_while_it_asks_for_something(
+    player: Player, key: str, capsys: pytest.CaptureFixture[str]
+) -> None:
+    player.times_out(1)
+    player.window.root.after(1000, player.window.close)  # the dialog has a loop of its own until then
+    player.presses(key)
+    player.window.root.mainloop()
+    assert not player.window.is_open
+    assert capsys.readouterr().err == ""
+
+
+def test_one_sees_what_a_node_can_know(player: Player) -> None:
+    player.elects(1, 2, 3)
+    player.presses("2", "e")
+
+    def seen() -> str:
+        return " ".join(shown(player, "cluster"))
+
+    player.waits(lambda: "Cluster, as n2 sees it" in seen())
+    assert seen().count("never heard") == 3  # it has got a request of n1 alone
+    player.presses("Escape")
+    player.waits(lambda: "as n2 sees it" not in seen())
+
+
+def test_an_entry_shows_the_majority_behind_it_and_who_elected_the_leader(player: Player) -> None:
+    player.elects(1, 2, 3)
+    player.message("n1 -> n3 AppendEntries", "Deliver it")
+    player.clicks("logs", ("cell", 1, 1, 0))
+    player.waits(lambda: player.window.panels.card is not None)
+    marked = player.window.panels.card.majorities
+    assert marked is not None
+    assert (marked.holders, marked.electors, marked.both) == ((1, 3), (1, 2, 3), (1, 3))
+
+
+def test_a_loss_lies_ahead_of_where_one_stands_and_is_gone_through_step_by_step(player: Player) -> None:
+    player.elects(1, 2, 3)
+    before = player.playground.here
+    player.clicks("logs", ("cell", 1, 1, 0))
+    player.waits(lambda: player.window.panels.card is not None)
+    player.clicks("list", ("answer", 0))  # "Show me how"
+    player.waits(lambda: bool(before.after))
+    assert player.playground.here is before
+    assert before.after[0].beginning.name == "how entry 1 is lost"
+    player.after(lambda: player.controls("."))
+    assert player.playground.here is before.after[0]
+    player.presses("comma")
+    player.waits(lambda: player.playground.here is before)
+    player.waits_for_frames(2)
+    steps = len(before.path)
+    player.does("click", "--repeat", "2", "--delay", "30", "1")  # too quick to be two clicks for Tk
+    player.waits(lambda: len(player.playground.here.path) == steps + 2)
+
+
+@pytest.mark.thorough
+def test_figure_8_with_the_mouse_alone(player: Player, tmp_path: Path) -> None:
+    """An old entry is on a majority, and is overwritten (§5.4.2): clicked, saved, and played again to the same end."""
+    player.elects(3, 1, 2)
+    player.controls("f")  # entry 1 is everywhere
+    player.elects(1, 2, 5)  # (a): n1 leads term 2, and gets its entry 2 to n2 alone
+    player.message("n1 -> n2 AppendEntries", "Deliver it")
+    assert [player.log(id) for id in (1, 2, 3)] == [[1, 2], [1, 2], [1]]
+    player.node(1, "Kill")
+    player.elects(5, 3, 4)  # (b): n5 leads term 3, with another entry 2
+    assert player.log(5) == [1, 3]
+    player.node(5, "Kill")
+    player.node(1, "Restart")
+    player.times_out(1)  # term 3 is taken
+    player.message("n1 -> n3 RequestVote", "Deliver it")
+    player.elects(1, 2, 3)  # (c): n1 leads term 4, and copies its old entry to n3
+    for _ in range(2):  # n3 lacks the entry before the first one that it gets
+        player.message("n1 -> n3 AppendEntries", "Deliver it")
+        player.message("n3 -> n1 AppendEntriesReply", "Deliver it")
+    player.message("n1 -> n2 AppendEntries", "Deliver it")
+    player.message("n2 -> n1 AppendEntriesReply", "Deliver it")
+    assert [player.log(id) for id in (1, 2, 3)] == [[1, 2, 4], [1, 2, 4], [1, 2]]
+    player.clicks("logs", ("cell", 1, 2, 1))
+    player.waits(lambda: player.window.panels.card is not None)
+    answer = player.window.panels.card.answer
+    assert (answer.question, answer.section) == ("Why is entry 2 not committed?", "§5.4.2")
+    before = player.playground.here
+    player.clicks("list", ("answer", 0))  # "Show me how"
+    player.waits(lambda: bool(before.after))
+    assert player.playground.here is before
+    while player.playground.here.after:
+        player.after(lambda: player.controls("."))
+    assert player.log(3)[1] != 2, "it is lost"
+    player.after(lambda: player.playground.go_to(before))
+    player.node(1, "Kill")
+    player.node(5, "Restart")
+    player.times_out(5)  # term 4 is taken
+    player.message("n5 -> n3 RequestVote", "Deliver it")
+    player.elects(5, 3, 4)  # (d): n5 leads term 5, and entry 2 of term 2 is gone everywhere but on n1
+    player.controls("f")
+    assert [player.log(id) for id in (2, 3, 4, 5)] == [[1, 3, 5]] * 4
+    player.playground.save(tmp_path / "figure_8.txt")
+    text = (tmp_path / "figure_8.txt").read_text(encoding="utf-8")
+    assert play(text) == text

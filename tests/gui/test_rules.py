@@ -1,0 +1,49 @@
+"""The paper's Figure 2 as a page: what has decided something is marked, with when, and leads to its source."""
+
+from glassraft.gui.drawing.shapes import Circle, Text
+from glassraft.gui.drawing.theme import LIGHT
+from glassraft.gui.narration.source_code import source_of
+from glassraft.gui.scene import Stage
+from glassraft.gui.scene import rules as page
+from glassraft.gui.scene.rules import RULES
+from glassraft.gui.state.playground_state import Watching
+from glassraft.gui.state.view_state import View
+from glassraft.playground.playground import Playground
+
+
+def drawn(playground):
+    watching = Watching(playground)
+    stage = Stage(watching.model, View(tab="rules"), LIGHT, lambda text, font: 7.0 * len(text), 600, 340)
+    return page.picture(stage)
+
+
+def marked(picture):
+    """The rules that have decided something."""
+    marks = {shape.key: shape for shape in picture.shapes if isinstance(shape, Circle)}
+    return {rule.name for rule in RULES if marks[f"rule {rule.name} mark"].fill != LIGHT.panel}
+
+
+def test_a_rule_is_marked_once_it_has_decided_something():
+    playground = Playground(["cluster 3"])
+    try:
+        assert marked(drawn(playground)) == set()
+        playground.do("timeout n1")
+        picture = drawn(playground)
+        assert {"election_timeout_elapsed", "is_majority", "opens_term_with_empty_entry"} <= marked(picture)
+        assert "term_is_newer" in marked(picture), "whoever votes has taken the candidate's term over"
+        assert "entry_conflicts" not in marked(picture)
+        told = {shape.key: shape.text for shape in picture.shapes if isinstance(shape, Text)}
+        assert told["rule is_majority told"].startswith("n1 ")
+    finally:
+        playground.close()
+
+
+def test_each_rule_has_its_source():
+    for rule in RULES:
+        source = source_of(rule.function or rule.name)
+        assert source is not None
+        name = f"def {rule.function or rule.name}("
+        assert source.lines[0].startswith(name)
+        assert source.file.read_text().splitlines()[source.line - 1].strip().startswith(name)
+        assert '"""' in "".join(source.lines), "it says which sentence of the paper it is"
+    assert source_of("no_such_rule") is None

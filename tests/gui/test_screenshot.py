@@ -1,0 +1,203 @@
+"""Pictures of a moment, written without a window or a display."""
+
+import struct
+import sys
+import xml.etree.ElementTree as ElementTree
+import zlib
+from pathlib import Path
+
+import pytest
+
+import cluster
+import glassraft.gui.windows
+import visualizer
+from glassraft.gui.drawing.layout import Box
+from glassraft.gui.drawing.shapes import Arc, Circle, Line, Picture, Polygon, Rect, Text
+from glassraft.gui.drawing.theme import DARK, LIGHT
+from glassraft.gui.export import png, svg, typeface
+from tests.gui.event_files import write_logs
+
+SVG = "{http://www.w3.org/2000/svg}"
+
+
+def run(monkeypatch: pytest.MonkeyPatch, *arguments: object) -> int:
+    monkeypatch.delenv("DISPLAY", raising=False)
+    monkeypatch.setattr("sys.argv", ["visualizer.py", *map(str, arguments)])
+    return visualizer.main()
+
+
+def texts(file: Path) -> list[str]:
+    return [each.text or "" for each in ElementTree.parse(file).iter(f"{SVG}text")]
+
+
+def pixels(data: bytes) -> tuple[tuple[int, int], dict[bytes, int]]:
+    """The size of a PNG as it is made here, and how many pixels have each colour."""
+    width, height = struct.unpack(">II", data[16:24])
+    start = data.index(b"IDAT")
+    size = struct.unpack(">I", data[start - 4 : start])[0]
+    raw = zlib.decompress(data[start + 4 : start + 4 + size])
+    colours: dict[bytes, int] = {}
+    for y in range(height):
+        row = raw[y * (4 * width + 1) + 1 : (y + 1) * (4 * width + 1)]
+        for x in range(0, len(row), 4):
+            colours[row[x : x + 3]] = colours.get(row[x : x + 3], 0) + 1
+    return (width, height), colours
+
+
+def test_a_moment_is_shown_as_it_was_then(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    write_logs(tmp_path)
+    file = tmp_path / "then.svg"
+    assert run(monkeypatch, "--logs", tmp_path, "--at", 5, "--svg", file) == 0
+    found = texts(file)
+    assert "leader · commit 10" in found
+    assert "5.000 s" in found
+    assert run(monkeypatch, "--logs", tmp_path, "--tab", "node", "--svg", file) == 0
+    assert "leader · commit 17" in texts(file)
+    assert "last applied" in texts(file)
+
+
+def test_what_was_not_read_is_said_in_the_picture_and_on_the_error_output(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    write_logs(tmp_path)
+    file, logs = tmp_path / "damaged.svg", tmp_path / "node-1.jsonl"
+    assert run(monkeypatch, "--logs", tmp_path, "--svg", file) == 0
+    assert capsys.readouterr().err == ""
+    assert not [text for text in texts(file) if "not read" in text or "not all" in text]
+    lines = logs.read_text().splitlines(keepends=True)
+    logs.write_text("".join(lines[:10] + lines[12:]))
+    assert run(monkeypatch, "--logs", tmp_path, "--svg", file) == 0
+    said = "not read: 2 events of n1 are missing, the first after 10"
+    assert capsys.readouterr().err == f"{said}\n"
+    assert said in texts(file)
+    assert ElementTree.parse(file).findtext(f"{SVG}title", "").endswith(", not all of it")
+
+
+def test_a_png_has_the_size_and_the_colours_that_are_asked_for(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    try:
+        typeface.typeface("sans", False)
+    except visualizer.GlassraftError as error:
+        pytest.skip(str(error))
+    write_logs(tmp_path)
+    file = tmp_path / "end.png"
+    assert run(monkeypatch, "--logs", tmp_path, "--size", "1024x640", "--dark", "--png", file) == 0
+    size, colours = pixels(file.read_bytes())
+    assert size == (1024, 640)
+    for colour, least in ((DARK.panel, 200_000), (DARK.term(4), 1_000), (DARK.ink, 300)):
+        assert colours.get(bytes.fromhex(colour[1:]), 0) >= least, colour
+
+
+def test_a_scenario_is_pictured_without_being_shown(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    lesson = visualizer.ROOT / "lessons" / "classic" / "06_an_old_entry_on_a_majority.txt"
+    assert run(monkeypatch, "--play", lesson, "--part", 3, "--svg", tmp_path / "end.svg") == 0
+    assert "Leader Completeness is broken" in texts(tmp_path / "end.svg")
+
+
+@pytest.mark.parametrize(
+    ("options", "words"),
+    [
+        (["--at", "99", "--svg", "x.svg"], "there is no 99 s"),
+        (["--at", "-1", "--svg", "x.svg"], "there is no -1 s"),
+        (["--svg", "there/is/no/such/folder.svg"], "cannot write"),
+    ],
+)
+def test_what_cannot_be_pictured_is_refused(
+    options: list[str],
+    words: str,
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    write_logs(tmp_path)
+    monkeypatch.chdir(tmp_path)
+    assert run(monkeypatch, "--logs", tmp_path, *options) == 2
+    assert words in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("needed", "options"),
+    [("main", ["--logs", "."]), ("playground", ["--playground"]), ("course", ["--learn"])],
+)
+def test_where_tk_is_missing_that_is_said_and_what_needs_none(
+    needed: str,
+    options: list[str],
+    tmp_path: Path,
+    monkeypatch: pytest.MonkeyPatch,
+    capsys: pytest.CaptureFixture[str],
+) -> None:
+    write_logs(tmp_path)
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setitem(sys.modules, f"glassraft.gui.windows.{needed}", None)
+    assert run(monkeypatch, *options) == 1
+    said = capsys.readouterr().err
+    assert "install it (python3-tk on Debian)" in said
+    assert "--png FILE or --svg FILE" in said
+    assert "--headless" not in said
+
+
+def test_a_lesson_on_processes_says_that_tk_is_missing(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
+) -> None:
+    monkeypatch.setattr("sys.argv", ["cluster.py", "--lesson", "4"])
+    monkeypatch.setitem(sys.modules, "glassraft.gui.windows.live_lesson", None)
+    monkeypatch.delattr(glassraft.gui.windows, "live_lesson", raising=False)
+    assert cluster.main() == cluster.REFUSED
+    assert "install it (python3-tk on Debian)" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    "options",
+    [
+        ["--svg", "x.svg"],
+        ["--logs", ".", "--at", "3"],
+        ["--logs", ".", "--size", "9x9", "--svg", "x.svg"],
+        ["--logs", ".", "--png", "x.jpg"],
+        ["--logs", ".", "--svg", "x.png"],
+    ],
+)
+def test_options_that_make_no_sense_are_refused(options: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
+    with pytest.raises(SystemExit):
+        run(monkeypatch, *options)
+
+
+def test_what_users_wrote_is_text_and_nothing_else() -> None:
+    written = '</text><script>alert("1")</script> & \x00\x1b[31m \ud800 ü'
+    picture = Picture((Text("user's", 5, 5, written, LIGHT.ink),))
+    whole = svg.svg(written, (100, 100), LIGHT.window, [(Box(0, 0, 100, 100), picture)])
+    root = ElementTree.fromstring(whole.encode())
+    gap = "\ufffd"
+    assert [each.text for each in root.iter(f"{SVG}text")] == [
+        f'</text><script>alert("1")</script> & {gap}{gap}[31m {gap} ü'
+    ]
+    assert not list(root.iter(f"{SVG}script"))
+
+
+def test_each_kind_of_shape_is_drawn_where_it_is() -> None:
+    """Against areas that are worked out by hand."""
+    red, area = "#FF0000", {}
+    shapes = {
+        "disc": Circle("c", 50, 50, 20, fill=red),
+        "ring": Circle("c", 50, 50, 20, outline=red, width=4),
+        "half a ring": Arc("a", 50, 50, 20, 0.5, red, 4),
+        "rectangle": Rect("r", 10, 10, 30, 20, fill=red),
+        "frame": Rect("r", 10, 10, 30, 20, outline=red, width=2),
+        "line": Line("l", ((10, 10), (40, 50)), red, 2),
+        "triangle": Polygon("p", 50, 50, ((0, 0), (20, 0), (0, 20)), fill=red),
+    }
+    for name, shape in shapes.items():
+        _, colours = pixels(png.png((100, 100), "#000000", [(Box(0, 0, 100, 100), Picture((shape,)))]))
+        area[name] = sum(colour[0] / 255 * count for colour, count in colours.items())
+    assert area == pytest.approx(
+        {
+            "disc": 3.1416 * 400,
+            "ring": 3.1416 * (22**2 - 18**2),
+            "half a ring": 3.1416 * (22**2 - 18**2) / 2,
+            "rectangle": 200,
+            "frame": 200 - 16 * 6,
+            "line": 100,
+            "triangle": 200,
+        },
+        rel=0.02,
+    )

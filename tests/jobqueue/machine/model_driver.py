@@ -1,0 +1,47 @@
+"""A queue whose every answer must be its model's (glassraft/simulation/queue_model)."""
+
+from glassraft.jobqueue import ids
+from glassraft.jobqueue.machine.machine import Outcome
+from glassraft.jobqueue.states import READY
+from glassraft.simulation.queue_model.limits import TOKEN, Bucket
+from glassraft.simulation.queue_model.model import QueueModel, is_answered
+from tests.support.queue_driver import QueueDriver
+
+
+class ModelDriver(QueueDriver):
+    def __init__(self) -> None:
+        super().__init__()
+        self.model = QueueModel()
+        self.settled_ms = 0
+        """When a command was applied last: what partitions may do is looked at then."""
+
+    def apply(self, kind: str, command: str) -> Outcome:
+        outcome = super().apply(kind, command)
+        jobs = self.model.jobs
+        answer = outcome.answer or {}
+        taken = [jobs[ids.from_text(each[0])] for each in answer.get("jobs", ()) if '"op":"Take"' in command]
+        expected = self.model.apply(self.machine.applied_index, 1, kind, command, taken)
+        assert is_answered(outcome, expected), (command, outcome.refusal or outcome.answer, expected)
+        if kind == "command":
+            self.settled_ms = self.model.now_ms
+        return outcome
+
+    def next_due_ms(self) -> int | None:
+        """When something comes due, or a rate allows the next start, as the model has it."""
+        model, limits = self.model, self.model.limits
+        times = [at_ms for at_ms, _, _ in model.due()]
+        times += [_token_comes_ms(rate, model.now_ms) for rate in limits.rates.values()]
+        ready = {(job.queue, job.partition) for job in model.jobs.values() if job.state == READY}
+        for where in ready:
+            bucket = limits.bucket(where, self.settled_ms)
+            if bucket is not None and not limits.is_full(where, model.running(where[0])[where[1]]):
+                times.append(_token_comes_ms(bucket, self.settled_ms))
+        return min((at_ms for at_ms in times if at_ms), default=None)
+
+
+def _token_comes_ms(bucket: Bucket, now_ms: int) -> int:
+    """0 where one is there."""
+    at_ms = now_ms
+    while bucket.holds(at_ms) < TOKEN:
+        at_ms += 1
+    return at_ms if at_ms > now_ms else 0

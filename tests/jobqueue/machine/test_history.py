@@ -1,0 +1,70 @@
+"""What a job's row tells has no row in its history, and people are shown the same as when every move had one."""
+
+import sqlite3
+
+import pytest
+
+from glassraft.jobqueue.machine import schema
+from glassraft.jobqueue.machine.cluster_settings import machine_version
+from glassraft.jobqueue.machine.jobs import history
+from glassraft.jobqueue.machine.versions import SECOND, THIRD
+from tests.support import queue_driver
+from tests.support.queue_driver import new_queue
+
+LIVES = (
+    "submit take complete again",
+    "delay wait take extend complete again",
+    "submit update take fail wait take release take wait take complete again",
+    "submit take cancel complete again",
+    "submit take cancel wait retry take complete",
+    "submit cancel retry take fail cancel",
+)
+
+
+def tables_of_the_release():
+    connection = sqlite3.connect(":memory:", isolation_level=None)
+    schema.create(connection, "")
+    return connection
+
+
+def shown(life, raised_at):
+    """The answer and the history after each step; before that one the machine is raised to its third version."""
+    seen, job, token = [], "", 0
+    with new_queue() as queue:
+        for number, step in enumerate(life.split()):
+            queue.pass_time(7)
+            queue.told("SetMachineVersion", machine_version(THIRD if number == raised_at else SECOND))
+            answer = None
+            if step in ("submit", "delay"):
+                job = queue.submit(delay_ms=1_000 if step == "delay" else 0)
+            elif step == "take":
+                job, token = queue.take_one(worker=f"w{number}")
+            elif step == "wait":
+                queue.tick(3_600_000)
+            elif step == "update":
+                queue.update(job, priority=1)
+            elif step in ("cancel", "retry"):
+                getattr(queue, step)(job)
+            elif step == "again":
+                answer = [queue.complete(job, each) for each in (token, token - 1, token + 1)]
+            else:
+                answer = getattr(queue, step)(job, token)
+            seen.append((answer, [list(row.items()) for row in queue.get(job)["history"]]))
+    return seen
+
+
+@pytest.mark.parametrize("kept", [50, 2])
+@pytest.mark.parametrize("life", LIVES)
+def test_a_history_is_as_in_the_release_whenever_the_machine_is_raised(monkeypatch, life, kept):
+    monkeypatch.setattr(queue_driver, "empty_queue", tables_of_the_release)
+    monkeypatch.setattr(history, "HISTORY_KEPT", kept)
+    with_all_rows = shown(life, raised_at=None)
+    for step in range(len(life.split())):
+        assert shown(life, raised_at=step) == with_all_rows
+
+
+def test_a_job_that_succeeds_at_once_has_no_rows_of_history(queue):
+    job = queue.submit()
+    queue.complete(*queue.take_one())
+    assert queue.events(job) == ["submitted", "taken", "completed"]
+    assert queue.connection.execute("SELECT count(*) FROM history").fetchone() == (0,)

@@ -1,0 +1,79 @@
+"""Jobs that succeed together share their entries in the indexes, and are kept and pruned as if each had its own."""
+
+from contextlib import closing
+from random import Random
+
+import pytest
+
+from glassraft.jobqueue import ids
+from glassraft.jobqueue.commands import cluster_settings, commands
+from glassraft.jobqueue.commands.cluster_settings import ClusterSettings
+from glassraft.jobqueue.machine.jobs import counts
+from glassraft.jobqueue.machine.jobs.rates import MINUTE_MS
+from glassraft.jobqueue.machine.retention import id_ranges, pruning
+from tests.jobqueue.machine.model_driver import ModelDriver
+
+QUEUES = ("default", "other")
+
+
+def complete_all(queue, taken):
+    queue.answer("Complete", commands.check_complete([[job, token, None] for job, token in taken]))
+
+
+def test_a_hundred_jobs_are_four_entries_and_each_tells_when_it_may_go(queue):
+    jobs = queue.submit_many([{"task": "t", "retention_ms": 20 * MINUTE_MS}] * 100)
+    complete_all(queue, queue.take(100)[::-1])
+    assert queue.connection.execute("SELECT count(prune_ms) FROM jobs").fetchone() == (4,)
+    assert {queue.get(job)["prune_ms"] for job in jobs} == {queue.now_ms + 20 * MINUTE_MS}
+    assert queue.tick(20 * MINUTE_MS).removed == [("succeeded", [ids.from_text(job) for job in jobs])]
+    assert queue.connection.execute("SELECT count(*) FROM jobs").fetchone() == (0,)
+
+
+def anything(queue, chance, step):
+    """One command or a few, of those that make runs or meet them."""
+    there = [ids.to_text(number) for number in sorted(queue.model.jobs)]
+    some = chance.sample(there, min(len(there), chance.randint(1, 3)))
+    fate = chance.random()
+    if fate < 0.25 or not some:
+        odd = [{"queue": "other"}, {"tags": ["a"]}, {"retention_ms": 15 * MINUTE_MS}, {"batch": "b"}]
+        items = [
+            {"task": "t", **chance.choice([*odd, {"key": f"{step}-{n}"}, *[{}] * 20])} for n in range(14)
+        ]
+        queue.command("OpenBatch", commands.check_open_batch("b"))
+        queue.submit_many(items)
+    elif fate < 0.55:
+        if taken := queue.take(chance.randint(2, 20), queues=QUEUES):
+            complete_all(queue, chance.sample(taken, max(1, len(taken) - chance.randint(0, 2))))
+    elif fate < 0.65:
+        queue.purge(*some)
+    elif fate < 0.75:
+        after = {"task": "t", "after": some, "delay_ms": chance.choice((0, 30 * MINUTE_MS))}
+        queue.command("Submit", commands.check_submit([after]))
+    elif fate < 0.8:
+        queue.restart()
+    else:
+        queue.tick(chance.choice((1, MINUTE_MS, 6 * MINUTE_MS)))
+
+
+@pytest.mark.parametrize("seed", range(6))
+def test_whatever_happens_to_some_each_goes_when_the_model_says(monkeypatch, seed):
+    chance = Random(seed)
+    settings = ClusterSettings(kept_succeeded=(5, 1_000)[seed % 2], retention_succeeded_ms=25 * MINUTE_MS)
+    monkeypatch.setattr(cluster_settings, "DEFAULTS", settings)
+    monkeypatch.setattr(counts, "LARGE", 1)
+    monkeypatch.setattr(pruning, "PRUNE_BUDGET", (3, 7, 1_024)[seed % 3])
+    monkeypatch.setattr(id_ranges, "LONGEST", chance.choice((4, 32)))
+    in_runs = set()
+    with closing(ModelDriver()) as queue:
+        for step in range(150):
+            anything(queue, chance, step)
+            rows = dict(queue.connection.execute("SELECT id, prune_ms FROM jobs"))
+            assert rows.keys() == queue.model.jobs.keys()
+            for number, job in queue.model.jobs.items():
+                if rows[number] != job.prune_ms:
+                    assert queue.get(ids.to_text(number))["prune_ms"] == job.prune_ms
+                    in_runs.add(number)
+        left = "SELECT (SELECT count(*) FROM tags), (SELECT total(kept) FROM batches)"
+        labelled = queue.connection.execute("SELECT count(tags), count(batch) FROM jobs").fetchone()
+        assert queue.connection.execute(left).fetchone() == labelled
+    assert len(in_runs - rows.keys()) > 20

@@ -1,0 +1,38 @@
+"""How a cluster begins: with which version of the machine, and with ids that no other cluster's jobs have."""
+
+from itertools import pairwise
+from pathlib import Path
+
+import pytest
+
+from glassraft import JobQueue
+from glassraft.errors import GlassraftError
+from glassraft.jobqueue import ids
+from glassraft.jobqueue.machine.initial_state import FIRST_ENTRIES, first_entry, first_version, new_cluster_id
+from glassraft.jobqueue.machine.versions import SECOND, VERSION
+
+
+def test_no_two_clusters_give_one_id() -> None:
+    clusters = [new_cluster_id(seed=str(number)) for number in range(1_000)]
+    first = sorted(map(first_entry, clusters))
+    assert min(after - before for before, after in pairwise(first)) > 100_000_000
+    assert {len(ids.to_text(ids.number(entry, 0))) for entry in first} == {14}
+    assert first[-1] + FIRST_ENTRIES <= ids.MAX_INDEX + 1
+
+
+def test_the_name_of_a_cluster_may_come_again() -> None:
+    assert first_entry(new_cluster_id("orders")) != first_entry(new_cluster_id("orders"))
+
+
+@pytest.mark.parametrize("released", ["0123456789abcdef0123456789abcdef", "embedded"])
+def test_a_released_cluster_s_queue_begins_as_it_did(released: str) -> None:
+    assert (first_version(released), first_entry(released)) == (SECOND, 0)
+    assert first_version(new_cluster_id()) == VERSION
+
+
+def test_a_queue_made_anew_does_not_know_the_old_one_s_jobs(tmp_path: Path) -> None:
+    with JobQueue.embedded(tmp_path / "old.db") as old, JobQueue.embedded(tmp_path / "new.db") as new:
+        stored, job = old.submit("pay", 1).id, new.submit("pay", 2).id
+        assert stored != job
+        with pytest.raises(GlassraftError, match=f"there is no job {stored}"):
+            new.get(stored)

@@ -1,0 +1,481 @@
+"""Whatever is done to the machine, it says what the model in plain dicts says (Hypothesis).
+
+model_driver.py compares each answer; here is what can be done, and what the tables must hold then.
+"""
+
+import json
+from typing import Any
+from unittest.mock import patch
+
+import hypothesis.strategies as st
+from hypothesis import settings
+from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
+
+from glassraft.jobqueue import ids
+from glassraft.jobqueue.canonical import canonical
+from glassraft.jobqueue.commands import cluster_settings, commands, schedule_options
+from glassraft.jobqueue.commands.cluster_settings import ClusterSettings
+from glassraft.jobqueue.commands.filters import STATES_OF
+from glassraft.jobqueue.machine import schedules
+from glassraft.jobqueue.machine import timers as due
+from glassraft.jobqueue.machine.jobs import attempts, bulk, counts, history
+from glassraft.jobqueue.machine.retention import pruning
+from glassraft.jobqueue.machine.workflows import batches, dependencies
+from glassraft.jobqueue.states import RUNNING
+from glassraft.simulation.queue_model import timers as sweeping
+from tests.jobqueue.machine.model_driver import ModelDriver
+from tests.support.queue_driver import START_MS
+
+QUEUES = ["default", "a", "b"]
+SCHEDULES = ["hourly", "nightly"]
+BATCHES = ["a", "b", "c", "d"]
+
+deadlines = st.one_of(
+    st.just({}),
+    st.sampled_from([0, 500, 5_000, 60_000]).map(lambda ms: {"start_within_ms": ms}),
+    st.sampled_from([0, 700, 9_000]).map(lambda ms: {"deadline_ms": START_MS + ms}),
+)
+keys = st.one_of(
+    st.just({}),
+    st.fixed_dictionaries(
+        {"key": st.sampled_from(["k", "l"])},
+        optional={
+            "unique_for_ms": st.sampled_from([0, 4_000, 700_000]),
+            "on_conflict": st.sampled_from(["return", "replace", "replace", "refuse"]),
+        },
+    ),
+)
+changes = st.lists(
+    st.one_of(
+        st.sampled_from(QUEUES).map(lambda queue: {"queue": queue}),
+        st.sampled_from([0, 1_000]).map(lambda ms: {"delay_ms": ms, "priority": ms}),
+        st.sampled_from([0, 2_000]).map(lambda ms: {"at_ms": START_MS + ms, "args": ["y" * 30]}),
+        st.just({"kwargs": {}, "args": []}),
+    ),
+    min_size=1,
+    max_size=3,
+)
+plain_jobs = st.fixed_dictionaries(
+    {"task": st.just("t")},
+    optional={
+        "queue": st.sampled_from(QUEUES),
+        "priority": st.integers(-2, 2),
+        "partition": st.sampled_from(["", "ada", "bob", "eve"]),
+        "delay_ms": st.sampled_from([0, 1, 1_000, 40_000]),
+        "timeout_ms": st.sampled_from([1_000, 20_000]),
+        "lease_ms": st.sampled_from([1_000, 15_000]),
+        "args": st.sampled_from([["x" * 20], ["x" * 45], [1]]),
+        "retention_ms": st.just(600_000),
+        "max_attempts": st.integers(1, 3),
+        "backoff": st.sampled_from(
+            [
+                {},
+                {"base_ms": 0},
+                {"base_ms": 500, "factor": 2_000, "cap_ms": 1_500},
+                {"delays_ms": [700, 0]},
+            ]
+        ),
+    },
+)
+jobs = st.builds(lambda job, *more: job | more[0] | more[1], plain_jobs, deadlines, keys)
+labels = st.fixed_dictionaries(
+    {},
+    optional={
+        "tags": st.lists(st.sampled_from(["red", "blue"]), min_size=1, max_size=2, unique=True),
+        "on_dead": st.sampled_from(
+            ["alert", {"task": "alert", "args": [7], "queue": "a", "delay_ms": 1_000}]
+        ),
+    },
+)
+labelled_jobs = st.builds(lambda job, more: job | more, plain_jobs, labels)
+filters = st.fixed_dictionaries(
+    {},
+    optional={
+        "queue": st.sampled_from(QUEUES),
+        "task": st.sampled_from(["t", "alert"]),
+        "tag": st.sampled_from(["red", "blue"]),
+        "batch": st.sampled_from(BATCHES),
+        "partition": st.sampled_from(["ada", "bob"]),
+        "before_ms": st.sampled_from([START_MS + 1, START_MS + 5_000]),
+    },
+)
+scheduled_jobs = st.builds(lambda job, key: job | key, plain_jobs, keys)
+partition_rates = st.sampled_from([None, [1, 1_000], [3, 900]])
+leases = st.sampled_from([1_000, 5_000, 30_000])
+times = st.sampled_from([-2_000, 0, 1, 500, 1_000, 5_000, 30_000, 1_800_000])
+sessions = st.sampled_from(["", "aaaa", "bbbb"])
+
+
+SMALL: list[tuple[Any, str, Any]] = [
+    (due, "DUE_BUDGET", 3),
+    (attempts, "MAX_NEVER_STARTED", 3),
+    (attempts, "MAX_RELEASES", 4),
+    (attempts, "MAX_TAKEN_BYTES", 50),
+    (history, "HISTORY_KEPT", 8),
+    (dependencies, "RELINKED_AT_ONCE", 4),
+    (
+        cluster_settings,
+        "DEFAULTS",
+        ClusterSettings(
+            cancel_grace_ms=6_000,
+            unknown_task_for_ms=3_000,
+            retention_succeeded_ms=5_000,
+            retention_dead_ms=40_000,
+            retention_cancelled_ms=30_000,
+            kept_succeeded=3,
+            kept_dead=3,
+            kept_cancelled=3,
+        ),
+    ),
+    (pruning, "LEAST_RETENTION_MS", 1_000),
+    (sweeping, "LEAST_RETENTION_MS", 1_000),
+    (pruning, "PRUNE_BUDGET", 2),
+    (pruning, "PRUNE_EVERY", 2),
+    (counts, "LARGE", 1),
+    (schedules, "HISTORY_KEPT", 3),
+    (batches, "RETENTION_MS", 3_000),
+    (bulk, "RETENTION_MS", 2_000),
+    (bulk, "CHANGED_AT_ONCE", 2),
+    (bulk, "LOOKED_AT_ONCE", 5),
+    (bulk, "ROWS_PER_CHANGE", 2),
+]
+"""Bounds and settings that a short test reaches."""
+
+
+class QueueAgainstModel(RuleBasedStateMachine):
+    def __init__(self) -> None:
+        super().__init__()
+        self.patches = [patch.object(*each) for each in SMALL]
+        for each in self.patches:
+            each.start()
+        self.queue = ModelDriver()
+        self.model = self.queue.model
+        self.leased: list[tuple[str, int]] = []
+        self.numbers: dict[str, int] = {}
+        self.lows: dict[str, int] = {}
+        self.expired = 0
+
+    def teardown(self) -> None:
+        self.queue.close()
+        for each in self.patches:
+            each.stop()
+
+    @property
+    def now_ms(self) -> int:
+        return self.queue.now_ms
+
+    @property
+    def known(self) -> list[str]:
+        """The jobs that there are."""
+        return [ids.to_text(number) for number in sorted(self.model.jobs)]
+
+    def under_session(self, op: str, arguments: str, session: str, again: bool, forget: int) -> Any:
+        """Runs a command with the session's next number, or its last once more."""
+        if not session:
+            return self.queue.command(op, arguments)
+        session = f"{session}{self.expired:028x}"
+        number = self.numbers.get(session, 0) + (not again or session not in self.numbers)
+        self.numbers[session] = number
+        low = min(number, max(self.lows.get(session, 1), number - 3 + forget))
+        self.lows[session] = low
+        outcome = self.queue.command(op, arguments, session, number, low)
+        self.expired += outcome.refusal is not None and outcome.refusal.code_name == "session_expired"
+        return outcome
+
+    @rule(
+        data=st.data(),
+        items=st.lists(st.one_of(jobs, labelled_jobs), min_size=1, max_size=4),
+        session=sessions,
+        again=st.booleans(),
+        forget=st.integers(0, 3),
+    )
+    def submit(
+        self, data: st.DataObject, items: list[dict[str, Any]], session: str, again: bool, forget: int
+    ) -> None:
+        """Jobs come after those that there are, batches, and earlier ones of their command."""
+        there = [*self.known, *map(ids.to_text, sorted(self.model.batches))]
+        is_open = [batch.name for batch in self.model.batches.values() if batch.is_open]
+        for position, item in enumerate(items):
+            if earlier := [*there, *range(position)]:
+                after = data.draw(st.lists(st.sampled_from(earlier), max_size=3))
+                on_dependency = data.draw(st.sampled_from(["cancel", "cancel", "run"]))
+                items[position] = {**item, "after": after, "on_dependency": on_dependency}
+            name = (
+                data.draw(st.sampled_from([None, None, *BATCHES[:1], *is_open, *is_open]))
+                if is_open
+                else None
+            )
+            items[position] |= {} if name is None else {"batch": name}
+        self.under_session("Submit", commands.check_submit(items), session, again, forget)
+
+    @rule(
+        queues=st.lists(st.sampled_from(QUEUES), min_size=1, unique=True),
+        count=st.integers(1, 4),
+        lease_ms=leases,
+        session=sessions,
+        again=st.booleans(),
+    )
+    def take(self, queues: list[str], count: int, lease_ms: int, session: str, again: bool) -> None:
+        arguments = commands.check_take("w", queues, count, lease_ms)
+        outcome = self.under_session("Take", arguments, session, again, 0)
+        self.leased += [(id, token) for id, token in (outcome.answer or {}).get("jobs", ())]
+
+    @precondition(lambda self: self.leased)
+    @rule(data=st.data(), lease_ms=leases)
+    def extend(self, data: st.DataObject, lease_ms: int) -> None:
+        picked = data.draw(st.lists(st.sampled_from(self.leased), min_size=1, max_size=3))
+        self.queue.command("Extend", commands.check_extend("w", [list(each) for each in picked], lease_ms))
+
+    @precondition(lambda self: self.leased)
+    @rule(
+        data=st.data(),
+        how=st.sampled_from(["complete", "fail", "release"]),
+        delay_ms=st.sampled_from([0, 0, 1_000]),
+        retry=st.booleans(),
+        unknown=st.booleans(),
+    )
+    def end(self, data: st.DataObject, how: str, delay_ms: int, retry: bool, unknown: bool) -> None:
+        picked = data.draw(st.lists(st.sampled_from(self.leased), min_size=1, max_size=3))
+        picked = [(id, token + data.draw(st.sampled_from([0, 0, 0, 0, -1, 1_000]))) for id, token in picked]
+        if how == "complete":
+            next_jobs = st.one_of(st.none(), keys)
+            handed_on = [
+                [] if (key := data.draw(next_jobs)) is None else [[{"task": "t", "after": [id], **key}]]
+                for id, _ in picked
+            ]
+            items = [[id, token, token, *on] for (id, token), on in zip(picked, handed_on, strict=True)]
+            self.queue.command("Complete", commands.check_complete(items))
+        elif how == "fail":
+            failed = [[id, token, "error", "traceback", retry] for id, token in picked]
+            self.queue.command("Fail", commands.check_fail(failed))
+        else:
+            released = [[id, token, delay_ms, "", unknown] for id, token in picked]
+            self.queue.command("Release", commands.check_release(released))
+
+    @precondition(lambda self: self.model.jobs)
+    @rule(
+        data=st.data(),
+        op=st.sampled_from(["Cancel", "Cancel", "Retry", "Purge"]),
+        wanted=st.one_of(st.none(), st.none(), filters),
+        attempts=st.sampled_from([None, 1, 2]),
+        dependents=st.booleans(),
+    )
+    def by_hand(
+        self,
+        data: st.DataObject,
+        op: str,
+        wanted: dict[str, Any] | None,
+        attempts: int | None,
+        dependents: bool,
+    ) -> None:
+        """Some jobs, or all that a filter means."""
+        picked: Any = wanted
+        if wanted is None:
+            picked = data.draw(st.lists(st.sampled_from(self.known), min_size=1, max_size=3))
+        elif state := data.draw(st.sampled_from([*STATES_OF[op], None] if wanted else STATES_OF[op])):
+            picked = {**wanted, "state": state}
+        if op == "Retry":
+            self.queue.command(op, commands.check_retry(picked, attempts, dependents))
+        else:
+            check = commands.check_cancel if op == "Cancel" else commands.check_purge
+            self.queue.command(op, check(picked))
+
+    @precondition(lambda self: self.model.jobs)
+    @rule(data=st.data(), changes=changes)
+    def update(self, data: st.DataObject, changes: list[dict[str, Any]]) -> None:
+        items = [{"job": data.draw(st.sampled_from(self.known)), **each} for each in changes]
+        self.queue.command("Update", commands.check_update(items))
+
+    @rule(name=st.sampled_from(BATCHES), how=st.sampled_from(["open", "open", "close"]))
+    def batch(self, name: str, how: str) -> None:
+        self.queue.command(f"{how.capitalize()}Batch", getattr(commands, f"check_{how}_batch")(name))
+
+    @rule(
+        queue=st.sampled_from(QUEUES),
+        settings=st.fixed_dictionaries(
+            {},
+            optional={
+                "fair": st.booleans(),
+                "paused": st.sampled_from([False, False, True]),
+                "max_running": st.sampled_from([None, 1, 2]),
+                "rate": st.sampled_from([None, [1, 1_000], [2, 700]]),
+                "partition_max_running": st.sampled_from([None, 1, 2]),
+                "partition_rate": partition_rates,
+                "partitions": st.dictionaries(
+                    st.sampled_from(["", "ada", "bob"]),
+                    st.one_of(
+                        st.none(),
+                        st.just({"max_running": None}),
+                        st.just({"max_running": 1, "rate": None}),
+                        st.just({"rate": [1, 2_000]}),
+                    ),
+                ),
+            },
+        ),
+    )
+    def set_queue(self, queue: str, settings: dict[str, Any]) -> None:
+        self.queue.command("SetQueue", commands.check_set_queue(queue, settings))
+
+    @initialize(queues=st.sets(st.sampled_from(QUEUES)))
+    def make_fair(self, queues: set[str]) -> None:
+        """From the beginning, so that all turns are known."""
+        for queue in sorted(queues):
+            self.set_queue(queue, {"fair": True})
+
+    @rule(queue=st.sampled_from(QUEUES))
+    def drop_queue(self, queue: str) -> None:
+        self.queue.command("DropQueue", commands.check_drop_queue(queue))
+
+    @rule(grace_ms=st.sampled_from([None, 1_000]))
+    def set_cluster(self, grace_ms: int | None) -> None:
+        settings = {"cancel_grace_ms": grace_ms}
+        self.queue.command("SetCluster", cluster_settings.check_set_cluster(settings))
+
+    @rule(
+        name=st.sampled_from(SCHEDULES),
+        schedule=st.fixed_dictionaries(
+            {"job": scheduled_jobs},
+            optional={"overlap": st.sampled_from(["skip", "allow", "cancel"])},
+        ),
+        times=st.sampled_from([{"every_ms": 1_000}, {"every_ms": 9_000}, {"cron": "* * * * *"}]),
+        due_ms=st.sampled_from([0, 1_000]),
+    )
+    def set_schedule(self, name: str, schedule: dict[str, Any], times: dict[str, Any], due_ms: int) -> None:
+        checked = json.loads(schedule_options.check_set_schedule(name, {**schedule, **times}))
+        self.queue.command("SetSchedule", canonical({**checked, "due_ms": self.now_ms + due_ms}))
+
+    @rule(name=st.sampled_from(SCHEDULES), how=st.sampled_from(["Drop", "Run", "Run", "Run"]))
+    def schedule_by_hand(self, name: str, how: str) -> None:
+        self.queue.command(f"{how}Schedule", schedule_options.check_named(name))
+
+    @precondition(lambda self: self.model.schedules)
+    @rule(data=st.data(), stale=st.sampled_from([0, 0, 0, 1]), skip=st.sampled_from([False, False, True]))
+    def fire_schedule(self, data: st.DataObject, stale: int, skip: bool) -> None:
+        name = data.draw(st.sampled_from(sorted(self.model.schedules)))
+        schedule = self.model.schedules[name]
+        old = data.draw(st.sampled_from([0, 0, 0, 1]))
+        meant = (name, schedule.version - old, schedule.due_ms - stale)
+        for_ms = None if skip else schedule.due_ms
+        self.queue.command("FireSchedule", schedule_options.fire(*meant, schedule.due_ms + 1_000, for_ms))
+
+    @rule(ms=times)
+    def tick(self, ms: int) -> None:
+        self.queue.tick(ms)
+
+    @rule(ms=times)
+    def pass_time(self, ms: int) -> None:
+        self.queue.pass_time(ms)
+
+    @rule(ms=times)
+    def new_leader(self, ms: int) -> None:
+        self.queue.new_leader(ms)
+
+    @rule()
+    def restart(self) -> None:
+        self.queue.restart()
+
+    def rows(self, query: str) -> list[Any]:
+        return self.queue.connection.execute(query).fetchall()
+
+    @invariant()
+    def times_agree(self) -> None:
+        machine, model = self.queue.machine, self.model
+        assert (machine.now_ms, machine.lease_now_ms) == (model.now_ms, model.lease_now_ms)
+        assert machine.next_due_ms() == self.queue.next_due_ms()
+
+    @invariant()
+    def jobs_agree(self) -> None:
+        shown = self.rows(
+            "SELECT id, state, token, attempt, failures, never_started, releases, at_ms, lease_until_ms, tags"
+            " FROM jobs"
+        )
+        assert {row[0]: (*row[1:-1], tuple(json.loads(row[-1] or "[]"))) for row in shown} == {
+            number: (
+                *(
+                    job.state,
+                    job.token,
+                    job.attempt,
+                    job.failures,
+                    job.never_started,
+                    job.releases,
+                    job.at_ms,
+                ),
+                *(job.lease_until_ms if job.state == RUNNING else None, job.tags),
+            )
+            for number, job in self.model.jobs.items()
+        }
+        states = [job.state for job in self.model.jobs.values()]
+        counted = self.queue.machine.counts()
+        assert counted == {state: states.count(state) for state in counted}
+        tagged = {(tag, number) for number, job in self.model.jobs.items() for tag in job.tags}
+        assert set(self.rows("SELECT tag, id FROM tags")) == tagged
+
+    @invariant()
+    def histories_agree(self) -> None:
+        for number, job in self.model.jobs.items():
+            shown = self.queue.get(ids.to_text(number))["history"]
+            assert [(row["token"], row["to"]) for row in shown] == [move[1:] for move in job.history]
+
+    @invariant()
+    def keys_agree(self) -> None:
+        held = self.rows("SELECT queue, key, job, free_ms FROM keys")
+        assert {(queue, key): (job, free_ms) for queue, key, job, free_ms in held} == self.model.keys
+
+    @invariant()
+    def links_agree(self) -> None:
+        model = self.model
+        links = {row[:2]: row[2:] for row in self.rows("SELECT after, job, status, held FROM dependencies")}
+        gone = {link for link in links if link[1] not in model.jobs}
+        assert gone == {link for link in model.held if link[1] not in model.jobs}
+        assert {link: of for link, of in links.items() if link not in gone} == {
+            (earlier, number): (status, int((earlier, number) in model.held))
+            for number, job in model.jobs.items()
+            for earlier, status in job.after.items()
+        }
+
+    @invariant()
+    def schedules_agree(self) -> None:
+        schedules = self.model.schedules
+        found = self.rows("SELECT name, version, due_ms, last_job FROM schedules")
+        assert {name: tuple(row) for name, *row in found} == {
+            name: (each.version, each.due_ms, each.last) for name, each in schedules.items()
+        }
+        first_ms = min((each.due_ms for each in schedules.values()), default=None)
+        assert self.queue.machine.next_firing_ms() == first_ms
+        firings: dict[str, list[Any]] = {name: [] for name in schedules}
+        for name, *row in self.rows("SELECT schedule, ms, due_ms, event FROM firings ORDER BY schedule, n"):
+            firings[name].append(tuple(row))
+        assert firings == {name: each.history for name, each in schedules.items()}
+
+    @invariant()
+    def batches_agree(self) -> None:
+        model = self.model
+        found = {ids.from_text(each["id"]): each for each in self.queue.reader.batches()["batches"]}
+        assert found.keys() == model.batches.keys()
+        for number, each in found.items():
+            states = model.states(number)
+            assert {state: n for state, n in each["counts"].items() if n} == {
+                state: states.count(state) for state in set(states)
+            }
+            is_over, finished_ms = model.is_over(number), model.batches[number].finished_ms
+            assert (each["is_finished"], each.get("finished_ms")) == (is_over, finished_ms)
+
+    @invariant()
+    def operations_agree(self) -> None:
+        rows = self.rows("SELECT id, changed, refused, finished_ms IS NOT NULL FROM bulk")
+        assert {number: tuple(row) for number, *row in rows} == {
+            number: (each.changed, each.refused, each.is_done) for number, each in self.model.bulk.items()
+        }
+
+    @invariant()
+    def what_is_due_is_what_is_scheduled(self) -> None:
+        scheduled = self.rows("SELECT at_ms, id FROM jobs WHERE state = 'scheduled'")
+        assert sorted(self.rows("SELECT at_ms, id FROM due WHERE kind = 2")) == sorted(scheduled)
+        watched = [job.number for job in self.model.jobs.values() if job.watched_ms is not None]
+        assert sorted(number for (number,) in self.rows("SELECT id FROM due WHERE kind = 1")) == sorted(
+            watched
+        )
+
+
+TestQueueAgainstModel = QueueAgainstModel.TestCase
+TestQueueAgainstModel.settings = settings(max_examples=120, stateful_step_count=40, deadline=None)

@@ -1,0 +1,424 @@
+"""Partitions of a queue: limits that hold exactly, turns, what a Take costs, and what is remembered."""
+
+from collections import Counter
+from collections.abc import Callable
+from typing import Any
+
+import hypothesis.strategies as st
+import pytest
+from hypothesis import given, settings
+
+from glassraft.errors import BadArgument
+from glassraft.jobqueue.commands import commands
+from glassraft.jobqueue.machine.dispatch import partition_cache, partition_settings, partitions
+from tests.support.queue_driver import QueueDriver, new_queue
+
+
+def submit(queue: QueueDriver, partition: str, count: int = 1, **options: Any) -> list[str]:
+    return queue.submit_many([{"task": "t", "partition": partition, **options}] * count)
+
+
+def served(queue: QueueDriver, count: int, **options: Any) -> list[str]:
+    """Whose jobs the next Take gets, in its order."""
+    return [queue.get(job).get("partition", "") for job, _ in queue.take(count=count, **options)]
+
+
+def running(queue: QueueDriver) -> Counter[str]:
+    rows = queue.connection.execute("SELECT coalesce(partition, '') FROM jobs WHERE state = 'running'")
+    return Counter(row[0] for row in rows)
+
+
+def remembered(queue: QueueDriver) -> int:
+    return int(queue.connection.execute("SELECT count(*) FROM partitions").fetchone()[0])
+
+
+# Limits
+
+
+def test_a_partition_s_limit_has_exceptions_by_name(queue: QueueDriver) -> None:
+    queue.set_queue(
+        partition_max_running=1, partitions={"ada": {"max_running": 3}, "eve": {"max_running": None}}
+    )
+    for partition in ("ada", "bob", "eve", ""):
+        submit(queue, partition, 5)
+    assert Counter(served(queue, 100)) == {"ada": 3, "bob": 1, "eve": 5, "": 1}
+    queue.set_queue(partitions={"ada": None, "eve": None})
+    assert served(queue, 100) == []
+    queue.set_queue(partition_max_running=4)
+    assert Counter(served(queue, 100)) == {"ada": 1, "bob": 3, "": 3}
+
+
+def test_the_queue_s_own_limits_hold_beside_those_of_partitions(queue: QueueDriver) -> None:
+    queue.set_queue(max_running=3, partition_max_running=2)
+    submit(queue, "ada", 5)
+    submit(queue, "bob", 5)
+    assert served(queue, 100) == ["ada", "ada", "bob"]
+
+
+def test_no_partition_is_a_partition_like_the_others(queue: QueueDriver) -> None:
+    """Also the jobs that were there before the queue told partitions apart."""
+    queue.submit_many([{"task": "t"}] * 4)
+    queue.take_one()
+    queue.set_queue(partition_max_running=2)
+    assert len(queue.take(count=9)) == 1
+    queue.set_queue(partition_max_running=None)
+    assert len(queue.take(count=9)) == 2
+    assert remembered(queue) == 0
+
+
+def test_a_partition_s_rate_is_a_bucket_of_its_own(queue: QueueDriver) -> None:
+    queue.set_queue(partition_rate=[2, 1_000], partitions={"eve": {"rate": [1, 60_000]}})
+    for partition in ("ada", "eve"):
+        submit(queue, partition, 5)
+    assert Counter(served(queue, 100)) == {"ada": 2, "eve": 1}
+    assert queue.machine.next_due_ms() == queue.now_ms + 500
+    queue.pass_time(499)
+    assert served(queue, 100) == []
+    queue.pass_time(1)
+    assert queue.machine.wants_tick(queue.now_ms)
+    queue.tick()
+    assert queue.machine.ready_count(["default"]) == 1
+    queue.restart()
+    assert served(queue, 100) == ["ada"]
+
+
+def test_who_waits_is_woken_for_what_partitions_allow(queue: QueueDriver) -> None:
+    queue.set_queue(partition_max_running=2)
+    submit(queue, "ada", 50)
+    assert queue.machine.ready_count(["default"]) == 2
+    job, token = queue.take(count=2)[0]
+    assert queue.machine.ready_count(["default"]) == 0
+    queue.complete(job, token)
+    assert queue.machine.ready_count(["default"]) == 1
+
+
+steps = st.lists(
+    st.tuples(
+        st.sampled_from(["take", "take", "take", "complete", "fail", "cancel", "time", "leader"]),
+        st.integers(1, 8),
+    ),
+    max_size=40,
+)
+
+
+@settings(max_examples=60, deadline=None)
+@given(fair=st.booleans(), most=st.integers(1, 3), ada=st.integers(1, 5), steps=steps)
+def test_limits_are_never_exceeded_by_valid_tokens(
+    fair: bool, most: int, ada: int, steps: list[tuple[str, int]]
+) -> None:
+    with new_queue() as queue:
+        limits = {"ada": {"max_running": ada}}
+        queue.set_queue(fair=fair, max_running=6, partition_max_running=most, partitions=limits)
+        queue.submit_many([{"task": "t", "partition": name} for name in ["ada", "bob", "eve", ""] * 12])
+        leased: list[tuple[str, int]] = []
+        for what, n in steps:
+            if what == "take":
+                leased += [(job, token) for job, token in queue.take(count=n, lease_ms=n * 1_000)]
+            elif what == "time":
+                queue.tick(n * 700)
+            elif what == "leader":
+                queue.new_leader(n * 700)
+            elif leased:
+                job, token = leased.pop(n % len(leased))
+                acts: dict[str, Callable[[], Any]] = {
+                    "complete": lambda: queue.complete(job, token),  # noqa: B023
+                    "fail": lambda: queue.fail(job, token),  # noqa: B023
+                    "cancel": lambda: queue.cancel(job),  # noqa: B023
+                }
+                acts[what]()
+            now = running(queue)
+            assert now.total() <= 6
+            assert all(count <= (ada if name == "ada" else most) for name, count in now.items())
+
+
+def test_changed_limits_hold_at_once_and_open_partitions_in_steps(
+    queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(partitions, "SWEPT_AT_ONCE", 2)
+    names = [f"p{n}" for n in range(9)]
+    queue.submit_many([{"task": "t", "partition": name} for name in names] * 4)
+    queue.set_queue(partition_max_running=1)
+    assert Counter(served(queue, 100)) == dict.fromkeys(names, 1)
+    queue.settle()
+    queue.set_queue(partition_max_running=2)
+    assert len(queue.take(count=100)) == 4  # two that SetQueue looked at, and two more
+    assert queue.machine.wants_tick(queue.now_ms)
+    queue.restart()
+    queue.settle()
+    assert len(queue.take(count=100)) == 5
+    assert not queue.machine.wants_tick(queue.now_ms)
+    assert queue.take(count=100) == []
+
+
+def test_exceptions_are_bounded(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(partition_settings, "MAX_EXCEPTIONS", 2)
+    one = {"max_running": 1}
+    queue.set_queue(partitions={"a": one, "b": one})
+    outcome = queue.command("SetQueue", commands.check_set_queue("default", {"partitions": {"c": one}}))
+    assert outcome.refusal is not None
+    assert outcome.refusal.code_name == "full"
+    queue.set_queue(partitions={"a": None, "c": one})
+    found = queue.reader.queue("default")
+    assert found is not None
+    assert found["exceptions"] == {"b": one, "c": one}
+
+
+@pytest.mark.parametrize(
+    "wrong",
+    [
+        *({"fair": 1}, {"partition_max_running": 0}, {"partition_rate": 5}, {"partitions": []}),
+        *({"partitions": {"a": {}}}, {"partitions": {"a": {"colour": 1}}}, {"partitions": {"a\n": None}}),
+    ],
+)
+def test_wrong_settings_of_partitions_are_refused(wrong: Any) -> None:
+    with pytest.raises(BadArgument):
+        commands.check_set_queue("q", wrong)
+
+
+# Turns
+
+
+def test_one_customer_s_jobs_never_hold_up_another_s_one(queue: QueueDriver) -> None:
+    queue.set_queue(fair=True)
+    submit(queue, "big", 1_000, priority=1_000)
+    assert served(queue, 3) == ["big"] * 3
+    submit(queue, "small", priority=-1_000)
+    assert served(queue, 3) == ["small", "big", "big"]
+
+
+def test_takes_go_round_the_partitions_the_one_served_longest_ago_first(queue: QueueDriver) -> None:
+    queue.set_queue(fair=True)
+    for partition in ("c", "a", "b"):
+        submit(queue, partition, 4)
+    assert served(queue, 4) == ["c", "a", "b", "c"]
+    assert served(queue, 1) == ["a"]
+    queue.restart()
+    assert served(queue, 3) == ["b", "c", "a"]
+
+
+def test_within_a_partition_priority_counts(queue: QueueDriver) -> None:
+    queue.set_queue(fair=True)
+    low, high = submit(queue, "a")[0], submit(queue, "a", priority=5)[0]
+    other = submit(queue, "b")[0]
+    assert [job for job, _ in queue.take(count=3)] == [high, other, low]
+
+
+def test_without_fairness_priority_counts_over_all_partitions(queue: QueueDriver) -> None:
+    queue.set_queue(partition_max_running=9)
+    first = queue.submit(priority=1)
+    second, last = submit(queue, "a", 2)
+    third = queue.submit()
+    queue.update(last, priority=-1)
+    assert [job for job, _ in queue.take(count=9)] == [first, second, third, last]
+
+
+def test_a_queue_that_limits_no_partitions_has_one_order(queue: QueueDriver) -> None:
+    jobs = [
+        queue.submit(partition=partition, priority=priority)
+        for partition, priority in (("a", 0), ("", 1), ("b", 1), ("a", 1), ("", 0))
+    ]
+    assert [job for job, _ in queue.take(count=9)] == [jobs[n] for n in (1, 2, 3, 0, 4)]
+
+
+def test_a_job_whose_deadline_has_passed_is_no_one_s_turn(queue: QueueDriver) -> None:
+    queue.set_queue(fair=True)
+    submit(queue, "a", start_within_ms=10)
+    submit(queue, "b", 2)
+    queue.pass_time(10)
+    assert served(queue, 9) == ["b", "b"]
+
+
+# What a Take costs
+
+
+def steps_of(queue: QueueDriver, count: int) -> tuple[list[list[Any]], int, int]:
+    """The next Take's jobs, the rows that it read, and the steps that SQLite took for it."""
+    taken = 0
+
+    def step() -> int:
+        nonlocal taken
+        taken += 1
+        return 0
+
+    queue.connection.set_progress_handler(step, 1)
+    outcome = queue.command("Take", commands.check_take("w", ["default"], count, 30_000))
+    queue.connection.set_progress_handler(None, 0)
+    assert outcome.answer is not None
+    return outcome.answer["jobs"], outcome.rows_read, taken
+
+
+@pytest.mark.thorough
+@pytest.mark.parametrize("fair", [False, True])
+def test_a_take_costs_what_it_grants_however_many_jobs_are_blocked(fair: bool) -> None:
+    """100,000 jobs of a partition at its limit come first: SQLite takes less than twice the steps for the others."""
+    costs = []
+    for blocked in (0, 100_000):
+        with new_queue() as queue:
+            queue.set_queue(fair=fair, partition_max_running=1, partitions={"small": {"max_running": None}})
+            submit(queue, "big", priority=1)
+            queue.take_one()
+            for _ in range(blocked // 1_000):
+                submit(queue, "big", 1_000, priority=1)
+            submit(queue, "small", 20)
+            jobs, rows_read, steps = steps_of(queue, 10)
+            assert len(jobs) == 10
+            assert rows_read <= 3 * 10 + 2
+            nothing, rows_read, _ = steps_of(queue, 10)
+            assert len(nothing) == 10
+            nothing, rows_read, _ = steps_of(queue, 10)
+            assert (nothing, rows_read) == ([], 0)
+            costs.append(steps)
+    assert costs[1] <= 2 * costs[0]
+
+
+def test_a_take_costs_what_it_grants_however_many_partitions_are_blocked(queue: QueueDriver) -> None:
+    queue.set_queue(partition_max_running=1)
+    names = [f"p{n}" for n in range(2_000)]
+    for start in range(0, 2_000, 500):
+        queue.submit_many([{"task": "t", "partition": name} for name in names[start : start + 500]] * 2)
+    for _ in range(2):
+        queue.take(count=1_000)
+    submit(queue, "last")
+    jobs, rows_read, _ = steps_of(queue, 100)
+    assert len(jobs) == 1
+    assert rows_read <= 5
+
+
+# What is remembered of partitions without jobs
+
+
+def finish_all(queue: QueueDriver) -> None:
+    while taken := queue.take(count=100):
+        for job, token in taken:
+            queue.complete(job, token)
+
+
+def test_a_full_bucket_needs_no_row(queue: QueueDriver) -> None:
+    queue.set_queue(partition_rate=[1, 1_000])
+    for n in range(5):
+        submit(queue, f"p{n}")
+    finish_all(queue)
+    assert remembered(queue) == 5
+    queue.tick(1_000)
+    submit(queue, "other")
+    finish_all(queue)
+    submit(queue, "other")
+    assert remembered(queue) == 1
+
+
+def test_a_partition_that_was_forgotten_is_not_always_first(
+    queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """It brings one job after each Take; the others get their turns all the same."""
+    monkeypatch.setattr(partitions, "IDLE_REMEMBERED", 0)
+    queue.set_queue(fair=True)
+    submit(queue, "patient", 3)
+    got = []
+    for n in range(8):
+        submit(queue, f"p{n % 2}")
+        job, token = queue.take_one()
+        queue.complete(job, token)
+        got.append(queue.get(job)["partition"])
+    assert got.count("patient") == 3
+    assert remembered(queue) <= 4
+
+
+def test_a_fair_queue_remembers_the_latest_turns(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(partitions, "IDLE_REMEMBERED", 3)
+    queue.set_queue(fair=True)
+    for n in range(20):
+        submit(queue, f"p{n}")
+        finish_all(queue)
+        queue.tick(1)
+    assert remembered(queue) == 3
+    for name in ("p19", "p18", "new"):
+        submit(queue, name)
+    assert served(queue, 3) == ["new", "p18", "p19"]
+
+
+def test_where_too_many_buckets_are_not_full_nothing_starts_until_one_is(
+    queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr(partition_cache, "MAX_BUCKETS", 3)
+    queue.set_queue(partition_rate=[1, 1_000])
+    for name in ("a", "b", "c"):
+        submit(queue, name)
+        finish_all(queue)
+        queue.tick(100)
+    submit(queue, "d")
+    assert queue.take() == []
+    assert queue.machine.next_due_ms() == queue.now_ms + 700
+    queue.restart()
+    queue.tick(700)
+    assert served(queue, 1) == ["d"]
+
+
+def test_a_node_that_began_anew_forgets_the_same_buckets_at_the_same_command(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """Else the others would look for the first full one too late."""
+    monkeypatch.setattr(partition_cache, "MAX_BUCKETS", 2)
+    digests = set()
+    for restarts in (False, True):
+        with new_queue() as queue:
+            queue.set_queue(partition_rate=[1, 1_000])
+            for name in ("a", "b"):
+                submit(queue, name)
+                finish_all(queue)
+            if restarts:
+                queue.restart()
+            queue.tick(1_000)
+            digests.add(queue.machine.digest)
+    assert len(digests) == 1
+
+
+# Dropping a queue
+
+
+def test_only_a_queue_without_jobs_is_dropped_and_the_refusal_names_what_is_there(queue: QueueDriver) -> None:
+    drop = commands.check_drop_queue("q")
+    queue.set_queue("q", fair=True, partitions={"ada": {"rate": [1, 1_000]}})
+    done = queue.submit(queue="q", partition="ada")
+    queue.submit(queue="q", delay_ms=9)
+    queue.complete(*queue.take_one(queues=["q"]))
+    refusal = queue.command("DropQueue", drop).refusal
+    assert refusal is not None
+    assert refusal.code_name == "not_empty"
+    assert "1 scheduled, 1 succeeded" in refusal.message
+    assert refusal.detail == {"queue": "q", "jobs": {"scheduled": 1, "succeeded": 1}}
+    queue.cancel(*(job["id"] for job in queue.reader.list(queue="q", state="scheduled")["jobs"]))
+    queue.purge(*(job["id"] for job in queue.reader.list(queue="q")["jobs"]))
+    assert queue.told("DropQueue", drop) == {}
+    assert queue.reader.queue("q") is None
+    assert "q" not in queue.reader.stats()["queues"]
+    assert remembered(queue) == 0
+    refusal = queue.command("DropQueue", drop).refusal
+    assert refusal is not None
+    assert refusal.code_name == "not_found"
+    assert queue.set_queue("q") == {
+        **{"paused": False, "max_running": None, "rate": None},
+        **{"fair": False, "partition_max_running": None, "partition_rate": None},
+    }
+    assert done
+
+
+def test_a_queue_is_shown_with_its_partitions(queue: QueueDriver) -> None:
+    queue.set_queue(fair=True, partition_rate=[5, 1_000], partitions={"ada": {"rate": None}})
+    submit(queue, "ada", 3)
+    queue.submit()
+    queue.take_one()
+    shown = queue.reader.queue("default")
+    assert shown == {
+        "queue": "default",
+        "jobs": {"ready": 3, "running": 1, "submitted": 4},
+        "settings": {"fair": True, "partition_rate": [5, 1_000]},
+        "exceptions": {"ada": {"rate": None}},
+        "partitions": [
+            {"partition": "", "ready": 1, "running": 0},
+            {"partition": "ada", "ready": 2, "running": 1},
+        ],
+        "next": "",
+    }
+    assert [job["partition"] for job in queue.reader.list(partition="ada", state="ready")["jobs"]] == [
+        "ada"
+    ] * 2

@@ -1,0 +1,180 @@
+"""Limits and fairness of partitions say what the model in plain dicts says, whatever is done (Hypothesis).
+
+test_model.py does everything to a queue, so partitions fill up there only now and then; here is nothing else.
+"""
+
+from typing import Any
+from unittest.mock import patch
+
+import hypothesis.strategies as st
+from hypothesis import settings
+from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, precondition, rule
+
+from glassraft.jobqueue import ids
+from glassraft.jobqueue.commands import commands
+from glassraft.jobqueue.machine.dispatch import matching
+from glassraft.jobqueue.machine.dispatch.matching import Knows
+from glassraft.jobqueue.states import READY
+from glassraft.simulation.queue_model.job import Job
+from tests.jobqueue.machine.model_driver import ModelDriver
+
+QUEUES = ["q", "r"]
+PARTITIONS = ["", "ada", "bob", "eve"]
+
+jobs = st.fixed_dictionaries(
+    {
+        "task": st.sampled_from([*"tttu"]),
+        "queue": st.sampled_from([*"qqqr"]),
+        "partition": st.sampled_from(PARTITIONS),
+    },
+    optional={"priority": st.integers(-1, 1), "start_within_ms": st.sampled_from([400, 3_000])},
+)
+rates = st.sampled_from([None, [1, 1_000], [2, 900]])
+limits = st.sampled_from([None, 1, 2])
+exceptions = st.one_of(
+    st.none(),
+    st.fixed_dictionaries({"max_running": limits}, optional={"rate": rates}),
+    st.fixed_dictionaries({"rate": rates}),
+)
+passing = st.sampled_from([0, 0, 1, 400, 1_000])
+queue_settings = st.one_of(
+    st.fixed_dictionaries({"partition_max_running": limits}),
+    st.fixed_dictionaries({"partition_rate": rates}),
+    st.fixed_dictionaries(
+        {"partitions": st.dictionaries(st.sampled_from(PARTITIONS), exceptions, min_size=1)}
+    ),
+    st.fixed_dictionaries({"max_running": st.sampled_from([None, 3]), "paused": st.just(False)}),
+)
+
+
+class PartitionsAgainstModel(RuleBasedStateMachine):
+    def __init__(self) -> None:
+        super().__init__()
+        self.queue = ModelDriver()
+        self.model = self.queue.model
+        self.leased: list[tuple[str, int]] = []
+        self.patches = [patch.object(matching, "LOOKED_AT", 4), patch.object(matching, "WORTH_KEEPING", 2)]
+        for each in self.patches:
+            each.start()
+
+    def teardown(self) -> None:
+        self.queue.close()
+        for each in self.patches:
+            each.stop()
+
+    @initialize(fair=st.sets(st.sampled_from(QUEUES)), first=st.lists(queue_settings, min_size=2, max_size=3))
+    def begin(self, fair: set[str], first: list[dict[str, Any]]) -> None:
+        """Fair from the beginning: what was served before is nobody's turn."""
+        for queue in sorted(fair):
+            self.set_queue(queue, {"fair": True})
+        for each in first:
+            self.set_queue("q", each)
+
+    @rule(queue=st.sampled_from([*"qqr"]), changes=queue_settings)
+    def set_queue(self, queue: str, changes: dict[str, Any]) -> None:
+        self.queue.command("SetQueue", commands.check_set_queue(queue, changes))
+
+    @rule(items=st.lists(jobs, min_size=3, max_size=8))
+    def submit(self, items: list[dict[str, Any]]) -> None:
+        self.queue.command("Submit", commands.check_submit(items))
+
+    @rule(queues=st.sampled_from([["q"], ["q", "r"]]), count=st.integers(1, 6), ms=passing)
+    def take(self, queues: list[str], count: int, ms: int) -> None:
+        self.queue.pass_time(ms)
+        outcome = self.queue.command("Take", commands.check_take("w", queues, count, 30_000))
+        answer = outcome.answer["jobs"]
+        late = sum(map(self.model.is_too_late, self.ready(*QUEUES)))
+        assert outcome.rows_read <= 3 * len(answer) + 2 * len(queues) + late
+        self.leased += [(id, token) for id, token in answer]
+
+    def ready(self, *queues: str) -> list[Job]:
+        line = [job for job in self.model.jobs.values() if job.state == READY and job.queue in queues]
+        return sorted(line, key=lambda job: (-job.priority, job.number))
+
+    @rule(
+        queues=st.sampled_from([["q"], ["q", "r"]]),
+        count=st.integers(1, 6),
+        known=st.sampled_from(["u", "u", "t", "tu", ""]),
+    )
+    def take_what_is_known(self, queues: list[str], count: int, known: str) -> None:
+        """The leader finds jobs for a worker that knows some tasks, and the Take names them."""
+        self.queue.tick()
+        leader = self.queue.machine.matching
+        knows = Knows(frozenset(known), lambda queue: None)
+        while (
+            not (found := leader.find(queues, count, knows, (), 0, self.queue.machine.now_ms))
+            and leader.goes_on
+        ):
+            pass
+        if not found:
+            could_start = [job for queue in queues for job in self.startable(queue, known)]
+            assert not could_start
+            return
+        arguments = commands.check_take("w", queues, count, 30_000)
+        outcome = self.queue.command("Take", commands.with_chosen(arguments, found))
+        self.leased += [(id, token) for id, token in outcome.answer["jobs"]]
+        assert outcome.answer["jobs"]
+
+    def startable(self, queue: str, known: str = "tu") -> list[Job]:
+        """What a Take would get that asks for all."""
+        line = [job for job in self.ready(queue) if job.task in known and not self.model.is_too_late(job)]
+        limits, runs, now_ms = self.model.limits, self.model.running(queue), self.model.now_ms
+        most = min(len(line), limits.may_start(queue, runs.total(), now_ms))
+        return (
+            limits.next_jobs(queue, line, runs, most, now_ms, ())
+            if limits.tells_apart(queue)
+            else line[:most]
+        )
+
+    @precondition(lambda self: self.leased)
+    @rule(data=st.data(), how=st.sampled_from(["complete", "complete", "fail", "release"]), ms=passing)
+    def end(self, data: st.DataObject, how: str, ms: int) -> None:
+        self.queue.pass_time(ms)
+        id, token = data.draw(st.sampled_from(self.leased))
+        self.leased.remove((id, token))
+        getattr(self.queue, how)(id, token)
+
+    @precondition(lambda self: self.model.jobs)
+    @rule(data=st.data(), changes=st.sampled_from([{"priority": 2}, {"priority": -2}, {"queue": "r"}]))
+    def update(self, data: st.DataObject, changes: dict[str, Any]) -> None:
+        job = data.draw(st.sampled_from(sorted(self.model.jobs)))
+        self.queue.command("Update", commands.check_update([{"job": ids.to_text(job), **changes}]))
+
+    @rule(ms=st.sampled_from([1, 300, 500, 1_000, 40_000]))
+    def tick(self, ms: int) -> None:
+        self.queue.tick(ms)
+
+    @rule()
+    def restart(self) -> None:
+        self.queue.restart()
+
+    @invariant()
+    def they_agree(self) -> None:
+        assert self.queue.machine.next_due_ms() == self.queue.next_due_ms()
+        shown = dict(self.queue.connection.execute("SELECT id, state FROM jobs"))
+        assert shown == {number: job.state for number, job in self.model.jobs.items()}
+
+    @invariant()
+    def limits_are_never_exceeded_by_valid_tokens(self) -> None:
+        """Those that run under a lower limit than they began under are let run; no more begin."""
+        for queue, partition, running in self.queue.connection.execute(
+            "SELECT queue, partition, running FROM partitions"
+        ):
+            assert running == self.model.running(queue)[partition]
+
+    @invariant()
+    def a_row_counts_the_ready_jobs_of_its_partition_and_knows_the_best(self) -> None:
+        rows = self.queue.connection.execute("SELECT queue, partition, ready, job FROM partitions").fetchall()
+        for queue, partition, ready, best in rows:
+            line = [job.number for job in self.ready(queue) if job.partition == partition]
+            assert (ready, best) == (len(line), line[0] if line else None)
+
+    @invariant()
+    def what_could_start_is_known_to_who_wakes_workers(self) -> None:
+        for queue in QUEUES:
+            if self.queue.settled_ms == self.model.now_ms:
+                assert self.queue.machine.ready_count([queue]) == len(self.startable(queue))
+
+
+TestPartitionsAgainstModel = PartitionsAgainstModel.TestCase
+TestPartitionsAgainstModel.settings = settings(max_examples=60, stateful_step_count=30, deadline=None)

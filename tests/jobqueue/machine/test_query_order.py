@@ -1,0 +1,98 @@
+"""Every query of several rows has one order alone, so that no two nodes meet the rows in another one.
+
+The queries are found in the source, wherever they stand.
+"""
+
+import ast
+import re
+import sqlite3
+from collections.abc import Iterator
+from contextlib import closing
+from pathlib import Path
+
+import pytest
+
+from tests.support.queue_driver import empty_queue
+
+FOLDER = Path(__file__).parents[3] / "glassraft" / "jobqueue"
+
+ALONE = {"partitions": [{"open", "job"}]}
+"""A partition that is open has a ready job, which is no other's."""
+
+SORTED_BY_ITS_READER = "SELECT group_concat(id), min(is_plain) FROM (columns)"
+"""One row of another query's, in pruning.py: SQLite promises no order of these ids, and removal sorts them."""
+
+GOES_ON = " INDEXED BY"
+"""So ends a part of matching.py's queries, which the leader alone asks."""
+
+
+def text_of(node: ast.expr) -> str:
+    """A text as it stands there; what is put into it counts as a column."""
+    if isinstance(node, ast.JoinedStr):
+        return "".join(text_of(part) for part in node.values)
+    if isinstance(node, ast.Constant) and isinstance(node.value, str):
+        return node.value
+    return "columns"
+
+
+def queries() -> Iterator[tuple[str, str]]:
+    """Each query with where it stands."""
+    for path in sorted(FOLDER.rglob("*.py")):
+        tree = ast.parse(path.read_text(encoding="utf-8"))
+        parts = {
+            id(part) for each in ast.walk(tree) if isinstance(each, ast.JoinedStr) for part in each.values
+        }
+        for node in ast.walk(tree):
+            if isinstance(node, ast.Constant | ast.JoinedStr) and id(node) not in parts:
+                text = text_of(node)
+                if text.startswith("SELECT ") and not text.endswith(GOES_ON):
+                    yield f"{path.stem}:{node.lineno}", text
+
+
+QUERIES = dict(queries())
+
+
+@pytest.fixture(scope="module")
+def tables() -> Iterator[sqlite3.Connection]:
+    with closing(empty_queue()) as connection:
+        yield connection
+
+
+def columns(text: str) -> set[str]:
+    """The columns of an ORDER BY."""
+    return {part.split()[0].split(".")[-1] for part in text.split(",")}
+
+
+def keys_of(tables: sqlite3.Connection, table: str) -> list[set[str]]:
+    """The columns that tell a row of the table from every other: its primary key's, and those of a unique index."""
+    found = [{row[1] for row in tables.execute(f"PRAGMA table_info({table})") if row[5]}]
+    for _, index, is_unique, *_ in tables.execute(f"PRAGMA index_list({table})").fetchall():
+        if is_unique:
+            found.append({row[2] for row in tables.execute(f"PRAGMA index_info({index})")})
+    return found
+
+
+@pytest.mark.parametrize("where", QUERIES)
+def test_every_query_of_several_rows_has_one_order_alone(tables: sqlite3.Connection, where: str) -> None:
+    query = QUERIES[where]
+    groups = re.search(r"SELECT DISTINCT (\w+)|GROUP BY (\w+)", query)
+    is_one_row = re.match(r"SELECT 1 |SELECT (?:min|max|count|total)\([^)]*\)(?:, total\(\w+\))* FROM", query)
+    if (is_one_row and groups is None) or query == SORTED_BY_ITS_READER:
+        return
+    fixed = set(re.findall(r"(\w+) = (?:\?|1\b)", query))
+    ordered = re.search(r" ORDER BY (.*?)(?: LIMIT .*)?$", query)
+    told_by = fixed | (columns(ordered[1]) if ordered else set())
+    [table] = set(re.findall(r"\bFROM (\w+)", re.sub(r"\(SELECT .*?\)", "", query)))
+    keys = [{groups[1] or groups[2]}] if groups else keys_of(tables, table) + ALONE.get(table, [])
+    assert any(key <= told_by for key in keys), query
+
+
+def test_the_queries_are_found() -> None:
+    assert len(QUERIES) > 60
+    assert {where.partition(":")[0] for where in QUERIES} >= {
+        "store",
+        "timers",
+        "pruning",
+        "reader",
+        "sessions",
+    }

@@ -1,0 +1,110 @@
+"""What a server that is to join a cluster makes of the answers."""
+
+import threading
+from typing import Any
+
+import pytest
+
+from glassraft.config import Config, NodeAddress
+from glassraft.errors import ConfigError, GlassraftError
+from glassraft.node import join
+from glassraft.rpc.client_credentials import OPEN
+from glassraft.rpc.faults import Fault
+from glassraft.storage import node_files
+from glassraft.storage.identity import Identity
+from node import parse_arguments
+from tests.support.live_cluster import Ports
+
+CONTACT = ("127.0.0.1", 17901)
+
+
+def told(monkeypatch: pytest.MonkeyPatch, cluster: str, refusal: str = "") -> list[str]:
+    """What a server of the cluster "ours" tells, where the contact belongs to this one."""
+    lines: list[str] = []
+
+    def add_server(*_: Any) -> None:
+        if refusal:
+            raise Fault.named(refusal, "refused")
+
+    monkeypatch.setattr(join, "cluster_of", lambda *_: cluster)
+    monkeypatch.setattr(join, "add_server", add_server)
+    monkeypatch.setattr(join, "tell", lines.append)
+    monkeypatch.setattr(join.LeaderCalls, "learn_members", lambda calls: None)
+    before = set(threading.enumerate())
+    join.ask_to_be_added(NodeAddress(3, "127.0.0.1", 17903), "ours", CONTACT, OPEN)
+    for thread in set(threading.enumerate()) - before:
+        thread.join()
+    return lines
+
+
+def test_a_server_that_is_a_member_already_has_nothing_to_tell(monkeypatch: pytest.MonkeyPatch) -> None:
+    assert told(monkeypatch, "ours") == ["n3: it is a member of the cluster, and votes"]
+    assert told(monkeypatch, "ours", "already_member") == []
+    assert told(monkeypatch, "ours", "not_caught_up") == ["n3: it was not added: refused"]
+
+
+def test_why_a_server_waits_to_be_added_is_told_once(ports: Ports) -> None:
+    """It asks for an hour, and a certificate for another name is none for this one then, either."""
+    lines: list[str] = []
+    [port] = ports.take(1)
+    with pytest.raises(GlassraftError):
+        join.cluster_of(("127.0.0.1", port), 1.0, OPEN, lines.append)
+    assert lines == [f"it asks again to be added: 127.0.0.1:{port}: cannot connect: connection refused"]
+
+
+def address(config: Config, *words: str) -> NodeAddress:
+    """Where `node.py --id 3 --port 17903` with these words would serve."""
+    return join.address_for_join(config, parse_arguments(["--id", "3", "--port", "17903", *words]))
+
+
+@pytest.mark.parametrize(
+    ("contact", "host", "says"),
+    [
+        (
+            "192.0.2.1:7401",
+            [],
+            "n3 would serve at 127.0.0.1, where no other machine reaches it: say with --host",
+        ),
+        ("192.0.2.1:7401", ["--host", "localhost"], "n3 would serve at localhost, where no"),
+        ("127.0.0.1:7401", ["--host", "0.0.0.0"], "to which no other node can connect; write the address"),
+        ("127.0.0.1:7401", ["--host", "::"], "to which no other node can connect; write the address"),
+    ],
+)
+def test_a_server_does_not_join_where_the_others_cannot_reach_it(
+    config: Config, contact: str, host: list[str], says: str
+) -> None:
+    with pytest.raises(ConfigError, match=says):
+        address(config, "--join", contact, *host)
+
+
+def test_a_server_joins_on_loopback_a_cluster_that_is_there(config: Config) -> None:
+    assert address(config, "--join", "localhost:7401") == NodeAddress(3, "127.0.0.1", 17903)
+    assert address(config, "--join", "192.0.2.1:7401", "--host", "192.0.2.3").host == "192.0.2.3"
+
+
+def test_a_contact_that_cannot_be_is_told_of_once_it_is_asked(config: Config) -> None:
+    assert address(config, "--join", "127.0.0..1:7401").host == "127.0.0.1"
+
+
+@pytest.mark.parametrize("host", ["localhost", "127.0.0.1"])
+def test_a_member_begins_without_a_leader_however_its_address_is_written(
+    config: Config, monkeypatch: pytest.MonkeyPatch, host: str
+) -> None:
+    """After a power cut none may lead before this one is back."""
+    identity = Identity("ours", config.cluster, 3, {3: "LocalHost:17903"})
+    node_files.create(config.raft_file(3), config.queue_file(3), identity)
+    monkeypatch.setattr(join, "settled_members", lambda *_: pytest.fail("it asks for a leader"))
+    join.refuse_moved_member(config, NodeAddress(3, host, 17903), CONTACT, OPEN)
+
+
+def test_files_of_another_cluster_must_be_moved_away_first(monkeypatch: pytest.MonkeyPatch) -> None:
+    [line] = told(monkeypatch, "theirs")
+    assert line.startswith("n3: it was not added: its files are another cluster's")
+
+
+@pytest.mark.parametrize("id", [-1, 0, 1_000])
+def test_a_server_joins_under_an_id_that_a_config_may_list(config: Config, id: int) -> None:
+    """Else cluster.py would refuse the whole cluster from then on."""
+    with pytest.raises(ConfigError, match=f"--id is {id}; write a whole number from 1 to 999"):
+        join.make_joining_files(config, id, "ours")
+    assert not config.raft_file(id).exists()

@@ -1,0 +1,48 @@
+"""A job has one name, the script's, in all that a window shows of a simulated cluster."""
+
+from pathlib import Path
+
+import visualizer
+from glassraft.events import read_all
+from glassraft.gui.state.playground_state import Watching
+from glassraft.playground.playground import Playground
+
+SCRIPT = """
+cluster 3 leader=n1 kept=2 compact=1
+crash n3
+propose n1 pay pay a b c
+heartbeat n1
+heartbeat n1
+restart n3
+heartbeat n1
+heartbeat n1
+take w1 n1
+heartbeat n1
+"""
+"""Two jobs have one name, and n3 gets them all with a snapshot."""
+
+
+def test_the_list_tells_of_a_job_by_the_name_that_it_was_submitted_under() -> None:
+    playground = Playground.of(3)
+    try:
+        playground.act("timeout n1")
+        playground.do("flow")
+        playground.act("propose n1 ship")
+        playground.do("flow")
+        said = [each.text for each in Watching(playground).model.sentences]
+    finally:
+        playground.close()
+    assert "runs entry 2: job ship is submitted" in said
+
+
+def test_a_scenario_that_is_played_tells_them_apart_by_their_names(tmp_path: Path) -> None:
+    file, found = tmp_path / "three.txt", {1: [], 3: []}
+
+    def use(folder: Path, title: str, *, plays: bool) -> None:
+        for event in read_all(folder):
+            if event["event"] == "apply" and event["node"] in found:
+                found[event["node"]] += [job for job, *_ in event["jobs"]]
+
+    file.write_text(SCRIPT, "utf-8")
+    visualizer.run_scenario(file, 1, use)
+    assert found == {1: ["pay", "pay (2)", "a", "b", "c", "pay"], 3: ["pay"]}

@@ -1,0 +1,132 @@
+"""A moment as a script: a cluster that is taken over is what it was, and goes on by the rules."""
+
+from collections.abc import Sequence
+
+import pytest
+
+from glassraft.events import Fold
+from glassraft.explain import Moment, how_to_lose
+from glassraft.playground.playground import Playground
+from glassraft.playground.state_import import as_printed, lines_of
+from glassraft.simulation.scenario import Scenario, ScenarioError
+
+
+def fold_of(playground: Playground) -> Fold:
+    fold = Fold()
+    for event in playground.events:
+        fold.apply(event)
+    return fold
+
+
+def moment_of(playground: Playground) -> Moment:
+    running = {id for id, state in playground.here.states.items() if state == "running"}
+    return Moment.of(fold_of(playground), running, held=[each.id for each in playground.here.waiting])
+
+
+def played(size: int, lines: Sequence[str]) -> Playground:
+    playground = Playground.of(size)
+    for line in lines:
+        playground.act(line)
+    return playground
+
+
+ELECTED = ("timeout n1", "flow", "propose n1 a", "flow")
+MOMENTS = {
+    "nothing has happened": (),
+    "a leader with followers": ELECTED,
+    "an entry on its way": (*ELECTED, "propose n1 b", "release n1 -> n2 AppendEntries 1"),
+    "an election": (*ELECTED, "timeout n3", "release n3 -> n2 RequestVote 1"),
+    "a dead leader": (*ELECTED, "propose n1 b", "crash n1"),
+    "a server that learns": (*ELECTED, "machine\nadd n1 n4"),
+    "a server that was removed": (*ELECTED, "remove n1 n3\nflow"),
+}
+
+
+@pytest.mark.parametrize("lines", MOMENTS.values(), ids=MOMENTS)
+def test_the_nodes_are_what_they_were(lines: Sequence[str]) -> None:
+    before = played(3, lines)
+    after = Playground(lines_of(moment_of(before)))
+    assert after.here.problem == ""
+    one, other = fold_of(before), fold_of(after)
+    for id, node in one.nodes.items():
+        is_up = before.here.states[id] == "running"
+        left_out = {"pid"} if is_up else {"pid", "role", "leader_id", "peers"}
+        was, taken = (
+            {k: v for k, v in each.whole().items() if k not in left_out} for each in (node, other.nodes[id])
+        )
+        assert taken == was
+        assert not is_up or other.nodes[id].votes_granted == node.votes_granted
+    assert before.here.states == after.here.states
+    before.close()
+    after.close()
+
+
+def test_it_goes_on_by_the_rules() -> None:
+    before = played(5, (*ELECTED, "propose n1 b", "release n1 -> n2 AppendEntries 1", "crash n1"))
+    after = Playground(lines_of(moment_of(before)))
+    for line in ("timeout n3", "flow", "timeout n2", "flow"):
+        after.act(line)
+    nodes = fold_of(after).nodes
+    assert nodes[2].role == "leader", "n3 lacks the entry that n2 has, so n2 refuses it its vote"
+    after.act("propose n2 c")
+    after.act("flow")
+    assert fold_of(after).nodes[5].commit_index == nodes[2].last_index
+    before.close()
+    after.close()
+
+
+@pytest.mark.parametrize("dead", [(), ("crash n1",), ("crash n2 n3",)])
+def test_an_entry_of_a_real_cluster_is_lost_as_was_said(dead: Sequence[str]) -> None:
+    """There servers ask for pre-votes, which a playground does without."""
+    before = Playground(["cluster 5 leader=n1 pre_vote=on check_quorum=on", "hold * -> *"])
+    for line in ("heartbeat n1", "flow", "propose n1 b", *dead):
+        before.act(line)
+    moment = moment_of(before)
+    entry = moment.node(1).last_index, moment.node(1).last_term
+    after = Playground([*lines_of(moment), *how_to_lose(as_printed(moment), *entry)])
+    nodes = fold_of(after).nodes.values()
+    assert max(node.commit_index for node in nodes) >= entry[0]
+    assert all(
+        node.term_at(entry[0]) != entry[1] for node in nodes if after.here.states[node.id] == "running"
+    )
+    before.close()
+    after.close()
+
+
+def test_the_queue_has_the_jobs_that_it_had() -> None:
+    before = played(3, (*ELECTED, "heartbeat n1", "flow"))
+    jobs = [("primes", "ready"), ("nap", "running"), ("pi", "succeeded"), ("two words", "ready")]
+    after = Playground(lines_of(moment_of(before), jobs))
+    after.act("jobs n1")
+    assert after.here.told == ["n1 holds nap running, primes ready"]
+    after.act("take w1 n1")
+    after.act("flow")
+    after.act("jobs n1")
+    assert after.here.told == ["n1 holds nap running, primes running"]
+    before.close()
+    after.close()
+
+
+@pytest.mark.parametrize(
+    ("lines", "complaint"),
+    [
+        (["given n1 king"], "'king' is no state of a node; known are leader, candidate"),
+        (["given n1 leader size=3"], "'size' is no thing that a node can be given"),
+        (["given n1 leader log=2*3,1*1"], "terms rise"),
+        (["given n1 leader log=1*0"], "each has entries"),
+        (["given n1 leader log=1*2 commit=3"], "goes from 1 to 2, not to 3"),
+        (["given n1 leader term=x"], "'x' is no whole number"),
+        (["given n1 leader", "begin"], "n2 was given nothing"),
+        (["sent n1 to n2 RequestVote"], "write sent n1 -> n3 Kind"),
+        (["sent n1 -> n2 Hello"], "'Hello' is no message that can be on its way"),
+        (["sent n1 -> n2 RequestVote term=2"], "lacks, or misreads, 'last'"),
+        (["sent n1 -> n2 AppendEntries term=2 prev=0@0 count=7"], "its sender has no such entries"),
+    ],
+)
+def test_what_cannot_have_been_is_refused(lines: Sequence[str], complaint: str) -> None:
+    scenario = Scenario()
+    for line in ("cluster 3", *lines[:-1]):
+        scenario.run(line)
+    with pytest.raises(ScenarioError, match=complaint):
+        scenario.run(lines[-1])
+    scenario.close()

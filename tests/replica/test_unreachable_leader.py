@@ -1,0 +1,96 @@
+"""A leader that the others hear and cannot call: they tell it, and it hands its lead over."""
+
+import contextlib
+import socket
+from collections.abc import Iterator
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from glassraft.raft.messages import AppendEntries, TimeoutNow
+from glassraft.replica.inputs import TimePassed
+from glassraft.replica.link_faults import Links
+from glassraft.replica.peer_status import COUNTS_FOR_S, Standing, Standings
+from glassraft.rpc.server import RpcServer
+from glassraft.service import leader_watch
+from glassraft.service.leader_watch import LeaderWatch
+from tests.replica.fakes import Bench
+from tests.replica.test_disk_space import ROOM, told
+from tests.support.live_cluster import eventually
+
+CANNOT = Standing(1, cannot_call=True)
+
+
+def asked_to_stand(bench: Bench, *said: tuple[int, Standing]) -> int:
+    """How many are asked to take the lead over, once these nodes said so in turn."""
+    for node, standing in said:
+        bench.network.sent.clear()
+        bench.turn(told(bench, node, standing))
+    bench.turn(TimePassed())
+    return len(bench.network.take(TimeoutNow))
+
+
+def test_a_leader_that_nobody_can_call_hands_over(led: Bench) -> None:
+    assert asked_to_stand(led, (2, CANNOT), (3, ROOM)) == 0  # n2 may be the one that gets nowhere
+    assert asked_to_stand(led, (2, CANNOT), (3, CANNOT)) == 1
+
+
+def test_what_they_said_holds_for_a_while() -> None:
+    standings = Standings()
+    standings.heard(2, CANNOT, 1.0)
+    assert standings.cannot_call(1.0 + COUNTS_FOR_S) == {2}
+    assert standings.cannot_call(1.1 + COUNTS_FOR_S) == set()
+    standings.heard(2, ROOM, 2.0)
+    assert standings.cannot_call(2.0) == set()
+
+
+def test_a_follower_tells_whether_it_can_call_its_leader() -> None:
+    bench = Bench()
+    bench.replica.not_called = 2
+    for leader, term in ((2, 1), (3, 2)):
+        heartbeat = AppendEntries(leader, 1, term, bench.server.log.last, (), 0, 1)
+        bench.turn(bench.arrives(heartbeat)._replace(respond=lambda message, origin: None))
+        [(_, origin)] = bench.network.sent
+        assert origin.standing is not None
+        assert origin.standing.cannot_call == (leader == 2)
+        bench.network.sent.clear()
+
+
+@contextlib.contextmanager
+def watched(address: tuple[str, int]) -> Iterator[Any]:
+    """n1 hears n2, which is said to be there."""
+    replica = SimpleNamespace(server=SimpleNamespace(id=1, leader_id=2), addresses={2: address}, not_called=0)
+    watch = LeaderWatch(replica, lambda _: None, Links())  # type: ignore[arg-type]
+    watch.start()
+    try:
+        yield replica
+    finally:
+        watch.stop()
+
+
+def test_a_leader_counts_as_one_that_cannot_be_called_until_it_answers(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    for name in ("ANSWERS_WITHIN_S", "UNCALLED_S", "CALLS_EVERY_S"):
+        monkeypatch.setattr(leader_watch, name, 0.1)
+    silent = socket.create_server(("127.0.0.1", 0))  # as behind a firewall: nobody gets an answer
+    address = silent.getsockname()
+    with watched(address) as replica:
+        eventually(lambda: replica.not_called == 2)
+        silent.close()
+        server = RpcServer(*address)
+        server.start()
+        eventually(lambda: replica.not_called == 0)
+        server.stop()
+        eventually(lambda: replica.not_called == 2)
+
+
+def test_what_was_so_before_this_node_led_counts_no_more(monkeypatch: pytest.MonkeyPatch) -> None:
+    """A leader that is killed cannot be called; when it leads again the next day, it has its time to answer."""
+    for name in ("ANSWERS_WITHIN_S", "UNCALLED_S"):
+        monkeypatch.setattr(leader_watch, name, 0.1)
+    with socket.create_server(("127.0.0.1", 0)) as silent, watched(silent.getsockname()) as replica:
+        eventually(lambda: replica.not_called == 2)
+        replica.server.leader_id = 1
+        eventually(lambda: replica.not_called == 0)

@@ -1,0 +1,160 @@
+"""The short cuts for what travels most: whatever they read, the parser reads alike; else they stand aside."""
+
+import random
+from typing import Any
+
+import pytest
+from hypothesis import assume, given
+from hypothesis import strategies as st
+
+from glassraft.rpc import codec, fast_codec
+from glassraft.rpc.codec import Malformed, decode_call, decode_reply, encode_call, encode_reply
+
+texts = st.text(st.characters(min_codepoint=32, max_codepoint=126), max_size=30) | st.sampled_from(
+    ['{"a":"<b>&amp;"}', "&lt;", "&amp;lt;", "&", "]]>", "\t", "\r\n", "é", "<![CDATA[", ""]
+)
+naturals = st.integers(0, 2**63 - 1)
+context = {"id": texts, "clock": naturals, "wallMs": naturals, "sender": naturals, "cluster": texts}
+append = (naturals, naturals, naturals, naturals, texts, naturals)
+
+numbered = (texts, naturals, naturals)
+take = (*numbered, texts, texts, naturals, naturals, naturals)
+
+calls = (
+    st.tuples(st.sampled_from(["Submit", "SubmitMany"]), st.tuples(*numbered, texts))
+    | st.tuples(st.just("Take"), st.tuples(*take) | st.tuples(*take, texts))
+    | st.tuples(st.just("Complete"), st.tuples(texts, naturals, texts))
+    | st.tuples(st.just("CompleteMany"), st.tuples(texts))
+    | st.tuples(st.just("Wait"), st.tuples(texts, naturals))
+    | st.tuples(
+        st.just("AppendEntries"), st.tuples(*append, st.fixed_dictionaries({**context, "round": naturals}))
+    )
+    | st.tuples(
+        st.just("AppendEntries"),
+        st.tuples(
+            *append,
+            st.fixed_dictionaries({**context, "applied": naturals, "digest": texts, "round": naturals}),
+        ),
+    )
+    | st.tuples(st.sampled_from(["Submit", "Take"]), st.tuples(texts, st.booleans()))
+)
+replies = (
+    st.fixed_dictionaries({"job": texts, "index": naturals})
+    | st.fixed_dictionaries({"jobs": texts}, optional={"index": naturals, "quiet": st.booleans()})
+    | st.fixed_dictionaries({"state": texts})
+    | st.fixed_dictionaries(
+        {
+            **context,
+            "term": naturals,
+            "why": texts,
+            "success": st.booleans(),
+            "round": naturals,
+            "matchIndex": naturals,
+        }
+    )
+    | st.fixed_dictionaries({"job": naturals})
+)
+
+
+def parsed(body: bytes) -> Any:
+    """What the parser says of a message, without any short cut."""
+    try:
+        reader = codec._read(body)
+    except Malformed:
+        return Malformed
+    return reader.method, reader.values
+
+
+def damaged(body: bytes, chance: random.Random) -> bytes:
+    """The message with some of its bytes lost, doubled or exchanged for others of it."""
+    data = bytearray(body)
+    for _ in range(chance.randint(1, 3)):
+        place = chance.randrange(len(data))
+        length = chance.randint(0, 3)
+        other = chance.randrange(len(data))
+        data[place : place + length] = data[other : other + chance.randint(0, 3)]
+    return bytes(data)
+
+
+@given(calls)
+def test_calls_are_read_as_the_parser_reads_them(call: tuple[str, tuple[Any, ...]]) -> None:
+    method, params = call
+    body = encode_call(method, params)
+    assert repr(decode_call(body)) == repr((method, list(params)))
+    assert repr(decode_call(body)) == repr(parsed(body))
+
+
+@given(replies)
+def test_replies_are_read_as_the_parser_reads_them(reply: dict[str, Any]) -> None:
+    body = encode_reply(reply)
+    assert repr(decode_reply(body)) == repr(reply)
+    assert repr((None, [decode_reply(body)])) == repr(parsed(body))
+
+
+@pytest.mark.thorough
+@given(calls, st.randoms(use_true_random=False))
+def test_damaged_calls_are_read_as_the_parser_reads_them(
+    call: tuple[str, tuple[Any, ...]], chance: random.Random
+) -> None:
+    body = damaged(encode_call(*call), chance)
+    known = fast_codec.read_call(body.decode("ascii")) if body.isascii() else None
+    assume(known is not None)
+    assert repr(known) == repr(parsed(body))
+
+
+@pytest.mark.thorough
+@given(replies, st.randoms(use_true_random=False))
+def test_damaged_replies_are_read_as_the_parser_reads_them(
+    reply: dict[str, Any], chance: random.Random
+) -> None:
+    body = damaged(encode_reply(reply), chance)
+    known = fast_codec.read_reply(body.decode("ascii")) if body.isascii() else None
+    assume(known is not None)
+    assert repr((None, [known])) == repr(parsed(body))
+
+
+SUBMIT = encode_call("Submit", ["s", 1, 2, "{}"]).decode()
+
+
+@pytest.mark.parametrize(
+    ("method", "params"),
+    [
+        ("Submit", ["s", 1, 2, "{}"]),
+        ("SubmitMany", ["s", 1, 2, "[]"]),
+        ("Take", ["s", 1, 2, "w", "[]", 1, 30_000, 0]),
+        ("Take", ["s", 1, 2, "w", "[]", 1, 30_000, 0, "{}"]),
+        ("Complete", ["a1", 2, "null"]),
+        ("CompleteMany", ["[]"]),
+        ("Wait", ["[]", 1]),
+    ],
+)
+def test_the_short_cut_is_taken(method: str, params: list[Any]) -> None:
+    assert fast_codec.read_call(encode_call(method, params).decode()) == (method, params)
+
+
+@pytest.mark.parametrize(
+    "reply", [{"job": "a1", "index": 2}, {"jobs": "[]"}, {"jobs": "[]", "index": 2}, {"state": "succeeded"}]
+)
+def test_the_short_cut_is_taken_for_replies(reply: dict[str, Any]) -> None:
+    assert fast_codec.read_reply(encode_reply(reply).decode()) == reply
+
+
+@pytest.mark.parametrize(
+    ("written", "instead"),
+    [
+        ("<int>1</int>", "<int>1</i8>"),
+        ("<int>1</int>", "<int>-1</int>"),
+        ("<int>1</int>", "<int>1.0</int>"),
+        ("<int>1</int>", "<string>1</string>"),
+        ("{}", "a\rb"),
+        ("{}", "&quot;"),
+        ("{}", "&amp"),
+        ("{}", "]]>"),
+        ("{}", "\x01"),
+        ("{}", "<!-- a comment -->"),
+        ("</methodCall>", "</methodCall> "),
+        ("<?xml version='1.0'?>", '<?xml version="1.0"?>'),
+    ],
+)
+def test_whatever_is_different_is_left_to_the_parser(written: str, instead: str) -> None:
+    assert fast_codec.read_call(SUBMIT.replace(written, instead, 1)) is None

@@ -1,0 +1,73 @@
+"""A node's service with a driver and fakes underneath, called on the thread of its caller."""
+
+import json
+from concurrent.futures import Future
+from typing import Any
+
+import pytest
+
+from glassraft.replica.driver import Driver
+from glassraft.rpc.call_context import CALLER, Caller
+from glassraft.rpc.faults import Fault
+from glassraft.service.service import Service
+from tests.replica.fakes import Bench
+
+CLUSTER = "c0ffee"
+SESSION = "0123456789abcdef0123456789abcdef"
+ADDRESSES = {1: ("127.0.0.1", 7401), 2: ("127.0.0.1", 7402), 3: ("127.0.0.1", 7403)}
+JOB = '{"task": "nothing"}'
+
+
+class Client(Caller):
+    """Calls a service's methods as the RPC server does."""
+
+    def __init__(self, service: Service) -> None:
+        self.methods = service.methods() | {"AppendEntries": service.peer_calls.append_entries}
+        self.alive = True
+        self.error: Exception | None = None
+        """What becomes of sending an answer that comes later."""
+
+    def call(self, method: str, *params: Any) -> Any:
+        """The answer, whether it comes at once or later. Raises the Fault."""
+        before = CALLER.set(self)
+        try:
+            value = self.methods[method](*params)
+            return value.result(timeout=20) if isinstance(value, Future) else value
+        finally:
+            CALLER.reset(before)
+
+    def is_there(self) -> bool:
+        return self.alive
+
+    def send_when_done(self, answer: Future[Any]) -> None:
+        answer.add_done_callback(self._send)
+
+    def _send(self, answer: Future[Any]) -> None:
+        if self.error is not None:
+            raise self.error
+
+
+class Desk:
+    """A replica among fakes, its driver and its service."""
+
+    def __init__(self, size: int, clock: Any = None) -> None:
+        self.bench = Bench(size=size, **({} if clock is None else {"clock": clock}))
+        self.failures: list[BaseException] = []
+        self.driver = Driver(self.bench.replica, self.failures.append)
+        self.bench.replica.addresses.update({id: ADDRESSES[id] for id in range(1, size + 1)})
+        self.service = Service(1, CLUSTER)
+        self.service._backend.finished = self.bench.finished
+        self.service.serve(self.bench.replica, self.driver, self.bench.queue, self.bench.writer)  # type: ignore[arg-type]
+        self.client = Client(self.service)
+        self.call = self.client.call
+
+    def answers(self) -> list[tuple[str, str]]:
+        """(method, outcome) of the recorded answers."""
+        self.bench.writer.flush()
+        events = [json.loads(line) for line in self.bench.writer.since(0, 10_000)[0]]
+        return [(event["method"], event["outcome"]) for event in events if event["event"] == "answer"]
+
+
+def named(fault: str) -> Any:
+    """A fault of this name is raised."""
+    return pytest.raises(Fault, check=lambda error: error.name == fault)

@@ -1,0 +1,22 @@
+"""A machine whose disk was emptied: its node is refused as a new one, and comes back as another server."""
+
+from glassraft.raft.rules import Rules
+from glassraft.simulation.faults.kinds import EmptyDisk
+from glassraft.simulation.faults.plan import Storm
+from glassraft.simulation.run import plan_of, simulate
+
+
+def test_an_emptied_node_is_refused_removed_and_joins_as_a_new_server() -> None:
+    seed = next(seed for seed in range(100) if plan_of(seed).settings.nodes == 3)
+    result = simulate(seed, schedule=(Storm(5.0, (EmptyDisk(2.0, "n2", 0.5),)),))
+    assert result.failure is None
+    seen = ("disks_emptied", "emptied_nodes_refused", "emptied_nodes_back")
+    assert [result.coverage[name] for name in seen] == [1, 1, 1]
+
+
+def test_who_has_begun_refuses_whom_it_has_not_met() -> None:
+    is_refused = Rules().newcomer_is_refused
+    assert is_refused("12", {"1": "a", "2": "b"}, "2", "c")
+    assert is_refused("", {}, "2", "c")  # it was there already when it was started
+    assert not is_refused("12", {"1": "a", "2": "b"}, "2", "b")
+    assert not is_refused("12", {"1": "a"}, "2", "c")  # it waits itself

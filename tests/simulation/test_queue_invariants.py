@@ -1,0 +1,451 @@
+"""The checks of the queue's promises themselves: a queue as promised passes, and one with a rule broken is seen.
+
+Each story is played on the real machine, command by command, and then on one that lacks the very rule that
+the story is about: it differs from the model (glassraft/simulation/queue_model) then.
+"""
+
+from collections.abc import Callable
+from dataclasses import dataclass, field
+from types import SimpleNamespace
+from typing import Any
+
+import pytest
+
+from glassraft.jobqueue import ids
+from glassraft.jobqueue.commands import commands
+from glassraft.jobqueue.machine.jobs import bulk
+from glassraft.jobqueue.machine.machine import Machine, Outcome
+from glassraft.jobqueue.machine.store import Book
+from glassraft.raft.messages import Entry
+from glassraft.simulation.actors.client_call import Answer
+from glassraft.simulation.checks.client_history import HISTORY_KEPT, History
+from glassraft.simulation.checks.queue_invariants import AS_PROMISED, QueueChecks
+from glassraft.simulation.checks.raft_invariants import Broken
+from glassraft.simulation.coverage import Coverage
+from glassraft.simulation.mutants.raft import ZOO
+from glassraft.simulation.world import tunables
+from tests.support.queue_driver import START_MS, QueueDriver
+
+RETENTION = {"retention_ms": 600_000}
+
+
+class WatchedQueue(QueueDriver):
+    """A queue that the checks watch, as they watch the first node of a cluster."""
+
+    def __init__(self, book: type[Book] = Book) -> None:
+        super().__init__()
+        self.book = book
+        self.checks = QueueChecks()
+        self.dark_ms = 0
+        """What the clocks went on in a blackout, and the world did not."""
+        self.restart()
+
+    def restart(self) -> None:
+        self.machine = Machine(self.connection, self.book)
+
+    def apply(self, kind: str, command: str) -> Outcome:
+        outcome = super().apply(kind, command)
+        entry = Entry(self.machine.applied_index, 1, kind, command)
+        self.checks.applied(self.node(), entry, outcome)
+        return outcome
+
+    def node(self) -> Any:
+        now_s = (self.now_ms - self.dark_ms - START_MS) / 1000
+        world = SimpleNamespace(time=SimpleNamespace(now=now_s))
+        return SimpleNamespace(
+            id=1, machine=self.machine, world=world, queue=SimpleNamespace(connection=self.connection)
+        )
+
+    def told(self, op: str, arguments: str) -> dict[str, Any]:
+        outcome = self.command(op, arguments)
+        return outcome.answer or {}
+
+    def numbered(self, op: str, arguments: str, number: int, low: int) -> Outcome:
+        return self.command(op, arguments, "ab" * 16, number, low)
+
+
+@dataclass(frozen=True)
+class Story:
+    """What is done, and the rule without which it ends otherwise."""
+
+    play: Callable[[WatchedQueue], object]
+    rule: str
+    seen: tuple[str, ...] = field(default=())
+    """Situations that it passes through."""
+
+
+def retry_with_the_key(queue: WatchedQueue) -> None:
+    first = queue.submit(key="k")
+    queue.cancel(first)
+    queue.retry(first)
+    queue.submit(key="k")
+
+
+def key_while_it_runs(queue: WatchedQueue) -> None:
+    queue.submit(key="k")
+    job, token = queue.take_one()
+    queue.submit(key="k")
+    queue.complete(job, token)
+
+
+def cancel_and_lose(queue: WatchedQueue) -> None:
+    queue.submit()
+    job, token = queue.take_one(lease_ms=1_000)
+    queue.extend(job, token, lease_ms=1_000)
+    queue.cancel(job)
+    queue.tick(2_000)
+
+
+def cancel_and_fail(queue: WatchedQueue) -> None:
+    queue.submit()
+    job, token = queue.take_one()
+    queue.cancel(job)
+    queue.fail(job, token)
+
+
+def cancel_and_release(queue: WatchedQueue) -> None:
+    queue.submit()
+    job, token = queue.take_one()
+    queue.cancel(job)
+    queue.release(job, token)
+
+
+def cancel_and_go_on(queue: WatchedQueue) -> None:
+    queue.submit()
+    job, token = queue.take_one(lease_ms=20_000)
+    queue.cancel(job)
+    for _ in range(4):
+        queue.pass_time(10_000)
+        queue.extend(job, token, lease_ms=20_000)
+
+
+def start_too_late(queue: WatchedQueue) -> None:
+    queue.submit(start_within_ms=100)
+    queue.pass_time(200)
+    queue.take()
+
+
+def begin_after_the_first(queue: WatchedQueue) -> None:
+    first, second = queue.submit(), queue.submit()
+    queue.submit(after=[first, second])
+    job, token = queue.take_one()
+    queue.complete(job, token)
+    queue.tick()
+
+
+def begin_after_a_bad_end(queue: WatchedQueue) -> None:
+    queue.submit_many([{"task": "t"}, {"task": "t", "after": [0]}])
+    queue.cancel(queue.checks.jobs[min(queue.checks.jobs)].name)
+    queue.tick()
+
+
+def purge_what_is_needed(queue: WatchedQueue) -> None:
+    first, second = queue.submit(), queue.submit()
+    queue.submit(after=[first, second])
+    job, token = queue.take_one()
+    queue.complete(job, token)
+    queue.purge(first)
+
+
+def prune_in_time(queue: WatchedQueue) -> None:
+    queue.submit(**RETENTION)
+    job, token = queue.take_one()
+    queue.complete(job, token)
+    for _ in range(8):
+        queue.tick(100)
+
+
+def start_anew(queue: WatchedQueue) -> None:
+    queue.set_queue(paused=True)
+    queue.submit()
+    queue.restart()
+    queue.take()
+
+
+def take_more_than_may_run(queue: WatchedQueue) -> None:
+    queue.set_queue(max_running=1)
+    queue.submit_many([{"task": "t"}] * 3)
+    queue.take()
+    queue.take()
+
+
+def take_more_than_the_rate(queue: WatchedQueue) -> None:
+    queue.set_queue(rate=[2, 1_000])
+    queue.submit_many([{"task": "t"}] * 3)
+    queue.take(2)
+    queue.take(1)
+
+
+def take_more_than_a_partition_may_run(queue: WatchedQueue) -> None:
+    queue.set_queue(partition_max_running=1)
+    queue.submit_many([{"task": "t", "partition": "ada"}] * 3)
+    queue.tick(1)
+    queue.take()
+    queue.take()
+
+
+def take_turns(queue: WatchedQueue) -> None:
+    queue.set_queue(fair=True)
+    for name in ("ada", "ada", "ada", "bob", "bob"):
+        queue.submit(partition=name)
+    for _ in range(4):
+        queue.take()
+
+
+def live_through_an_outage(queue: WatchedQueue) -> None:
+    queue.submit()
+    job, token = queue.take_one(lease_ms=5_000)
+    queue.new_leader(600_000)
+    queue.extend(job, token)
+    queue.complete(job, token)
+
+
+def ask_again_when_it_is_free(queue: WatchedQueue) -> None:
+    first = queue.submit(key="k")
+    arguments = commands.check_submit([{"task": "t", "key": "k", "on_conflict": "refuse"}])
+    queue.numbered("Submit", arguments, 1, 1)
+    queue.cancel(first)
+    queue.numbered("Submit", arguments, 1, 1)
+
+
+def come_too_late(queue: WatchedQueue) -> None:
+    arguments = commands.check_submit([{"task": "t"}])
+    queue.numbered("Submit", arguments, 1, 1)
+    queue.numbered("Submit", arguments, 3, 3)
+    queue.numbered("Submit", arguments, 2, 2)
+
+
+STORIES = [
+    Story(
+        take_more_than_a_partition_may_run,
+        "limit-of-a-partitions-take",
+        ("held_by_a_partition",),
+    ),
+    Story(take_turns, "turns-forgotten", ("turns",)),
+    Story(retry_with_the_key, "retry-forgets-the-key", ("keys_returned",)),
+    Story(key_while_it_runs, "key-freed-at-the-start", ("keys_returned",)),
+    Story(cancel_and_lose, "cancel-forgotten-when-the-lease-ends", ("stopped",)),
+    Story(cancel_and_fail, "failed-after-cancel-is-tried-again", ("stopped",)),
+    Story(cancel_and_release, "released-after-cancel-is-ready", ("stopped",)),
+    Story(cancel_and_go_on, "grace-without-end", ("graces_over",)),
+    Story(
+        start_too_late,
+        "deadline-looked-at-by-submitters-alone",
+        ("deadline_cancelled",),
+    ),
+    Story(begin_after_the_first, "first-end-is-enough"),
+    Story(begin_after_a_bad_end, "any-end-will-do", ("cascades_cancelled",)),
+    Story(
+        purge_what_is_needed,
+        "removes-what-others-need",
+        ("purges_refused_for_dependents",),
+    ),
+    Story(prune_in_time, "pruned-at-once"),
+    Story(start_anew, "settings-kept-in-memory", ("held_by_a_pause",)),
+    Story(take_more_than_may_run, "limit-of-each-take", ("held_by_max_running",)),
+    Story(take_more_than_the_rate, "rate-of-takes"),
+    Story(live_through_an_outage, "leases-age-without-a-leader"),
+    Story(
+        ask_again_when_it_is_free,
+        "refusals-are-not-kept",
+        ("keys_refused", "refusals_repeated"),
+    ),
+    Story(come_too_late, "old-numbers-run", ("numbers_below_the_lowest",)),
+]
+
+
+@pytest.mark.parametrize("story", STORIES, ids=lambda story: story.play.__name__)
+def test_what_is_promised_passes(story: Story) -> None:
+    queue = WatchedQueue()
+    story.play(queue)
+    assert not [name for name in story.seen if not queue.checks.events[name]]
+
+
+@pytest.mark.parametrize("story", STORIES, ids=lambda story: story.rule)
+def test_a_broken_promise_is_seen(story: Story) -> None:
+    queue = WatchedQueue(ZOO[story.rule].parts.book)
+    with pytest.raises(Broken, match=AS_PROMISED):
+        story.play(queue)
+
+
+def test_every_rule_of_the_queue_that_is_broken_has_a_story() -> None:
+    of_the_queue = {name for name, rule in ZOO.items() if rule.where.mixed}
+    assert of_the_queue == {story.rule for story in STORIES}
+
+
+# What only an answer can show, or the tables at the end
+
+
+def test_a_lost_job_is_seen_at_the_end() -> None:
+    queue = WatchedQueue()
+    job, other = queue.submit(args=[1]), queue.submit(args=[2])
+    for each in (job, other):
+        queue.cancel(each)
+    queue.checks.told_submitted((1,), job)
+    queue.checks.at_the_end(queue.node())
+    queue.connection.execute("DELETE FROM jobs WHERE id = (SELECT min(id) FROM jobs)")
+    with pytest.raises(Broken, match="What was acknowledged is there"):
+        queue.checks.at_the_end(queue.node())
+
+
+def test_one_that_was_purged_is_not_missed_and_must_not_come_back() -> None:
+    queue = WatchedQueue()
+    job = queue.submit(args=[1])
+    queue.cancel(job)
+    rows = queue.connection.execute("SELECT * FROM jobs").fetchall()
+    queue.purge(job)
+    queue.checks.at_the_end(queue.node())
+    queue.connection.execute(f"INSERT INTO jobs VALUES ({','.join('?' * len(rows[0]))})", rows[0])
+    queue.connection.execute("INSERT INTO arguments VALUES (?, '[1]', '{}')", (rows[0][0],))
+    with pytest.raises(Broken, match="What was acknowledged is there"):
+        queue.checks.at_the_end(queue.node())
+
+
+def test_a_chain_of_which_a_part_is_missing_is_seen() -> None:
+    queue = WatchedQueue()
+    apply = queue.machine.apply
+
+    def loses_one(*entry: Any) -> Outcome:
+        outcome = apply(*entry)
+        return Outcome(outcome.answer, outcome.refusal, outcome.transitions[:-1])
+
+    queue.machine.apply = loses_one  # type: ignore[method-assign]
+    with pytest.raises(Broken, match=AS_PROMISED):
+        queue.submit_many([{"task": "t"}, {"task": "t", "after": [0]}])
+
+
+def test_a_lease_that_ends_soon_after_a_blackout_is_seen() -> None:
+    queue = WatchedQueue(ZOO["leases-age-without-a-leader"].parts.book)
+    queue.submit()
+    queue.take_one(lease_ms=5_000)
+    queue.checks.all_is_dark(0.0, 0.05)
+    queue.checks.model.gap_ms -= (
+        600_000  # the model's clock is wrong as the machine's is: the blackout alone shows it
+    )
+    queue.dark_ms = 600_000
+    queue.new_leader(600_000)
+    with pytest.raises(Broken, match="No lease is lost to an outage"):
+        queue.tick(1)
+
+
+def test_a_lease_may_stand_for_as_long_as_more_is_due_than_a_command_sees_to() -> None:
+    queue = WatchedQueue()
+    with tunables.in_force({"jobqueue.machine.timers.DUE_BUDGET": 2}):
+        queue.submit_many([{"task": "t"}] * 3)
+        queue.take(3, lease_ms=1_000)
+        queue.tick(2_000)
+        assert len(queue.reader.list(state="running")["jobs"]) == 1
+        queue.tick()
+    assert queue.checks.events["leases_expired"] == 3
+
+
+def test_a_schedule_that_missed_its_time_cancels_nothing() -> None:
+    """Simulation seed 10, where what is late by a tenth of a second is missed."""
+    queue = WatchedQueue()
+    queue.set_schedule(overlap="cancel", catch_up="none")
+    queue.pass_time(60_000)
+    queue.fire()
+    queue.pass_time(90_000)
+    queue.fire(for_ms=None)
+    assert queue.checks.events["schedules_skipped"] == 1
+
+
+def test_a_completion_hands_on_once_and_only_with_its_token() -> None:
+    queue = WatchedQueue()
+    queue.submit()
+    job, token = queue.take_one()
+    arguments = commands.check_complete([[job, token, None, [{"task": "next"}]]])
+    queue.told("Complete", arguments)
+    queue.told("Complete", arguments)
+    assert queue.checks.events["completions_that_submit"] == 1
+    assert queue.checks.events["stale_completions_that_submit"] == 1
+
+
+# Operations on all jobs of a filter
+
+
+def cancel_those_of_a_queue_that_are_tagged(queue: WatchedQueue) -> None:
+    for name in ("default", "default", "other"):
+        queue.submit(queue=name, tags=["nightly"])
+    queue.submit()
+    queue.told("Cancel", commands.check_cancel({"queue": "default", "tag": "nightly"}))
+    queue.tick(1)
+    queue.tick(1)
+
+
+def test_all_jobs_of_a_filter_and_no_others_are_cancelled() -> None:
+    queue = WatchedQueue()
+    cancel_those_of_a_queue_that_are_tagged(queue)
+    assert (queue.checks.events["filters"], queue.checks.events["jobs_swept"]) == (1, 2)
+
+
+@pytest.mark.parametrize("means_it", [False, True], ids=["passes over some", "takes others"])
+def test_a_filter_that_means_fewer_or_more_is_seen(monkeypatch: pytest.MonkeyPatch, means_it: bool) -> None:
+    monkeypatch.setattr(bulk, "_is_meant", lambda *_: means_it)
+    with pytest.raises(Broken, match=AS_PROMISED):
+        cancel_those_of_a_queue_that_are_tagged(WatchedQueue())
+
+
+def test_a_running_job_that_is_told_to_stop_within_a_take_is_no_start() -> None:
+    """The filter's cascade goes on at the beginning of a Take."""
+    queue = WatchedQueue()
+    for _ in range(2):
+        queue.submit(tags=["nightly"])
+    queue.take(2)
+    queue.told("SetQueue", commands.check_set_queue("default", {"max_running": 1}))
+    queue.told("Cancel", commands.check_cancel({"tag": "nightly"}))
+    queue.take(1)
+    assert queue.checks.events["jobs_swept"] == 2
+
+
+def history_of_one_job(*, blackouts: int = 0, bounds: dict[str, int] | None = None) -> History:
+    """Of a world in which c1 submitted the job a100, five seconds after its beginning."""
+    world: Any = SimpleNamespace(
+        time=SimpleNamespace(now=5.0),
+        coverage=Coverage(),
+        queue_checks=SimpleNamespace(jobs={ids.from_text("a100"): SimpleNamespace(submission=("c1", 1, 0))}),
+        settings=SimpleNamespace(bounds=bounds or {}),
+    )
+    world.coverage.saw("blackouts", blackouts)
+    return History(world)
+
+
+@pytest.mark.parametrize(("blackouts", "is_kept"), [(0, True), (1, False)])
+def test_a_refusal_after_a_blackout_may_be_of_a_second_run(blackouts: int, is_kept: bool) -> None:
+    """The first one purged the job, and its session ran out in the blackout."""
+    history = history_of_one_job(blackouts=blackouts)
+    answer = Answer(value={"jobs": [{"job": "a100", "ok": False, "why": "not_found"}]}, repeated=True)
+    history.asked_by_hand("steward", 1.0, "Purge", ["a100"], None, answer)
+    [operation] = history.operations
+    assert (operation.return_at is not None) is is_kept
+
+
+@pytest.mark.parametrize(("bounds", "is_kept"), [({}, True), ({HISTORY_KEPT: 4}, False)])
+def test_an_end_told_again_may_have_left_a_short_history(bounds: dict[str, int], is_kept: bool) -> None:
+    """The job was released, taken twice more and done before its worker asked again."""
+    history = history_of_one_job(bounds=bounds)
+    answer = Answer(value={"jobs": [{"job": "a100", "ok": False, "why": "stale_token"}]}, repeated=True)
+    history.ended("w1", 1.0, "Release", "a100", 29, answer)
+    [operation] = history.operations
+    assert (operation.return_at is not None) is is_kept
+
+
+def test_a_retry_refused_for_the_jobs_before_it_says_nothing_of_its_own() -> None:
+    """As where a command brings back one link."""
+    history = history_of_one_job()
+    answer = Answer(value={"jobs": [{"job": "a100", "ok": False, "why": "busy"}]})
+    history.asked_by_hand("steward", 1.0, "Retry", ["a100"], None, answer)
+    [operation] = history.operations
+    assert operation.return_at is None
+
+
+def test_a_take_that_looks_at_few_rows_may_get_a_later_job_of_the_same_task() -> None:
+    """A job that the worker does not know stands before both of its own."""
+    with tunables.in_force({"jobqueue.machine.store.SKIPPED": 1}):
+        queue = WatchedQueue()
+        queue.set_queue(partitions={"ada": {"max_running": 1}})
+        queue.submit("rare", partition="ada")
+        queue.submit("work")
+        later = queue.submit("work")
+        take = commands.check_take("w1", ["default"], 1, 30_000)
+        assert queue.answer("Take", commands.with_chosen(take, [ids.from_text(later)])) == [[later, 5]]

@@ -1,0 +1,37 @@
+"""Runs in which workers know different tasks: a job that waits beside one that knows its task is seen."""
+
+from itertools import islice
+from unittest.mock import patch
+
+import pytest
+
+from glassraft.jobqueue.machine.dispatch import matching
+from glassraft.jobqueue.machine.dispatch.matching import Matching
+from glassraft.simulation.run import plan_of, simulate
+
+SPECIALISTS = [seed for seed in range(1, 400) if plan_of(seed).settings.specialists]
+CAUGHT = ("No job starves beside a worker that knows its task", "Every job is finished")
+
+
+@pytest.mark.thorough
+def test_workers_that_know_different_tasks_finish_all_jobs() -> None:
+    """Also where the leader looks at few rows at a time, and remembers how far."""
+    left = 0
+    with patch.object(matching, "LOOKED_AT", 3), patch.object(matching, "WORTH_KEEPING", 1):
+        for seed in SPECIALISTS[:12]:
+            result = simulate(seed)
+            assert result.failure is None, f"seed {seed} fails {result.failure}"
+            left += result.coverage["left_to_others"]
+    assert left
+
+
+def test_a_leader_that_forgets_jobs_is_seen() -> None:
+    """It looks on from its place, and not at what became ready before."""
+    with (
+        patch.object(matching, "LOOKED_AT", 3),
+        patch.object(matching, "WORTH_KEEPING", 1),
+        patch.object(Matching, "_sort_in", lambda self: None),
+    ):
+        failures = (simulate(seed).failure for seed in SPECIALISTS)
+        found = next(islice((failure for failure in failures if failure is not None), 1))
+    assert found.property in CAUGHT

@@ -1,0 +1,254 @@
+"""A task is the function that it was made from: what is refused where two have one name, and what is the same task."""
+
+import functools
+import importlib
+import sys
+from argparse import Namespace
+from collections.abc import Callable
+from pathlib import Path
+from types import ModuleType
+from typing import Any
+
+import pytest
+
+from glassraft.cli.task_arguments import read_arguments
+from glassraft.cli.task_modules import load_tasks
+from glassraft.errors import BadArgument
+from glassraft.tasks import registry
+
+Import = Callable[[str], ModuleType]
+
+
+pytestmark = pytest.mark.usefixtures("tasks_as_before")
+
+
+@pytest.fixture
+def imported(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Import:
+    """Writes a module of tasks, and imports it, anew each time."""
+    monkeypatch.syspath_prepend(tmp_path)
+    before = set(sys.modules)
+
+    def imported(text: str, name: str = "places_written") -> ModuleType:
+        (tmp_path / f"{name}.py").write_text(f"from glassraft import task\n{text}")
+        importlib.invalidate_caches()
+        return importlib.import_module(name)
+
+    yield imported  # type: ignore[misc]
+    for name in set(sys.modules) - before:
+        del sys.modules[name]
+
+
+def test_other_processes_import_what_people_named_in_the_same_order(imported: Import, tmp_path: Path) -> None:
+    """A module may set up what those with tasks need, and have none."""
+    (tmp_path / "a_shop.py").write_text("from glassraft import task\n@task\ndef order(): pass")
+    (tmp_path / "set_up.py").write_text("import a_shop")
+    load_tasks(Namespace(tasks=[str(tmp_path / "set_up.py")]))
+    assert registry.modules_of([registry.TASKS["order"]]) == ["set_up", "a_shop"]
+
+
+def logged(function: Callable[..., Any]) -> Callable[..., Any]:
+    """As many write one: without functools.wraps."""
+
+    def wrapper(*args: Any) -> Any:
+        return function(*args)
+
+    return wrapper
+
+
+def times(factor: int) -> Callable[[int], int]:
+    def multiplied(value: int) -> int:
+        return factor * value
+
+    return multiplied
+
+
+TWICE = {
+    "one after the other": ("@task\ndef a(): ...\n@task\ndef a(): ...\n", 2, 4),
+    "under one decorator": (
+        "from tests.tasks.test_registry import logged\n@task\n@logged\ndef a(): ...\n@task\n@logged\ndef b(): ...\n",
+        3,
+        6,
+    ),
+    "from one factory": (
+        "from tests.tasks.test_registry import times\na = task(times(2))\nb = task(times(3))\n",
+        3,
+        4,
+    ),
+    "in a loop": ("for n in 1, 2:\n    task(name='same')(lambda n=n: n)\n", 3, 3),
+}
+
+
+@pytest.mark.parametrize(("text", "first", "second"), TWICE.values(), ids=TWICE)
+def test_a_name_that_is_taken_is_refused_with_both_places(
+    imported: Import, tmp_path: Path, text: str, first: int, second: int
+) -> None:
+    file = tmp_path / "places_written.py"
+    with pytest.raises(BadArgument, match="two tasks are named") as refused:
+        imported(text)
+    assert f"at {file}:{first} and at {file}:{second}:" in str(refused.value)
+
+
+def test_a_name_that_another_file_s_task_has_is_refused(imported: Import, tmp_path: Path) -> None:
+    imported("@task\ndef report(): ...\n", "places_orders")
+    with pytest.raises(BadArgument, match=r"places_orders\.py:2 and at .*places_bills\.py:3:"):
+        imported("\n@task\ndef report(): ...\n", "places_bills")
+
+
+def test_one_factory_makes_tasks_with_names_of_their_own(imported: Import) -> None:
+    text = (
+        "from tests.tasks.test_registry import times\nfor n in 2, 3:\n    task(name=f'times {n}')(times(n))\n"
+    )
+    imported(text)
+    assert [registry.TASKS[f"times {n}"](10) for n in (2, 3)] == [20, 30]
+
+
+def test_a_file_that_is_run_again_replaces_its_tasks(imported: Import, tmp_path: Path) -> None:
+    """As a program and as a module, or reloaded after a change."""
+    module = imported("@task\ndef answer(): return 41\n")
+    (tmp_path / "places_written.py").write_text(
+        "from glassraft import task\n\n\n@task\ndef answer(): return 42  # now\n"
+    )
+    importlib.reload(module)
+    assert registry.TASKS["answer"]() == 42
+
+
+def test_what_is_typed_again_at_a_prompt_replaces_what_was_there() -> None:
+    typed: dict[str, object] = {"__name__": "__main__"}
+    for n in (1, 2):
+        cell = f"from glassraft import task\n@task\ndef typed(): return {n}"
+        exec(compile(cell, f"/tmp/ipykernel_1/{n}.py", "exec"), typed)
+    assert registry.TASKS["typed"]() == 2
+
+
+def test_a_function_within_a_function_can_be_made_again_once_nobody_holds_the_first() -> None:
+    """As a test does that runs with several arguments."""
+
+    def run(n: int) -> Any:
+        @registry.task
+        def local() -> int:
+            return n
+
+        return local
+
+    assert run(1)() == 1
+    held = run(2)
+    with pytest.raises(BadArgument, match="two tasks are named 'local'"):
+        run(3)
+    assert registry.TASKS["local"] is held
+
+
+def test_an_app_can_be_made_again_with_its_tasks() -> None:
+    """Whether the first is still held or not: one is as good as the other, and a task may submit itself."""
+
+    def make_app() -> Any:
+        @registry.task
+        def countdown(n: int) -> int:
+            return countdown(n - 1) if n else 0
+
+        return countdown
+
+    assert make_app()(2) == 0
+    held = make_app()
+    assert make_app() is not held
+    assert registry.TASKS["countdown"](2) == 0
+
+
+def test_an_object_s_method_is_a_task_until_the_object_is_gone() -> None:
+    class Sender:
+        def __init__(self) -> None:
+            self.send = registry.task(name="sends")(self._send)
+
+        def _send(self) -> int:
+            return id(self)
+
+    assert Sender().send()
+    held = Sender()
+    with pytest.raises(BadArgument, match="two tasks are named 'sends'"):
+        Sender()
+    assert held.send() == id(held)
+
+
+def test_other_processes_import_the_module_in_which_a_task_is_registered(imported: Import) -> None:
+    """Not only that of the decorator which made the function."""
+    module = imported(
+        "from tests.tasks.test_registry import logged\n@task(name='a')\n@logged\ndef a(): ...\n"
+    )
+    assert registry.modules_of([module.a]) == [module.__name__, __name__]
+
+
+def test_arguments_may_have_any_name() -> None:
+    @registry.task(name="any")
+    def named(**kwargs: Any) -> Any:
+        return kwargs["self"]
+
+    assert named.spec(self=1)["kwargs"] == {"self": 1}
+    assert named(self=1) == 1
+
+
+def test_a_signature_is_worked_out_once_for_all_jobs_and_options(monkeypatch: pytest.MonkeyPatch) -> None:
+    @registry.task(name="doubles")
+    def doubles(number: int) -> None: ...
+
+    asked, signature_of = [], registry.signature_of
+    monkeypatch.setattr(registry, "signature_of", lambda function: asked.append(1) or signature_of(function))
+    for number in range(3):
+        doubles.options(priority=number).spec(number)
+    with pytest.raises(BadArgument, match="too many"):
+        doubles.options(priority=1).spec(1, 2)
+    assert len(asked) == 1
+
+
+def test_who_names_arguments_as_for_a_text_is_told() -> None:
+    @registry.task(name="greets")
+    def greets(address: str) -> None: ...
+
+    with pytest.raises(BadArgument, match="takes its arguments by name as they are, without kwargs="):
+        greets.spec(kwargs={"address": "a"})
+
+
+at_once = pytest.mark.skipif(sys.version_info < (3, 14), reason="this Python evaluates annotations at once")
+
+
+@pytest.mark.parametrize("price", ["'Decimal'", pytest.param("Decimal", marks=at_once)])
+def test_what_is_imported_for_type_checkers_alone_may_be_an_annotation(imported: Import, price: str) -> None:
+    total = imported(f"@task\ndef total(price: {price}, count: int): return price * count\n").total
+    assert total.spec(3, count=4)["args"] == (3,)
+    assert total.call.startswith("total(price: 'Decimal', count: ")
+    assert read_arguments(["3", "4"], total.function) == [3, 4]
+    with pytest.raises(BadArgument, match="missing a required argument: 'count'; it is called total"):
+        total.spec(3)
+
+
+def test_a_part_of_a_folder_is_named_with_it(tmp_path: Path) -> None:
+    (tmp_path / "shop").mkdir()
+    (tmp_path / "shop" / "orders.py").write_text("from .models import Order")
+    file = str(tmp_path / "shop" / "orders.py")
+    with pytest.raises(
+        BadArgument, match=rf"as a part of its folder it is --tasks shop.orders, from {tmp_path}"
+    ):
+        load_tasks(Namespace(tasks=[file]))
+
+
+def test_a_task_can_be_registered_twice() -> None:
+    plain = functools.partial(print)
+    registered = registry.task(name="prints")(plain)
+    assert registry.task(name="prints")(plain).function is registered.function
+
+
+@pytest.mark.parametrize("errors", [ValueError, [ValueError], (ValueError,), ((ValueError, OSError),)])
+def test_exceptions_are_given_alone_or_together(errors: Any) -> None:
+    def fails() -> None: ...
+
+    assert registry.task(name="fails.1", retry_on=errors)(fails).may_retry(ValueError())
+    assert not registry.task(name="fails.2", give_up_on=errors)(fails).may_retry(ValueError())
+
+
+@pytest.mark.parametrize("errors", ["ValueError", ["ValueError"], 5, int])
+def test_what_is_no_exception_is_refused_before_a_worker_asks_for_it(errors: Any) -> None:
+    with pytest.raises(BadArgument, match="give_up_on takes classes of exceptions"):
+        registry.task(give_up_on=errors)(lambda: None)
+
+
+def test_a_name_in_the_place_of_the_function_is_told_its_own() -> None:
+    with pytest.raises(BadArgument, match=r"@task\(name='send_mail'\)"):
+        registry.task("send_mail")  # type: ignore[call-overload]

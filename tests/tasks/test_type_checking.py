@@ -1,0 +1,50 @@
+"""Type checkers know what a task takes and what its result is, however it is submitted (ParamSpec)."""
+
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.support.scripts import ROOT
+
+pytest.importorskip("mypy")
+
+
+PROGRAM = """
+from glassraft import JobQueue, task
+
+@task(priority=5)
+def plus(a: int, b: int = 1) -> int:
+    return a + b
+
+def use(queue: JobQueue) -> None:
+    reveal_type(plus(1))
+    reveal_type(plus.submit(1, b=2).result())
+    reveal_type(queue.submit(plus, 1).result())
+    plus.submit("1")  # wrong
+    plus.submit(1, 2, 3)  # wrong
+    queue.submit(plus, "1")  # wrong
+    plus.options(delay=5).submit(c=1)  # wrong
+    plus.options(colour="red")  # wrong
+"""
+
+
+def test_a_checker_knows_arguments_and_results(tmp_path: Path) -> None:
+    path = tmp_path / "program.py"
+    path.write_text(PROGRAM, encoding="utf-8")
+    done = subprocess.run(
+        [sys.executable, "-m", "mypy", "--strict", "--follow-imports=silent", str(path)],
+        cwd=ROOT,
+        capture_output=True,
+        text=True,
+        timeout=300,
+        check=False,
+    )
+    told = re.findall(r"program\.py:(\d+): (\w+): (.*)", done.stdout)
+    revealed = [text for _, _, text in told if text.startswith("Revealed type is")]
+    assert len(revealed) == 3, done.stdout
+    assert all(re.search(r'"(builtins\.)?int"', text) for text in revealed), done.stdout
+    wrong = {n for n, line in enumerate(PROGRAM.splitlines(), start=1) if line.endswith("# wrong")}
+    assert {int(line) for line, kind, _ in told if kind == "error"} == wrong, done.stdout

@@ -1,0 +1,26 @@
+"""What belongs to one process begins anew in each that is forked off."""
+
+import os
+
+import pytest
+
+from glassraft.util.at_fork import begin_in_each_process
+from tests.support.forks import in_a_fork
+
+
+class Begun:
+    """Remembers in which processes it has begun."""
+
+    def __init__(self) -> None:
+        self.processes: list[int] = []
+
+    def begin(self) -> None:
+        self.processes.append(os.getpid())
+
+
+@pytest.mark.skipif(not hasattr(os, "fork"), reason="nothing is forked off there")
+def test_it_has_begun_before_anything_else_happens_there() -> None:
+    thing = Begun()
+    begin_in_each_process(thing)
+    assert thing.processes == [os.getpid()]
+    assert in_a_fork(lambda: str(thing.processes[1:] == [os.getpid()])) == "True"

@@ -1,0 +1,93 @@
+"""What is told to people must not end the program that tells it."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+from glassraft.util import diagnostics
+from glassraft.util.diagnostics import Complaint, complain, complain_of, tell
+from tests.support.scripts import ROOT, start_script
+
+
+def test_an_error_is_told_with_its_traceback(capsys: pytest.CaptureFixture[str]) -> None:
+    try:
+        raise ValueError("the reason")
+    except ValueError as error:
+        complain_of(error)
+    told = capsys.readouterr().err
+    assert told.startswith("Traceback")
+    assert told.endswith("ValueError: the reason\n")
+
+
+def test_what_goes_on_is_told_once_and_after_a_while_again(
+    capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    now = [1_000.0]
+    monkeypatch.setattr(diagnostics.time, "monotonic", lambda: now[0])
+    complaint = Complaint("it is over")
+    complaint.end()
+    for why in ("one", "two", "one", "two"):  # two threads may meet two reasons
+        complaint.tell(why)
+    assert capsys.readouterr().err == "one\ntwo\n"
+    now[0] += diagnostics.AGAIN_S
+    complaint.tell("one")
+    complaint.end()
+    complaint.end()
+    complaint.tell("one")
+    assert capsys.readouterr().err == "one\nit is over\none\n"
+
+
+def test_nobody_need_listen(monkeypatch: pytest.MonkeyPatch) -> None:
+    read, write = os.pipe()
+    os.close(read)
+    unread = os.fdopen(write, "w")
+    for output in (None, unread):
+        monkeypatch.setattr(sys, "stderr", output)
+        complain("nobody reads this")
+    with pytest.raises(BrokenPipeError):
+        unread.close()
+
+
+def test_there_need_be_no_output(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Python has none where a service closes it; the journal is then still named in its environment."""
+    monkeypatch.setenv("JOURNAL_STREAM", "1:2")
+    monkeypatch.setattr(sys, "stdout", None)
+    tell("nobody reads this")
+
+
+def test_a_program_whose_output_nobody_reads_goes_on_and_ends_well(tmp_path: Path) -> None:
+    text = "import sys\nfrom glassraft.util.diagnostics import tell\ninput()\ntell('one')\ntell('two')\nsys.exit(7)\n"
+    with start_script(text, tmp_path, takes_input=True) as program:
+        assert program.stdout is not None
+        program.stdout.close()
+        assert program.stdin is not None
+        program.stdin.write("go on\n")
+        program.stdin.close()
+        assert program.wait(60) == 7
+        assert program.stderr is not None
+        assert program.stderr.read() == ""
+
+
+@pytest.mark.skipif(sys.platform == "win32", reason="its outputs have no locale to set")
+def test_any_text_can_be_told_also_where_nobody_reads_it_any_more() -> None:
+    """As the lines of a worker, which cluster.py passes on from threads that must not end."""
+    code = (
+        "import sys; from glassraft.util.diagnostics import tell;"
+        "sys.stdout.reconfigure(errors='backslashreplace');"  # as printing.program does
+        "tell('one'); tell(chr(0x4efb))"
+    )
+    read, write = os.pipe()
+    os.close(read)
+    ascii_alone = {"LC_ALL": "C", "PYTHONUTF8": "0", "PYTHONCOERCECLOCALE": "0"}
+    with os.fdopen(write) as unread:
+        done = subprocess.run(
+            [sys.executable, "-c", code],
+            env=os.environ | ascii_alone,
+            cwd=ROOT,
+            stdout=unread,
+            stderr=subprocess.PIPE,
+        )
+    assert (done.returncode, done.stderr) == (0, b"")

@@ -1,0 +1,130 @@
+"""A worker whose process stands still for longer than a lease, since a task keeps the interpreter to itself."""
+
+import os
+import signal
+import subprocess
+import sys
+from pathlib import Path
+from textwrap import dedent
+
+import pytest
+
+from glassraft import JobQueue, Worker
+from glassraft.embedded.clock import Clock
+from glassraft.worker import lease_process
+from tests.conftest import MakeCluster
+from tests.support import sample_tasks
+from tests.support.live_cluster import eventually
+from tests.support.scripts import ROOT, start_script
+from tests.support.workers import at_work, tasks_of
+
+KNOWN = tasks_of(sample_tasks)
+
+pytestmark = pytest.mark.skipif(sys.platform == "win32", reason="ctypes finds no usleep there")
+
+
+class ClockThatLeaps(Clock):
+    """Runs, and can have run on while nothing else did."""
+
+    leapt_ms = 0
+
+    def now_ms(self) -> int:
+        return super().now_ms() + self.leapt_ms
+
+
+def test_time_in_which_an_embedded_queue_stood_still_ends_no_lease() -> None:
+    clock = ClockThatLeaps()
+    with JobQueue.embedded(clock=clock) as queue:
+        job = queue.submit("double", 1)
+        [taken] = queue.take("w1", lease=30)
+        clock.leapt_ms = 3_600_000
+        assert queue.complete(job, taken["token"], 2) == "succeeded"
+
+
+def test_a_lease_runs_out_in_an_embedded_queue_that_does_not_stand_still() -> None:
+    with JobQueue.embedded() as queue:
+        job = queue.submit("double", 1)
+        queue.take("w1", lease=1)
+        assert queue.take("w2", wait=20)[0]["id"] == job
+
+
+@pytest.mark.thorough
+def test_a_task_that_keeps_the_interpreter_runs_once_in_an_embedded_queue() -> None:
+    with JobQueue.embedded() as queue, at_work(Worker(queue, KNOWN, lease_s=3.0, slots=2)):
+        job = queue.submit("holds_the_interpreter", 5.0, max_attempts=1)
+        assert job.result(30) == "back"
+        assert job.refresh()["attempt"] == 1
+
+
+@pytest.mark.thorough
+def test_a_task_that_keeps_the_interpreter_keeps_its_lease_on_a_cluster(make_cluster: MakeCluster) -> None:
+    """Its worker waits for another job at the leader, and would get this one again.
+
+    The process that keeps the lease must have started by a third of it, also on a busy machine.
+    """
+    with (
+        JobQueue(make_cluster().config.path) as queue,
+        at_work(Worker(queue, KNOWN, executor="threads", lease_s=6.0, slots=2)),
+    ):
+        job = queue.submit("holds_the_interpreter", 9.0, max_attempts=2)
+        assert job.result(30) == "back"
+        assert job.refresh()["attempt"] == 1
+
+
+def start_keeper() -> subprocess.Popen[bytes]:
+    """The process that keeps a worker's leases."""
+    return subprocess.Popen(
+        [sys.executable, "-I", "-c", lease_process._PROGRAM, str(ROOT), "w1", "30", str(os.getpid())],
+        stdin=subprocess.PIPE,
+        stderr=subprocess.PIPE,
+    )
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells what a process ignores")
+def test_what_stops_a_worker_does_not_end_who_keeps_its_leases() -> None:
+    """Ctrl-C and a closed terminal reach all of its processes."""
+
+    def ignored() -> int:
+        status = Path(f"/proc/{process.pid}/status").read_text()
+        return int(status.partition("SigIgn:")[2].split()[0], 16)
+
+    with start_keeper() as process:
+        for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+            eventually(lambda number=number: ignored() >> (number - 1) & 1)
+        process.kill()
+
+
+def test_who_keeps_the_leases_ends_quietly_while_its_pipe_is_open() -> None:
+    with start_keeper() as process:
+        assert process.stdin is not None
+        process.stdin.write(b'[[["127.0.0.1", 7401]], ["", false, "", false]]\nnull\n')
+        process.stdin.flush()
+        assert process.wait(30) == 0
+        assert process.stderr is not None
+        assert process.stderr.read() == b""
+
+
+@pytest.mark.skipif(sys.platform != "linux", reason="only Linux tells of a paused process")
+@pytest.mark.thorough
+def test_a_paused_worker_loses_its_jobs(make_cluster: MakeCluster, tmp_path: Path) -> None:
+    """Nothing keeps the interpreter there: it does not run at all."""
+    cluster = make_cluster()
+    text = f"""
+        from glassraft import JobQueue, Worker, task
+
+        @task(max_attempts=3)
+        def slow():
+            import time
+            time.sleep(60)
+
+        if __name__ == "__main__":
+            Worker(JobQueue({str(cluster.config.path)!r}), executor="threads", lease_s=1.0, slots=1).run()
+        """
+    with start_script(dedent(text), tmp_path) as program, JobQueue(cluster.config.path) as queue:
+        try:
+            job = queue.submit("slow")
+            eventually(lambda: job.refresh()["state"] == "running")
+            os.kill(program.pid, signal.SIGSTOP)
+            eventually(lambda: job.refresh()["state"] in ("scheduled", "ready"), timeout_s=20)
+        finally:
+            program.kill()

@@ -1,0 +1,77 @@
+"""What a worker keeps of its jobs, which is nothing, and what their log records tell."""
+
+import logging
+import threading
+import tracemalloc
+from collections.abc import Mapping
+from typing import Any
+
+import pytest
+
+from glassraft import JobLogFilter
+from glassraft.client.workers import Taken
+from glassraft.tasks import current
+from glassraft.worker import Worker
+from tests.support import sample_tasks
+from tests.support.workers import tasks_of
+
+KNOWN = tasks_of(sample_tasks)
+
+
+def job_of(number: int) -> dict[str, Any]:
+    """As Take answers it."""
+    known = {"task": "double", "args": [number], "kwargs": {}, "queue": "default", "timeout_ms": None}
+    return {"id": f"c{number}", "token": 5, "attempt": 2, "failures": 0, "max_attempts": 10, **known}
+
+
+class EndlessQueue:
+    """Has jobs for ever, and counts them."""
+
+    def __init__(self) -> None:
+        self.completed = 0
+
+    def take(self, worker: str, queues: Any, count: int, **_: Any) -> Taken:
+        return Taken(job_of(self.completed + n) for n in range(count))
+
+    def extend(self, worker: str, items: Any, **_: Any) -> list[Mapping[str, Any]]:
+        return [{"ok": True} for _ in items]
+
+    def complete_many(self, items: Any) -> list[Mapping[str, Any]]:
+        told = [{"ok": True} for _ in items]
+        self.completed += len(told)
+        return told
+
+    fail_many = release_many = complete_many
+
+    def tell_end(self, *_: Any) -> None: ...
+
+
+@pytest.mark.thorough
+def test_memory_is_steady_over_many_jobs() -> None:
+    queue = EndlessQueue()
+    worker = Worker(queue, KNOWN, slots=8, name="w1", executor="threads")
+    thread = threading.Thread(target=worker.run)
+    sizes: list[int] = []
+    tracemalloc.start()
+    thread.start()
+    try:
+        for goal in (1_000, 11_000):
+            while queue.completed < goal:
+                assert thread.is_alive()
+                thread.join(0.02)
+            sizes.append(tracemalloc.get_traced_memory()[0])
+    finally:
+        worker.stop_now()
+        thread.join(30)
+        tracemalloc.stop()
+    assert sizes[1] - sizes[0] < 500_000  # bytes: 50 for each of 10,000 jobs
+
+
+def test_log_records_tell_their_job() -> None:
+    record = logging.makeLogRecord({"msg": "hello"})
+    assert JobLogFilter().filter(record)
+    assert vars(record)["job"] == "-"
+    with current.running(job_of(7)):
+        JobLogFilter().filter(record)
+    told = vars(record)
+    assert (told["job"], told["task"], told["attempt"]) == ("c7", "double", 2)
