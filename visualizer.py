@@ -42,7 +42,7 @@ from glassraft.gui.state.view_state import TABS
 from glassraft.gui.subwindows import lessons_beside, start
 from glassraft.playground.goal import beginning, progress
 from glassraft.util import console, text_input
-from glassraft.util.shell_quote import command_line
+from glassraft.util.console import command_line
 
 ROOT = Path(__file__).parent
 

@@ -1,16 +1,18 @@
-"""What a program calls a cluster with, and what a node asks of its callers, by config.json and the environment."""
+"""What a program calls a cluster with, and what a node asks of its callers, by config.json and the environment.
+
+Who may call which method, and see which page: docs/security.md says what each right is for.
+"""
 
 import os
 import ssl
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
 from glassraft.auth.accounts import VARIABLE, AccountsFile
-from glassraft.auth.rights import OPEN_PAGES, RIGHTS_OF
 from glassraft.config import Config
 from glassraft.errors import ConfigError
-from glassraft.rpc.authorization import Account, Guard
+from glassraft.rpc.authorization import Account, Guard, Right
 from glassraft.rpc.client_credentials import Access, Cluster, basic
 from glassraft.rpc.tls import AUTHORITY, for_server
 
@@ -104,3 +106,29 @@ def _believing(authority: Path | None, tokens: Callable[[], Sequence[bytes]], **
         raise ConfigError(
             f"{authority}: cannot be used as an authority: {error.strerror or error}"
         ) from error
+
+
+_SUBMIT: Final[tuple[Right, ...]] = ("client",)
+_WORK: Final[tuple[Right, ...]] = ("worker",)
+_READ: Final[tuple[Right, ...]] = ("client", "worker", "watch", "admin")
+_ADMIN: Final[tuple[Right, ...]] = ("admin",)
+
+_METHODS: Final[Mapping[tuple[Right, ...], str]] = {
+    ("peer",): "RequestVote AppendEntries InstallSnapshot TimeoutNow Founders Retire",
+    _SUBMIT: "Submit SubmitMany Cancel Retry Purge Update SetQueue DropQueue SetSchedule DropSchedule RunSchedule "
+    "OpenBatch CloseBatch",
+    _WORK: "Take Extend Complete CompleteMany Fail FailMany Release ReleaseMany TellTasks TellEnd",
+    _READ: "Get List Why Stats Wait GetQueue GetSchedule ListSchedules GetBatch ListBatches GetBulk GetCluster "
+    "ListWorkers",
+    ("watch", "admin"): "State Events /metrics /",
+    _ADMIN: "AddServer RemoveServer TransferLeadership SetCluster QuietWorker MakeBackup ReadBackup",
+    ("faults",): "SetLinks",
+}
+
+OPEN_PAGES: Final = frozenset({"/healthz", "/readyz"})
+"""Whoever starts processes again asks these, and has no secret."""
+
+RIGHTS_OF: Final[Mapping[str, tuple[Right, ...]]] = {
+    what: rights for rights, methods in _METHODS.items() for what in methods.split()
+}
+"""What is not in it, as Ping and system.listMethods, is for everybody who has a name."""

@@ -1,10 +1,13 @@
 """What the commands' arguments share: how one is added, which cluster is meant, times.
 
 Next: submitting.py and its neighbours, which add their commands here.
+
+Whole numbers and sizes such as 20GiB, as they are typed.
 """
 
 import argparse
 import os
+import re
 import sys
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
@@ -15,7 +18,7 @@ from glassraft.client.addresses import CLUSTER_VARIABLE, cluster_named, named_he
 from glassraft.client.client import JobQueue
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import times
-from glassraft.util.shell_quote import command_line
+from glassraft.util.console import command_line
 
 SESSION_TTL_S: Final = 600
 PATIENCE_S: Final = 15.0
@@ -206,3 +209,25 @@ def add_stale(made: argparse.ArgumentParser) -> None:
 def is_stale(options: argparse.Namespace) -> bool:
     """Whether any node may answer: where a group's command is left out, nobody can say so."""
     return getattr(options, "stale", False)
+
+
+_UNITS: Final = {"": 1, "b": 1, "kib": 1024, "mib": 1024**2, "gib": 1024**3, "tib": 1024**4}
+_SIZE: Final = re.compile(r"(\d+(?:\.\d+)?)\s*([a-z]*)")
+
+
+def whole_number(name: str, text: str, *, is_size: bool) -> int:
+    """A whole number, or, where `is_size`, bytes such as 20GiB. Raises BadArgument."""
+    match = _SIZE.fullmatch(text.strip().lower())
+    units = _UNITS if is_size else {"": 1}
+    if match is None or match[2] not in units:
+        known = ", or with KiB, MiB, GiB or TiB" if is_size else ""
+        raise BadArgument(f"{name} takes a whole number{known}, not {text!r}")
+    return round(float(match[1]) * units[match[2]])
+
+
+def size(text: str) -> int:
+    """Bytes, as an argument: argparse names the option where it is refused."""
+    try:
+        return whole_number("it", text, is_size=True)
+    except BadArgument as error:
+        raise argparse.ArgumentTypeError(str(error)) from None

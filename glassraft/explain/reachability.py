@@ -4,20 +4,80 @@ Elections that are still to begin need no search: who could win them follows fro
 entry that was sent long ago may arrive late, and then other logs stand there. So those arrivals are tried, in any
 order and any number, on servers that have nothing but their terms, votes and logs. Time does not count: pre-votes and
 leaders that are heard change when something happens, and never whether. Next: vanish.py, which asks here.
+
+A log as far as elections and repairs look at it: the terms of its entries, as runs (§5.3, §5.4.1).
 """
 
 from collections import deque
 from collections.abc import Callable, Collection, Iterator
 from typing import Final, NamedTuple
 
-from glassraft.events import Flight
+from glassraft.events import Flight, NodeFold
+from glassraft.events.replay import Run
 from glassraft.explain.cluster_state import Moment, is_majority, needed
-from glassraft.explain.log_summary import Log
 
 MOST_STATES: Final = 4_000
 """A search that has seen so many states gives up: about a quarter of a second."""
 
 NOBODY: Final[frozenset[int]] = frozenset()
+
+
+Position = tuple[int, int]
+"""Term and index of an entry, in the order in which voters compare logs (§5.4.1)."""
+
+
+class Log(NamedTuple):
+    """`base` is the entry before the first that it holds."""
+
+    base: Position
+    runs: tuple[Run, ...]
+
+    @classmethod
+    def of(cls, node: NodeFold) -> "Log":
+        """What the node's events tell."""
+        base = (node.base_term, node.first_log_index - 1)
+        return cls(base, tuple((first, last, term) for first, last, term in node.log))
+
+    @property
+    def last(self) -> Position:
+        """Its end."""
+        return (self.runs[-1][2], self.runs[-1][1]) if self.runs else self.base
+
+    def term_at(self, index: int) -> int:
+        """The term of the entry at this index, 0 where it holds none."""
+        return next((term for first, last, term in self.runs if first <= index <= last), 0)
+
+    def matches(self, prev: Position) -> bool:
+        """Whether entries that come after this one can be appended; what went from the log was committed (§7)."""
+        term, index = prev
+        return index < self.base[1] or prev == self.base or self.term_at(index) == term != 0
+
+    def with_entries(self, entries: tuple[Run, ...]) -> "Log":
+        """After a leader's entries: those that conflict go with all behind them, and what is new is appended (§5.3)."""
+        for first, last, term in entries:
+            index = max(first, self.base[1] + 1)
+            while index <= last:
+                if self.term_at(index) != term:
+                    new = [run for run in entries if run[1] >= index]
+                    new[0] = (index, new[0][1], new[0][2])
+                    return self._before(index)._and(new)
+                index = next(end for begin, end, _ in self.runs if begin <= index <= end) + 1
+        return self
+
+    def _before(self, index: int) -> "Log":
+        return Log(
+            self.base,
+            tuple((first, min(last, index - 1), term) for first, last, term in self.runs if first < index),
+        )
+
+    def _and(self, new: list[Run]) -> "Log":
+        runs = list(self.runs)
+        for first, last, term in new:
+            if runs and runs[-1][2] == term:
+                runs[-1] = (runs[-1][0], last, term)
+            else:
+                runs.append((first, last, term))
+        return Log(self.base, tuple(runs))
 
 
 class Server(NamedTuple):

@@ -26,7 +26,7 @@ from glassraft.storage.identity import (
 )
 from glassraft.supervisor.reporter import say
 from glassraft.supervisor.supervisor import jobs_command
-from glassraft.util.shell_quote import command_line
+from glassraft.util.console import command_line
 
 CONNECT_TIMEOUT_S = 0.5
 

@@ -2,9 +2,17 @@
 
 This is the one place that knows both the core's words and the log's (docs/events.md).
 Next: turn.py, which calls it in the order in which things happen.
+
+What a node counts about itself as it turns, for those who watch it. Owned by whoever drives.
+
+Cheap enough for every message: nothing here is written to a log or asked of a clock.
+Next: recorder.py and turn.py, which count; metrics.py, which shows it.
 """
 
+from bisect import bisect_left
+from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
+from dataclasses import dataclass, field
 from typing import Any
 
 from glassraft.events.writer import EventWriter
@@ -25,7 +33,6 @@ from glassraft.raft.messages import (
     TimeoutNowReply,
 )
 from glassraft.raft.ready import Note
-from glassraft.replica.counters import Tallies
 from glassraft.replica.inputs import Origin
 
 
@@ -212,3 +219,35 @@ def _summaries(entries: Sequence[Entry]) -> list[list[Any]]:
 
 def _what(entry: Entry) -> str:
     return "Configuration" if entry.kind == "configuration" else op_of(entry.command)
+
+
+SAVE_BOUNDS_S = (0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0)
+"""From a fast disk's sync to one that makes elections likely."""
+
+
+class Histogram:
+    """How many values fell up to each bound, and their sum."""
+
+    def __init__(self, bounds: tuple[float, ...]) -> None:
+        self.bounds = bounds
+        self.counts = [0] * (len(bounds) + 1)
+        """The last is of those above all bounds."""
+        self.sum = 0.0
+
+    def add(self, value: float) -> None:
+        """One more."""
+        self.counts[bisect_left(self.bounds, value)] += 1
+        self.sum += value
+
+
+@dataclass(slots=True)
+class Tallies:
+    """Since the process began: turns, messages by kind, and how long making entries durable took (seconds)."""
+
+    turns: int = 0
+    sent: Counter[str] = field(default_factory=Counter)
+    received: Counter[str] = field(default_factory=Counter)
+    lost: Counter[str] = field(default_factory=Counter)
+    ended: Counter[str] = field(default_factory=Counter)
+    """Jobs that came to each of the last states, as applied here."""
+    saves: Histogram = field(default_factory=lambda: Histogram(SAVE_BOUNDS_S))

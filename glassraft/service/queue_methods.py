@@ -1,13 +1,22 @@
-"""The queue's methods by their names, as docs/wire.md has them: a node serves them, and embedded/ calls them."""
+"""The queue's methods by their names, as docs/wire.md has them: a node serves them, and embedded/ calls them.
 
+ListWorkers, QuietWorker, TellTasks and TellEnd: who takes jobs, who is to take no more, and who knows what.
+
+Only the leader knows. Next: workers_seen.py, what it knows.
+"""
+
+import time
 from collections.abc import Callable
 from typing import Any
 
-from glassraft.service.backend import QueueBackend
+from glassraft.jobqueue.canonical import as_json
+from glassraft.jobqueue.machine.versions import THIRD
+from glassraft.rpc.faults import Fault
+from glassraft.service.backend import QueueBackend, from_json, leading_term
 from glassraft.service.explain_methods import WhyCalls
 from glassraft.service.queue_commands import QueueCommands
 from glassraft.service.queue_reads import QueueReads
-from glassraft.service.worker_methods import WorkerCalls
+from glassraft.service.worker_registry import check_tasks
 
 
 def queue_methods(backend: QueueBackend) -> dict[str, Callable[..., Any]]:
@@ -53,3 +62,42 @@ def queue_methods(backend: QueueBackend) -> dict[str, Callable[..., Any]]:
         "TellTasks": workers.tell_tasks,
         "TellEnd": workers.tell_end,
     }
+
+
+class WorkerCalls:
+    """One node's."""
+
+    def __init__(self, backend: QueueBackend) -> None:
+        self._backend = backend
+
+    def list_workers(self) -> dict[str, Any]:
+        """The workers that were heard of in the last five minutes, as JSON."""
+        return {
+            "workers": as_json(self._backend.workers.listed(leading_term(self._backend), time.monotonic()))
+        }
+
+    def quiet_worker(self, worker: str, quiet: bool) -> dict[str, Any]:
+        """Have a worker take no more jobs, or take jobs again; what it runs goes on."""
+        if not self._backend.workers.set_quiet(leading_term(self._backend), worker, quiet):
+            raise Fault.named("not_found", f"no worker {worker!r} was heard of in the last five minutes")
+        return {"worker": worker, "quiet": quiet}
+
+    def tell_end(self, worker: str, life: str) -> dict[str, Any]:
+        """The worker ends, which said that this is its `life`: it is listed no more, and nothing waits for it."""
+        self._backend.workers.ended(leading_term(self._backend), worker, life)
+        return {"worker": worker}
+
+    def tell_tasks(self, worker: str, tasks: str, queue: str, task: str) -> dict[str, Any]:
+        """The worker knows these tasks, a JSON list, and no others, such as `task`, of which `queue` gave it a job.
+
+        From now on it gets jobs of tasks that it knows, and each that nobody knows once. `others`: whether another
+        worker of the queue may know `task`. `at_once`: the job is to be given back without a delay, since it is not
+        given to this one again.
+        """
+        workers = self._backend.workers
+        told = check_tasks(from_json(tasks, "tasks"))
+        is_noted = workers.tells_tasks(leading_term(self._backend), worker, told)
+        if not is_noted or self._backend.queue.machine.version < THIRD:
+            return {"others": False, "at_once": False}
+        known = workers.known_in(queue)
+        return {"others": known is None or task in known, "at_once": True}

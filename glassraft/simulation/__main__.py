@@ -19,19 +19,18 @@ from pathlib import Path
 
 from glassraft.errors import BadArgument
 from glassraft.simulation.coverage import table
-from glassraft.simulation.dask_executor import dask_cluster
 from glassraft.simulation.exhaustive import cli as exhaustive
 from glassraft.simulation.mutants import runner
 from glassraft.simulation.mutants.raft import ZOO
 from glassraft.simulation.run import plan_of
 from glassraft.simulation.scenario import Scenario, ScenarioError, played
-from glassraft.simulation.seed_runner import Findings, Pool, explore, processes
+from glassraft.simulation.seed_runner import Findings, Pool, dask_cluster, explore, processes
 from glassraft.simulation.shrink import Case, schedule_text, shrink, transcript
 from glassraft.util import console, text_input
 from glassraft.util.argparse_types import at_least
+from glassraft.util.console import command_line
 from glassraft.util.dask_cluster import NoDask
 from glassraft.util.progress_bar import Progress
-from glassraft.util.shell_quote import command_line
 
 SEEDS = 1_000
 

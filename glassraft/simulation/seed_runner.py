@@ -1,6 +1,8 @@
 """Many seeds, one after the other or on several processes, and what came of them together.
 
 Next: __main__.py, the command.
+
+Seeds on the machines of an existing Dask cluster: `--executor dask://host:port`.
 """
 
 import multiprocessing
@@ -16,6 +18,7 @@ from typing import Final
 
 from glassraft.simulation.coverage import Coverage
 from glassraft.simulation.run import Failure, simulate
+from glassraft.util.dask_cluster import NoDask, dask_client
 
 CHUNK: Final = 10
 """Seeds that one process plays at a time."""
@@ -119,3 +122,14 @@ def _at_once(chunks: Iterator[range], executor: Executor, width: int) -> Iterato
     while running:
         done, running = wait(running, return_when=FIRST_COMPLETED)
         yield from (future.result() for future in done)
+
+
+@contextmanager
+def dask_cluster(address: str) -> Iterator[Pool]:
+    """The workers of the cluster whose scheduler is at `address`, dask://host:port. Raises NoDask."""
+    with dask_client(address) as client:
+        width = sum(client.nthreads().values())
+        if not width:
+            raise NoDask(f"the Dask cluster at {address} has no workers")
+        with client.get_executor(pure=False) as executor:
+            yield Pool(executor, width)

@@ -16,8 +16,6 @@ from glassraft.jobqueue.machine.machine import Machine, Outcome
 from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.raft.log import Log
 from glassraft.raft.messages import Entry, LogPosition
-from glassraft.storage.creation import new_database
-from glassraft.storage.file_usage import pages_of
 from glassraft.storage.identity import (
     DiskFailed,
     Identity,
@@ -28,6 +26,7 @@ from glassraft.storage.identity import (
     translated_errors,
 )
 from glassraft.storage.snapshot_file import remove
+from glassraft.storage.sqlite_files import new_database, pages_of
 from glassraft.util.fsync import sync_database
 
 CHECKPOINT_PAGES = 4_000

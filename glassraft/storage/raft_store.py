@@ -15,8 +15,6 @@ from glassraft.raft.log import TAIL_BYTES, TAIL_ENTRIES, Log
 from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition
 from glassraft.raft.ready import HardState, Installation
 from glassraft.storage import recovery
-from glassraft.storage.creation import new_database
-from glassraft.storage.file_usage import pages_of
 from glassraft.storage.identity import (
     WHAT_TO_DO_WITH_DAMAGE,
     DamagedFile,
@@ -30,6 +28,7 @@ from glassraft.storage.identity import (
     the_row,
     translated_errors,
 )
+from glassraft.storage.sqlite_files import new_database, pages_of
 from glassraft.util.fsync import sync_database
 
 SCHEMA = (

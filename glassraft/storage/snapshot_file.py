@@ -14,7 +14,6 @@ from pathlib import Path
 
 from glassraft.raft.configuration import parse_configuration
 from glassraft.raft.messages import LogPosition, SnapshotMeta
-from glassraft.storage.file_usage import pages_of
 from glassraft.storage.identity import (
     DamagedFile,
     DiskFailed,
@@ -24,6 +23,7 @@ from glassraft.storage.identity import (
     the_row,
     translated_errors,
 )
+from glassraft.storage.sqlite_files import pages_of
 from glassraft.util.fsync import sync_file, sync_folder
 
 LEFT_FREE_BYTES = 64 * 1024 * 1024

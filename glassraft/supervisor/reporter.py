@@ -7,7 +7,7 @@ from glassraft.config import DEFAULT_PATH, Config
 from glassraft.supervisor.leader_probe import Picture
 from glassraft.supervisor.process import Exit
 from glassraft.util import console, diagnostics
-from glassraft.util.shell_quote import command_line
+from glassraft.util.console import command_line
 
 SHOWN_ERROR_LINES = 12
 

@@ -11,6 +11,8 @@
 
 calling.py sets it around each call of a task; what the task tells goes through a channel, which is another
 for each way of running tasks (worker/).
+
+What the jobs returned that a job came after: current_job().results().
 """
 
 import logging
@@ -21,13 +23,14 @@ from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, ParamSpec, Protocol, TypeVar, overload
 
-from glassraft.errors import BadArgument, NoJob
+from glassraft.errors import BadArgument, NoJob, ResultsGone
 from glassraft.jobqueue.fields import MAX_NOTE
+from glassraft.jobqueue.states import SUCCEEDED
+from glassraft.rpc.faults import Fault
 from glassraft.tasks.default_queue import default_queue, offering
 from glassraft.tasks.job import Progress
 from glassraft.tasks.job_specs import spec_of
 from glassraft.tasks.tracing import traced
-from glassraft.tasks.upstream_results import results_of
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
@@ -257,3 +260,47 @@ class JobLogFilter(logging.Filter):
             (current.id, current.task, current.attempt, current.failures + 1) if current else ("-", "-", 0, 0)
         )
         return True
+
+
+def results_of(earlier: Sequence[str], queue: "JobQueue") -> dict[str, Any]:
+    """What these jobs returned, and all jobs of these batches, by id: of those that have succeeded.
+
+    Raises ResultsGone where some of a batch are pruned: a part must not be taken for the whole.
+    """
+    try:
+        finished = queue.wait(earlier, 0.0)
+    except Fault as error:
+        if error.name != "not_found":
+            raise
+        if len(earlier) > 1:  # one of them is a batch, or gone
+            return {id: result for each in earlier for id, result in results_of([each], queue).items()}
+        finished = queue.wait(_members(earlier[0], queue), 0.0)
+    return {id: outcome["result"] for id, outcome in finished.items() if "result" in outcome}
+
+
+def _members(batch: str, queue: "JobQueue") -> list[str]:
+    """The batch's succeeded jobs, in the order of their submission; none where there is no such batch."""
+    jobs: list[str] = []
+    after = ""
+    while True:
+        page = queue.list(batch=batch, state=SUCCEEDED, limit=1_000, after=after)
+        jobs += [job["id"] for job in page["jobs"]]
+        after = page["next"]
+        if not after:
+            break
+    succeeded = _succeeded(batch, queue)
+    if len(jobs) < succeeded:
+        raise ResultsGone(
+            f"of the {succeeded:,} jobs of batch {batch} that have succeeded, {len(jobs):,} are left: the others were "
+            "pruned. Let a queue keep more of them (kept_succeeded), for longer, or have the jobs store their results"
+        )
+    return jobs[::-1]
+
+
+def _succeeded(batch: str, queue: "JobQueue") -> int:
+    try:
+        return int(queue.get_batch(batch)["counts"][SUCCEEDED])
+    except Fault as error:
+        if error.name != "not_found":
+            raise
+        return 0

@@ -2,11 +2,15 @@
 
 Names, results and errors come from whoever submits jobs. Raw, they could move the cursor, colour or clear the
 screen, turn the direction of a line, or add a row to a table that nobody wrote.
+
+Commands that messages suggest, so that people can paste them whatever their paths are called.
 """
 
 import io
 import os
 import re
+import shlex
+import subprocess
 import sys
 import unicodedata
 from collections.abc import Callable
@@ -140,3 +144,9 @@ def let_go(output: TextIO) -> None:
         nowhere = os.open(os.devnull, os.O_WRONLY)
         os.dup2(nowhere, output.fileno())
         os.close(nowhere)
+
+
+def command_line(*words: object) -> str:
+    """The words in one line, quoted where this system's shell needs it: Windows' cmd, or a POSIX shell."""
+    texts = [str(word) for word in words]
+    return subprocess.list2cmdline(texts) if sys.platform == "win32" else shlex.join(texts)

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from glassraft.auth import accounts, rights
+from glassraft.auth import accounts, credentials
 from glassraft.auth.accounts import AccountsFile, accounts_in
 from glassraft.auth.provisioning import change_secret, make_secrets
 from glassraft.errors import ConfigError
@@ -47,7 +47,7 @@ def serve(tmp_path: Path) -> Iterator[Serve]:
 
     def start(**options: Any) -> RpcServer:
         accounts = AccountsFile(tmp_path / "secrets.json")
-        guard = Guard(accounts, rights.RIGHTS_OF, open_pages=rights.OPEN_PAGES, **options)
+        guard = Guard(accounts, credentials.RIGHTS_OF, open_pages=credentials.OPEN_PAGES, **options)
         pages = {"/metrics": lambda: Page(200, "figures\n"), "/healthz": lambda: Page(200, "ok\n")}
         server = RpcServer("127.0.0.1", 0, guard=guard, pages=pages)
         server.register_function(submit, "Submit")
@@ -216,8 +216,8 @@ def test_a_changed_file_stays_where_it_is_and_whose_it_is(tmp_path: Path) -> Non
 
 def test_every_method_has_a_right_but_for_who_is_there() -> None:
     served = {*Service(1, "c").methods(), "RequestVote", "AppendEntries", "InstallSnapshot", "TimeoutNow"}
-    assert served - rights.RIGHTS_OF.keys() == {"Ping"}
-    assert {what for what in rights.RIGHTS_OF if not what.startswith("/")} <= served
+    assert served - credentials.RIGHTS_OF.keys() == {"Ping"}
+    assert {what for what in credentials.RIGHTS_OF if not what.startswith("/")} <= served
 
 
 @pytest.mark.parametrize(

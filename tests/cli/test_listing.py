@@ -13,7 +13,7 @@ import jobs  # noqa: F401  # its tasks are what is submitted
 from glassraft.cli.app import parser
 from glassraft.cli.commands.completion import script
 from glassraft.cli.format import jobs as display
-from glassraft.cli.format import terminal
+from glassraft.cli.format import output
 from glassraft.cli.job_file import read_jobs
 from glassraft.errors import BadArgument
 from tests.conftest import MakeCluster
@@ -151,9 +151,9 @@ def test_colour_is_for_people_alone(
     has_rich: bool, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     text = "ID  STATE\na   dead " + "x" * 200
-    terminal.write(text)
+    output.write(text)
     assert capsys.readouterr().out == text + "\n"
-    monkeypatch.setattr(terminal, "is_seen", lambda: True)
+    monkeypatch.setattr(output, "is_seen", lambda: True)
     monkeypatch.setenv("FORCE_COLOR", "1")
     monkeypatch.delenv("NO_COLOR", raising=False)
     monkeypatch.setenv("TERM", "xterm")
@@ -161,7 +161,7 @@ def test_colour_is_for_people_alone(
         pytest.importorskip("rich")
     else:
         monkeypatch.setitem(sys.modules, "rich.console", None)
-    terminal.write(text)
+    output.write(text)
     out = capsys.readouterr().out
     assert ("\x1b[31mdead\x1b[0m" in out) == has_rich
     assert out.count("\n") == 2

@@ -14,7 +14,7 @@ from glassraft.cli.commands.run_worker import served_queues
 from glassraft.cli.task_arguments import read_arguments
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.fields import typed_text
-from glassraft.util.shell_quote import command_line
+from glassraft.util.console import command_line
 
 Customer = NewType("Customer", int)
 

@@ -31,7 +31,7 @@ from glassraft.cli.commands.doctor import (
 from glassraft.rpc.server import RpcServer
 from glassraft.rpc.tls import for_server
 from glassraft.supervisor.supervisor import PROGRAMS
-from glassraft.util.shell_quote import command_line
+from glassraft.util.console import command_line
 from tests.cluster.conftest import MakeConfig
 from tests.conftest import MakeCluster
 from tests.support.live_cluster import Cluster, eventually

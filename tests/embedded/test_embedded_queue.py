@@ -41,7 +41,7 @@ from glassraft.client.async_bulk import AsyncBatch, AsyncBulk
 from glassraft.embedded.transport import EmbeddedCalls
 from glassraft.storage.identity import DiskFailed
 from glassraft.storage.queue_store import QueueStore
-from glassraft.tasks.upstream_results import results_of
+from glassraft.tasks.current import results_of
 from glassraft.testing import ManualClock, assert_submitted, drain, submitted
 from tests.support import library_tasks as tasks
 from tests.support.forks import in_a_fork

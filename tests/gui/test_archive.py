@@ -11,7 +11,7 @@ import pytest
 import visualizer
 from glassraft.errors import GlassraftError
 from glassraft.gui.event_sources.base import RecordedSource
-from glassraft.util.shell_quote import command_line
+from glassraft.util.console import command_line
 from tests.gui.event_files import write_logs
 
 

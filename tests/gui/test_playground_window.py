@@ -10,7 +10,7 @@ from glassraft.events import Fold
 from glassraft.gui.drawing.layout import Around
 from glassraft.playground.playground import Playground
 from glassraft.simulation.scenario import play
-from glassraft.util.shell_quote import command_line
+from glassraft.util.console import command_line
 from tests.gui.conftest import Person, shown
 
 pytestmark = pytest.mark.skipif(shutil.which("xdotool") is None, reason="xdotool is not installed")

@@ -10,7 +10,7 @@ from types import SimpleNamespace
 import pytest
 
 from glassraft.client.client import JobQueue
-from glassraft.replica.counters import Histogram
+from glassraft.replica.recorder import Histogram
 from glassraft.replica.replica import NEVER
 from glassraft.rpc.http_pages import Page
 from glassraft.service.http_pages import NodePages, Paced, not_ready_because

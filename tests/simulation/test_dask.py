@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from glassraft.simulation import __main__ as command
-from glassraft.simulation.dask_executor import dask_cluster
+from glassraft.simulation.seed_runner import dask_cluster
 from glassraft.util.dask_cluster import NoDask
 from tests.support.scripts import run_script
 

@@ -5,8 +5,8 @@ import re
 import pytest
 
 from glassraft.simulation import __main__ as command
+from glassraft.simulation.exhaustive.cli import FOLDER, SEARCHED, lesson, shortest
 from glassraft.simulation.exhaustive.report import bounds_text
-from glassraft.simulation.exhaustive.search_bounds import FOLDER, SEARCHED, lesson, shortest
 from glassraft.simulation.mutants.raft import ZOO
 from glassraft.simulation.scenario.differential import (
     Heading,

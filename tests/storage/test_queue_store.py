@@ -13,9 +13,9 @@ from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.machine import UnknownCommand
 from glassraft.raft.messages import Entry
-from glassraft.storage.file_usage import pages_of
 from glassraft.storage.identity import DiskFailed
 from glassraft.storage.queue_store import IDLE_READERS, QueueStore
+from glassraft.storage.sqlite_files import pages_of
 from tests.storage.conftest import Place
 from tests.storage.samples import IDENTITY, save, submission, submissions, take
 

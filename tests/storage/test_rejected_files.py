@@ -16,7 +16,7 @@ import pytest
 
 from glassraft.errors import StorageError
 from glassraft.raft.ready import HardState
-from glassraft.storage import creation, node_files
+from glassraft.storage import node_files, sqlite_files
 from glassraft.storage.identity import (
     DamagedFile,
     DiskFailed,
@@ -243,7 +243,7 @@ def test_a_node_half_made_can_be_made_again(
     place: Place, monkeypatch: pytest.MonkeyPatch, files_done: int
 ) -> None:
     """Killed while it made its files: none has its name before it is whole."""
-    stamp = creation.stamp_header
+    stamp = sqlite_files.stamp_header
     calls = itertools.count()
 
     def stamp_or_die(connection: sqlite3.Connection) -> None:
@@ -252,7 +252,7 @@ def test_a_node_half_made_can_be_made_again(
         stamp(connection)
 
     with monkeypatch.context() as patched:
-        patched.setattr(creation, "stamp_header", stamp_or_die)
+        patched.setattr(sqlite_files, "stamp_header", stamp_or_die)
         with pytest.raises(KeyboardInterrupt):
             place.create()
     assert (place.queue.exists(), place.raft.exists()) == (files_done == 1, False)

@@ -4,7 +4,7 @@ import shlex
 
 import pytest
 
-from glassraft.util.shell_quote import command_line
+from glassraft.util.console import command_line
 
 WORDS = ["python", "node.py", "--config", "/a folder/it's $HOME.json"]
 

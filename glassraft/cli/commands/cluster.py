@@ -7,8 +7,7 @@ from glassraft.cli import options as args
 from glassraft.cli.commands.launch import MEMBERSHIP, not_run
 from glassraft.cli.format import cluster
 from glassraft.cli.format.output import show
-from glassraft.cli.options import Commands
-from glassraft.cli.sizes import whole_number
+from glassraft.cli.options import Commands, whole_number
 from glassraft.client.cluster_settings import TIMES
 from glassraft.errors import BadArgument
 

@@ -27,7 +27,7 @@ from glassraft.rpc.faults import Fault
 from glassraft.rpc.tls import AUTHORITY, CertificateRefused, TlsFailed, TlsSocket, authority_ends
 from glassraft.util import host_port
 from glassraft.util.build_id import build
-from glassraft.util.shell_quote import command_line
+from glassraft.util.console import command_line
 
 ANSWER_S: Final = 3.0
 CERTIFICATE_DAYS: Final = 30

@@ -11,7 +11,7 @@ from typing import Any, Final
 from glassraft.cli import exit_codes
 from glassraft.cli import options as args
 from glassraft.cli.format import jobs as display
-from glassraft.cli.format import terminal
+from glassraft.cli.format import output
 from glassraft.cli.format.output import show, width
 from glassraft.cli.options import Commands, seconds
 from glassraft.client.client import JobQueue, NotFinished
@@ -169,5 +169,5 @@ def answer_with_result(queue: JobQueue, job: str, options: argparse.Namespace) -
     if options.json:
         show(options, outcome, str)
         return 0 if outcome["state"] == SUCCEEDED else exit_codes.JOB_FAILED
-    terminal.write_exactly(display.value(value_of(outcome)))
+    output.write_exactly(display.value(value_of(outcome)))
     return 0

@@ -11,8 +11,7 @@ from typing import Final
 from glassraft.cli import options as args
 from glassraft.cli.format import jobs
 from glassraft.cli.format.output import show
-from glassraft.cli.options import Commands, seconds
-from glassraft.cli.sizes import size
+from glassraft.cli.options import Commands, seconds, size
 from glassraft.cli.task_modules import TASKS_VARIABLE, add_task_modules, load_tasks
 from glassraft.config import WorkerSettings, load
 from glassraft.errors import BadArgument

@@ -11,7 +11,7 @@ from typing import Any, Final
 from glassraft.cli import options as args
 from glassraft.cli.commands.inspect_jobs import add_filters, wanted_jobs
 from glassraft.cli.commands.workers import workers_of
-from glassraft.cli.format import jobs, terminal
+from glassraft.cli.format import jobs, output
 from glassraft.cli.options import Commands, seconds
 from glassraft.client.client import JobQueue
 from glassraft.errors import BadArgument, NoQuorum
@@ -59,10 +59,10 @@ def _look(
         print(json.dumps({**stats, "workers": workers}), flush=True)
     else:
         text = jobs.watched(stats, before, workers) + "\n"
-        if terminal.is_seen():
+        if output.is_seen():
             print(_CLEAR, end="")
-            text = terminal.fitted(text)
-        terminal.write(text)
+            text = output.fitted(text)
+        output.write(text)
     return stats
 
 

@@ -22,15 +22,14 @@ from glassraft.evaluation.nemesis.checker import Finding
 from glassraft.evaluation.nemesis.cluster import Arena
 from glassraft.evaluation.nemesis.faults import fault
 from glassraft.evaluation.nemesis.plan import Stroke
-from glassraft.evaluation.nemesis.report import Happened, table
-from glassraft.evaluation.nemesis.timeline import draw
+from glassraft.evaluation.nemesis.report import Happened, draw, table
 from glassraft.evaluation.nemesis.workload import REGISTER_S, Load
 from glassraft.simulation.mutants.raft import ZOO
 from glassraft.simulation.world.raft_disk import RaftDisk
 from glassraft.util import console
 from glassraft.util.argparse_types import above_0
+from glassraft.util.console import command_line
 from glassraft.util.progress_bar import Progress
-from glassraft.util.shell_quote import command_line
 
 MINUTES: Final = 10.0
 END_TIMEOUT_S: Final = 30.0

@@ -1,9 +1,16 @@
-"""The run in a table: what went wrong how often, and how long a client had to wait then. Pure."""
+"""The run in a table: what went wrong how often, and how long a client had to wait then. Pure.
+
+Draws a run over time: how long each client waited for answers, above what went wrong meanwhile.
+"""
 
 from collections.abc import Iterable, Sequence
-from typing import NamedTuple
+from pathlib import Path
+from typing import Final, NamedTuple
 
-from glassraft.evaluation.nemesis.workload import Call
+from glassraft.evaluation.harness import plots
+from glassraft.evaluation.nemesis.plan import HARMS, NUISANCES
+from glassraft.evaluation.nemesis.register_model import READ, WRITE
+from glassraft.evaluation.nemesis.workload import SUBMIT, Call
 
 
 class Happened(NamedTuple):
@@ -61,3 +68,40 @@ def table(faults: Sequence[Happened], calls: Iterable[Call]) -> str:
     return "\n".join(
         [head, "-" * len(head), *lines, "(a wait counts for each fault that there was meanwhile)"]
     )
+
+
+COLOURS: Final = {READ: plots.BLUE, WRITE: plots.GREEN, SUBMIT: plots.GREY}
+
+
+def draw(faults: Sequence[Happened], calls: Sequence[Call], path: Path) -> None:
+    """Into a PNG. Raises NoMatplotlib where it is not installed."""
+    kinds = [kind for kind in (*HARMS, *NUISANCES) if any(fault.kind == kind for fault in faults)]
+    how = {"figsize": (12, 7), "sharex": True, "height_ratios": (1.2, 1)}
+    with plots.drawing(path, 2, 1, **how) as (_, (above, below)):
+        for kind, colour in COLOURS.items():
+            answered = [call for call in calls if call.kind == kind and call.is_answered]
+            times_ms = [(call.ended - call.began) * 1000 for call in answered]
+            above.plot([call.ended for call in answered], times_ms, ".", ms=2.5, color=colour, label=kind)
+        failed = [call for call in calls if not call.is_answered]
+        times_ms = [(call.ended - call.began) * 1000 for call in failed]
+        above.plot([call.ended for call in failed], times_ms, "x", ms=5, color=plots.PINK, label="no answer")
+        above.set_yscale("log")
+        above.yaxis.set_major_formatter(lambda value, _position: f"{value:g}")
+        above.set_ylabel("milliseconds (log)")
+        above.set_title("Calls: when each ended, and how long it took")
+        above.legend(ncols=4, loc="lower right", bbox_to_anchor=(1, 1), borderaxespad=0.1)
+        for row, kind in enumerate(kinds):
+            times = [fault for fault in faults if fault.kind == kind]
+            spans = [(fault.began, fault.ended - fault.began) for fault in times]
+            below.broken_barh(spans, (row - 0.35, 0.7), color=plots.ORANGE if kind in HARMS else plots.GREY)
+            if len(faults) <= MOST_NAMED:
+                for fault in times:
+                    below.text(fault.began, row, fault.who, fontsize=7, va="center", clip_on=True)
+        below.set_yticks(range(len(kinds)), kinds)
+        below.invert_yaxis()
+        below.set_xlabel("seconds")
+        below.set_title("What went wrong, until all was well again")
+
+
+MOST_NAMED: Final = 60
+"""With more faults, the names of their nodes would cover each other."""

@@ -10,12 +10,7 @@ from glassraft.errors import GlassraftError
 from glassraft.evaluation.benchmarks import machine_baseline, soak
 from glassraft.evaluation.harness import output_files, report_document
 from glassraft.evaluation.harness.report_document import Section
-from glassraft.evaluation.report import (
-    comparison_sections,
-    competitor_sections,
-    failure_sections,
-    load_sections,
-)
+from glassraft.evaluation.report import comparison_sections, failure_sections, load_sections
 from glassraft.evaluation.report.section_runner import Part, Setting
 from glassraft.util import console
 from glassraft.util.argparse_types import at_least
@@ -55,7 +50,7 @@ def parts(setting: Setting) -> Sequence[Part]:
         comparison_sections.part(setting),
         *failure_sections.parts(setting),
         *load_sections.parts(setting),
-        *competitor_sections.parts(setting),
+        *comparison_sections.parts(setting),
     ]
 
 

@@ -1,4 +1,7 @@
-"""Few against many, small against large: the runs of scenarios.py, a section a comparison."""
+"""Few against many, small against large: the runs of scenarios.py, a section a comparison.
+
+Other queues and replicated logs by the same work, where that is asked for.
+"""
 
 import io
 from collections.abc import Iterator, Mapping, Sequence
@@ -7,6 +10,7 @@ from typing import Final
 
 from glassraft.evaluation.benchmarks import load_and_payload
 from glassraft.evaluation.benchmarks.machine_baseline import Floors
+from glassraft.evaluation.competitors import cli, workload
 from glassraft.evaluation.harness import plots
 from glassraft.evaluation.harness.plots import TITLES
 from glassraft.evaluation.harness.report_document import Section
@@ -90,3 +94,20 @@ def _row(result: Result) -> tuple[str, ...]:
     counts = (f"{total.sent:,}", f"{total.lost:,}", str(numbers.elections))
     times = [f"{value:.2f}" for value in _times(result)]
     return (str(result.point), f"{numbers.jobs_per_s:,.0f}", *times, *counts)
+
+
+def parts(setting: Setting) -> Sequence[Part]:
+    """One, or none."""
+    if not setting.with_peers:
+        return []
+    peers = cli.installed()
+    rounds, amount = (1, workload.QUICK) if setting.is_quick else (cli.ROUNDS, workload.WHOLE)
+
+    def run(advance: Advance) -> Iterator[Section]:
+        found = cli.measure(peers, rounds, amount, advance)
+        table, *more = cli.sections(found, setting.floors)
+        yield table._replace(picture=setting.draw("peers", partial(cli.draw, found)))
+        yield from more
+
+    steps = rounds * len(peers)
+    return [Part("peers", steps, (10.0 if setting.is_quick else cli.ROUND_S) * steps, run)]

@@ -27,7 +27,7 @@ from glassraft.gui.windows.panels import is_up
 from glassraft.playground.diff import compared
 from glassraft.playground.history_tree import runs
 from glassraft.playground.playground import Playground
-from glassraft.util.shell_quote import command_line
+from glassraft.util.console import command_line
 
 if TYPE_CHECKING:
     import tkinter

@@ -22,7 +22,7 @@ from glassraft.jobqueue.machine.dispatch import partitions, wait_reasons
 from glassraft.jobqueue.machine.dispatch.matching import Matching
 from glassraft.jobqueue.machine.dispatch.queues import drop_queue, may_start, set_queue
 from glassraft.jobqueue.machine.jobs import admin, attempts, bulk, submit
-from glassraft.jobqueue.machine.jobs.rates import MINUTE_MS
+from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS
 from glassraft.jobqueue.machine.retention import pruning
 from glassraft.jobqueue.machine.schedules import Schedule
 from glassraft.jobqueue.machine.store import Book, Refusal, ScheduleEvent

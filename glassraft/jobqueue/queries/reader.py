@@ -18,7 +18,7 @@ from glassraft.jobqueue.batch_lookup import STATES_OF, look_up, rows_of
 from glassraft.jobqueue.canonical import parse
 from glassraft.jobqueue.fields import LAST_INSTANT_MS, check_name, integer
 from glassraft.jobqueue.machine.jobs import history
-from glassraft.jobqueue.machine.jobs.rates import MINUTE_MS, Recent
+from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS, Recent
 from glassraft.jobqueue.machine.schema import GOES_WITH_NEXT, PRUNE_MS_OF_RUN
 from glassraft.jobqueue.queries import batches, schedules
 from glassraft.jobqueue.queries import queues as queue_reader

@@ -4,20 +4,35 @@
     python -m glassraft.simulation --shortest votes-twice
 
 Next: shortest.py, where each broken rule is looked for.
+
+A run that was found, as a scenario: all messages are held back, and those of a move let go one by one.
+
+So every line is one thing that happens, and whoever plays it with the rule kept sees at which line the two part. What
+is written here is where a lesson begins; its words are for a person to find. Next: shortest.py.
+
+Where each broken rule is looked for, so that its shortest run is found, and nothing shorter can be.
+
+The bounds of most allow more than a run of so few moves can use up: these are the shortest of all on so few servers,
+where processes end between moves.
+Rules of clocks, members, snapshots, reads, sessions and the queue are out of a search's reach. Their runs stand in
+lessons/rules, too, written by hand, and no line of them can be left out.
 """
 
 import argparse
+from collections.abc import Iterator, Mapping, Sequence
+from pathlib import Path
 from typing import Final
 
 from glassraft.simulation.exhaustive.cluster import Bounds
-from glassraft.simulation.exhaustive.counterexample import script
-from glassraft.simulation.exhaustive.report import result_text
-from glassraft.simulation.exhaustive.search import MOST_STATES, search
-from glassraft.simulation.exhaustive.search_bounds import SEARCHED, lesson, shortest
+from glassraft.simulation.exhaustive.history import FIGURE_3
+from glassraft.simulation.exhaustive.macro_steps import Move
+from glassraft.simulation.exhaustive.report import result_text, told
+from glassraft.simulation.exhaustive.search import MOST_STATES, Result, search
 from glassraft.simulation.exhaustive.shard import Plan
 from glassraft.simulation.mutants.raft import ZOO
 from glassraft.simulation.scenario.differential import Heading, shortened, written
 from glassraft.util.argparse_types import at_least
+from glassraft.util.paths import PROGRAMS
 
 MOST_NODES: Final = 6
 
@@ -83,3 +98,81 @@ def tell_shortest(rule: str, jobs: int) -> int:
     )
     print(shortened(text, Heading.of(text).breaks))
     return 0
+
+
+def script(rule: str, bounds: Bounds, run: Sequence[Move]) -> str:
+    """The lines of a scenario, with a comment before each move."""
+    batch = f" batch={bounds.batch}" if bounds.batch != Bounds().batch else ""
+    lines = [f"cluster {bounds.nodes} broken={rule}{batch}", "quiet", "hold * -> *"]
+    for move in run:
+        lines += ["", f"# {told(move)}.", *_lines(move)]
+    return "\n".join([*lines, "logs"])
+
+
+def _lines(move: Move) -> Iterator[str]:
+    node = f"n{move.node}"
+    if move.does == "crash":
+        yield from (f"crash {node}", f"restart {node}")
+        return
+    if move.does == "late" and move.message is not None:
+        yield f"release n{move.message.sender} -> {node} {type(move.message).__name__}"
+        if move.answers:
+            yield f"release {node} -> n{move.message.sender}"
+        return
+    if move.ends:
+        yield f"crash n{move.ends} before {'save' if move.ends != move.node else 'save 2'}"
+    yield f"propose {node} x" if move.does == "propose" else f"{move.does.removeprefix('empty ')} {node}"
+    yield from (f"release {node} -> n{peer}" for peer in move.reaches)
+    yield from (f"release n{peer} -> {node}" for peer in move.answers)
+    if move.ends:
+        yield f"restart n{move.ends}"
+    if move.message is None:
+        yield "drop"
+        return
+    kept = move.message
+    yield f"# All are lost but: {type(kept).__name__} from n{kept.sender} to n{kept.receiver}."
+
+
+FOLDER: Final = PROGRAMS / "lessons" / "rules"
+
+THREE: Final = Bounds(nodes=3, terms=5, entries=3, crashes=3, late=2, midway=False)
+FIVE: Final = Bounds(nodes=5, terms=3, entries=2, crashes=2, late=1, midway=False)
+
+SEARCHED: Final[Mapping[str, Bounds]] = {
+    "stale-terms-accepted": THREE,
+    "newer-terms-ignored": Bounds(nodes=3, terms=3, entries=1, crashes=1, midway=False),
+    "term-forgotten-at-a-crash": THREE,
+    "votes-twice": THREE,
+    "vote-forgotten-at-a-crash": THREE,
+    "own-vote-not-saved": THREE._replace(midway=True),
+    "vote-cleared-in-the-same-term": THREE,
+    "old-votes-count": THREE,
+    "votes-counted-twice": FIVE,
+    "campaigns-in-the-same-term": THREE,
+    "half-is-a-majority": THREE._replace(nodes=4),
+    "no-log-check-on-votes": THREE,
+    "longer-log-wins": THREE,
+    "previous-entry-not-checked": THREE,
+    "conflicts-kept": THREE,
+    "every-append-truncates": Bounds(nodes=3, terms=3, entries=1, crashes=0, late=1),
+    "leader-gives-way": THREE,
+    "committed-by-one-more": FIVE,
+    "older-terms-committed-by-counting": Bounds(
+        nodes=3, terms=5, entries=1, crashes=1, batch=1, midway=False
+    ),
+    "commits-beyond-what-was-checked": THREE,
+    "applies-before-commit": THREE,
+    "answers-before-saving": THREE._replace(midway=True),
+    "tail-lost-at-a-crash": THREE,
+}
+"""By rule, how large a cluster shows it, and how much may happen in its runs."""
+
+
+def shortest(rule: str, jobs: int = 1) -> Result:
+    """The shortest run in which one of Figure 3's properties breaks."""
+    return search(Plan(SEARCHED[rule], rule, watched=FIGURE_3), jobs)
+
+
+def lesson(rule: str) -> Path:
+    """The script that shows it."""
+    return FOLDER / f"{rule}.txt"

@@ -581,7 +581,7 @@ KEPT: Final[Mapping[str, str]] = {
         jobqueue.machine.workflows.dependencies.COUNTED
         jobqueue.machine.workflows.dependencies.CANCELLED_IT jobqueue.machine.workflows.dependencies.PENDING_TO_RUN
         jobqueue.machine.timers.KIND_LEASE jobqueue.fields jobqueue.ids jobqueue.machine.initial_state
-        jobqueue.machine.jobs.rates jobqueue.machine.restoring jobqueue.machine.schema jobqueue.machine.dispatch.limits
+        jobqueue.machine.jobs.counts jobqueue.machine.restoring jobqueue.machine.schema jobqueue.machine.dispatch.limits
         jobqueue.machine.versions
         raft.election.NEVER raft.log.CATCHING_UP raft.log.SIZES_COUNT raft.rules.CLOCK_DRIFT raft.transfer
         replica.replica.NEVER

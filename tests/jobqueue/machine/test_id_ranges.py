@@ -9,7 +9,7 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import cluster_settings, commands
 from glassraft.jobqueue.commands.cluster_settings import ClusterSettings
 from glassraft.jobqueue.machine.jobs import counts
-from glassraft.jobqueue.machine.jobs.rates import MINUTE_MS
+from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS
 from glassraft.jobqueue.machine.retention import id_ranges, pruning
 from tests.jobqueue.machine.model_driver import ModelDriver
 

@@ -4,7 +4,7 @@ import hypothesis.strategies as st
 import pytest
 from hypothesis import given
 
-from glassraft.jobqueue.machine.jobs.rates import MINUTE_MS, Recent
+from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS, Recent
 from tests.support.queue_driver import QueueDriver, all_rows, new_queue
 
 

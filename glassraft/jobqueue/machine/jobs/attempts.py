@@ -5,6 +5,12 @@ the attempt's end, whatever the clock says: the row's state decides. An item of 
 Complete, Fail or Release is answered on its own, and asking again gives the first answer, found
 in the job's history. Answers: {"jobs": [{"job", "ok": true, ...} or {"job", "ok": false, "why",
 "message", "state"}, ...]}, `why` being a fault's name.
+
+What a job's death submits: its `on_dead`, a task that is called with the job's id before its own arguments.
+
+It comes to be in one step with the death. Where it cannot (its queue is full, its key is to be refused), the
+job is dead all the same, and its error says why nothing was submitted. Its id is taken from behind: those
+in front are the command's own.
 """
 
 import json
@@ -21,8 +27,7 @@ from glassraft.jobqueue.machine.jobs.backoff import (
     backoff_ms,
     listed_delay_ms,
 )
-from glassraft.jobqueue.machine.jobs.on_dead import submit_on_dead
-from glassraft.jobqueue.machine.jobs.submit import submit_items
+from glassraft.jobqueue.machine.jobs.submit import Item, submit_items
 from glassraft.jobqueue.machine.rejections import refused_item
 from glassraft.jobqueue.machine.retention import id_ranges
 from glassraft.jobqueue.machine.retention.pruning import prune_time
@@ -446,3 +451,14 @@ def _refuse(text: str, job: Job | None, token: int) -> dict[str, Any]:
     else:
         why, message = "wrong_state", f"job {text} is {job.state}; it never had the token {token}"
     return refused_item(text, job, why, message)
+
+
+def submit_on_dead(book: Book, job: Job) -> str:
+    """Submits what the job's death asks for, if anything. Returns why it could not; "" where it could."""
+    if job.on_dead is None:
+        return ""
+    item: Item = json.loads(job.on_dead)
+    own = item.get("args", "[]")[1:]
+    item["args"] = f'["{ids.to_text(job.id)}"' + ("]" if own == "]" else f",{own}")
+    answer = submit_items(book, [item], book.position_from_behind())
+    return f"{item['task']} was not submitted: {answer.message}" if isinstance(answer, Refusal) else ""

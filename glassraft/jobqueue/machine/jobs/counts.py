@@ -2,16 +2,21 @@
 
 In memory they serve Take's waiters and Submit's bounds at once; they reach their table once a
 transaction. They follow from the rows in the digest, so they are not in it themselves.
+
+How many jobs a second came in, were done and failed over the last minute: from two counts, never a list. Pure.
+
+A minute's count is kept beside the one of the minute before, which counts for as much of it as the last 60 s
+still hold. So a rate costs the same at any load. Next: counts.py, which keeps them for each queue.
 """
 
 import sqlite3
 from collections import Counter
 from collections.abc import Mapping
+from dataclasses import dataclass
 from typing import Final
 
 from glassraft.jobqueue import states
 from glassraft.jobqueue.commands.cluster_settings import KEPT_AT_LEAST
-from glassraft.jobqueue.machine.jobs.rates import Recent
 
 TOTALS: Final = {
     "submitted": "submitted",
@@ -144,3 +149,30 @@ class Counts:
     def _recent_of(self, where: tuple[str, str]) -> tuple[int, int, int]:
         recent = self._recent.get(where)
         return (0, 0, 0) if recent is None else (recent.minute, recent.jobs, recent.before)
+
+
+MINUTE_MS: Final = 60_000
+
+
+@dataclass(slots=True)
+class Recent:
+    """What was counted in one minute of cluster time, and in the one before."""
+
+    minute: int = 0
+    jobs: int = 0
+    before: int = 0
+
+    def add(self, jobs: int, minute: int) -> None:
+        """So many more jobs, in a minute that is not earlier."""
+        if minute != self.minute:
+            self.before = self.jobs if minute == self.minute + 1 else 0
+            self.minute, self.jobs = minute, 0
+        self.jobs += jobs
+
+    def a_second(self, now_ms: int) -> float:
+        """Jobs a second over the last minute."""
+        minute, passed_ms = divmod(now_ms, MINUTE_MS)
+        jobs, before = self.jobs, self.before
+        if minute != self.minute:
+            jobs, before = 0, jobs if minute == self.minute + 1 else 0
+        return (jobs + before * (1 - passed_ms / MINUTE_MS)) * 1_000 / MINUTE_MS
