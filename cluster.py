@@ -36,7 +36,7 @@ from glassraft.gui import DisplayMissing, needing_tk
 from glassraft.gui.controllers.live import ProcessControls
 from glassraft.gui.drawing.theme import LIGHT, Theme
 from glassraft.node.preflight import prepare
-from glassraft.rpc.leader_client import LeaderCalls
+from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import LeaderWatch, StopSignals, Supervisor
 from glassraft.supervisor.admin_client import add_server, make_leader, members_of, remove_server
 from glassraft.supervisor.reporter import Reporter, complain, say
@@ -147,7 +147,7 @@ def address(text: str) -> tuple[str, int]:
 def ask_members(arguments: argparse.Namespace) -> None:
     """Say who belongs to a cluster that runs, here or elsewhere, or change that or who leads. Returns once it is so."""
     addresses, access = cluster_meant(arguments.config or DEFAULT_PATH)
-    with contextlib.closing(LeaderCalls(addresses, access=access)) as calls:
+    with contextlib.closing(LeaderClient(addresses, access=access)) as calls:
         if arguments.command == "members":
             leader, places = members_of(calls)
             for id, (place, votes) in places.items():

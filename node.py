@@ -73,7 +73,7 @@ from glassraft.storage.recovery import left_behind, what_to_do_when_retired
 from glassraft.storage.snapshot_file import SnapshotNames
 from glassraft.supervisor.admin_client import cluster_of
 from glassraft.util import host_port
-from glassraft.util.diagnostics import be_quiet, complain, tell
+from glassraft.util.diagnostics import be_quiet, log_info, log_warning
 
 EXIT_REFUSED = 2
 EXIT_NO_ADDRESS = 3
@@ -146,7 +146,7 @@ class Node:
         # Bound before anything else that another start of the same node would fight over.
         self.rpc = self._make_rpc(guard)
         self.writer = self._make_writer(links)
-        self.own_thread = OwnThread(lambda arrival: self.driver.bring(arrival))
+        self.own_thread = OwnThread(lambda arrival: self.driver.enqueue(arrival))
         self.snapshots = SnapshotKeeper(
             SnapshotNames(self.config.raft_file(self.id)),
             self.files.raft.identity,
@@ -155,7 +155,7 @@ class Node:
         )
         self.replica = self._make_replica()
         self.driver = Driver(self.replica, self._failed)
-        self.leader_watch = LeaderWatch(self.replica, self.driver.bring, links, self._access)
+        self.leader_watch = LeaderWatch(self.replica, self.driver.enqueue, links, self._access)
         self.service.serve(self.replica, self.driver, self.files.queue, self.writer)
 
     def _make_network(self, links: Links) -> PeerNetwork:
@@ -166,7 +166,7 @@ class Node:
                 *address,
                 node=self.id,
                 cluster_id=self.cluster_id,
-                bring=lambda arrival: self.driver.bring(arrival),
+                bring=lambda arrival: self.driver.enqueue(arrival),
                 links=links,
                 access=self._access,
             ),
@@ -288,7 +288,7 @@ class Node:
         self.driver.start()
         if self.config.raft.quick_elections:
             self.leader_watch.start()
-        tell(f"{self.address.name} serves {self.address} (pid {os.getpid()})")
+        log_info(f"{self.address.name} serves {self.address} (pid {os.getpid()})")
         tell_left_behind(self.left_behind, str(self.address), self._access)
 
     def stop(self, reason: str) -> None:
@@ -365,7 +365,7 @@ def run(options: argparse.Namespace, ending: Ending) -> int:
     """From the files to the end; the exit status."""
     config = load(options.config)
     for warning in () if options.supervised else config.warnings:  # else cluster.py has told them
-        complain(f"n{options.id}: {warning}")
+        log_warning(f"n{options.id}: {warning}")
     if options.new_once and not config.raft_file(options.id).exists():
         options.new = options.new or ""
     if options.backup and (options.join or (options.new is None and not options.new_once)):
@@ -426,10 +426,10 @@ def main() -> int:
     try:
         status = run(options, ending)
     except GlassraftError as error:
-        complain(f"{name}: {error}")
+        log_warning(f"{name}: {error}")
         return status_of(error)
     if status:
-        complain(f"{name}: {ending.reason}")
+        log_warning(f"{name}: {ending.reason}")
     return status
 
 

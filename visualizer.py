@@ -30,7 +30,7 @@ from glassraft.client.client import JobQueue
 from glassraft.config import DEFAULT_PATH, Config, load
 from glassraft.errors import ConfigError, GlassraftError
 from glassraft.gui import DisplayMissing, needing_tk
-from glassraft.gui.controllers.base import CLICK_TIMEOUT_S, Controls, LookingOn
+from glassraft.gui.controllers.base import CLICK_TIMEOUT_S, Controls, ReadOnlyControls
 from glassraft.gui.drawing.layout import MINIMUM, WISHED
 from glassraft.gui.drawing.theme import DARK, GREY, LARGE, LIGHT, Theme
 from glassraft.gui.event_sources.archive import pack
@@ -76,7 +76,7 @@ def run_window(
     """
     if controls is None:
         queue = JobQueue(cluster_of(config), timeout_s=CLICK_TIMEOUT_S)
-        controls = LookingOn("this window did not start the nodes", config.folders.logs, queue.why)
+        controls = ReadOnlyControls("this window did not start the nodes", config.folders.logs, queue.why)
     _show(
         f"Glassraft: {config.cluster}",
         config.members(),
@@ -95,7 +95,7 @@ def run_recorded(
     Here and below, `config` is that of the cluster which the lessons call one's own.
     """
     source, label = RecordedSource(folder), label or f"recorded in {folder}"
-    controls = LookingOn("this is a recorded run", source.folder)
+    controls = ReadOnlyControls("this is a recorded run", source.folder)
     _show(f"Glassraft: {label}", source.ids, controls, source, label, plays=plays, theme=theme, config=config)
 
 

@@ -565,13 +565,68 @@ MODULES = {
 """The current path of each module or package that was moved, or merged into another."""
 
 NAMES = {
+    "client.coalescing": "Gathering=RequestCoalescer",
+    "client.session_calls": "NumberedCalls=SessionClient",
+    "client.transport": "Calls=Transport",
+    "embedded.transport": "EmbeddedCalls=EmbeddedTransport",
     "evaluation.report": "Section=evaluation.harness.report_document:Section "
     "machine=evaluation.harness.report_document:machine paths=evaluation.harness.report_document:paths "
     "write=evaluation.harness.report_document:write "
     "to_markdown=evaluation.harness.report_document:to_markdown "
     "LONGEST_FIGURE=evaluation.harness.report_document:LONGEST_FIGURE "
     "RAW=evaluation.harness.report_document:RAW PAGE=evaluation.harness.report_document:PAGE",
-    "simulation.checks": "Broken=simulation.checks.raft_invariants:Broken "
+    "events.link_faults": "Way=LinkFault",
+    "explain": "Moment=ClusterState",
+    "explain.cluster_state": "Moment=ClusterState",
+    "gui.controllers.actions": "Doer=ActionRunner",
+    "gui.controllers.base": "LookingOn=ReadOnlyControls",
+    "gui.drawing.shapes": "Picture=DisplayList",
+    "gui.narration.event_text": "Teller=EventDescriber",
+    "gui.pages.context": "Sheet=PageContext",
+    "gui.scene": "Stage=RenderContext",
+    "gui.scene.context": "Stage=RenderContext",
+    "gui.state.event_history": "Tape=EventHistory",
+    "gui.windows.lesson": "Taught=LessonWindowBase",
+    "jobqueue.machine.dispatch.partition_selection": "Patience=ScanBudget",
+    "jobqueue.machine.machine": "Repertoire=Capabilities REPERTOIRE=CAPABILITIES Machine=StateMachine",
+    "jobqueue.machine.store": "Refusal=Rejection Book=Store",
+    "jobqueue.machine.versions": "SECOND=V2 THIRD=V3",
+    "node.bootstrap_server": "Lobby=BootstrapServer",
+    "raft.assertions": "InvariantBroken=InvariantViolation",
+    "raft.compaction": "compact_a_stride=compact_batch",
+    "raft.configuration": "NOBODY=EMPTY_CONFIGURATION configuration_text=encode_configuration "
+    "addresses_in=parse_addresses",
+    "raft.election": "campaign=start_election hear_leader=follow_leader",
+    "raft.inputs": "TimeIs=TimerTick Transfer=TransferLeadership Spare=PauseReplication Event=RaftInput",
+    "raft.log": "CATCHING_UP=CATCH_UP_TAIL_FACTOR LARGE=LARGE_ENTRY_BYTES SIZES_COUNT=SIZE_AVERAGE_ENTRIES",
+    "raft.membership": "WaitingAdd=PendingAdd Leaver=RemovedPeer watch_learners=track_learners "
+    "hears=accepts_message hear_learner=on_learner_progress refuse_waiting_adds=reject_pending_adds "
+    "tell_leaver=record_removal_sent tell_leavers_soon=notify_removed_peers "
+    "hear_leaver=on_removed_peer_reply give_up_leavers=expire_removed_peers",
+    "raft.reads": "WaitingRead=PendingRead take_back=requeue give_up_overdue=reject_overdue "
+    "refuse_all=reject_all note_sent=record_round_sent note_answered=record_round_acknowledged",
+    "raft.ready": "NEVER_STARTED=INITIAL_HARD_STATE Note=TraceEvent Placed=ProposalAppended Refused=Rejected "
+    "Chunk=SnapshotChunk Installation=SnapshotInstallation Transferred=LeadershipTransferred",
+    "raft.replication": "ANSWERS_WITHIN=REPLY_WAIT_FRACTION REST_BYTES=MAX_DEFERRED_BYTES "
+    "send_what_is_due=send_to_followers",
+    "raft.snapshot": "begin_or_go_on=start_or_resume_transfer end_if_needless=finish_transfer_if_done "
+    "needed_after=retain_after send_what_is_due=send_chunk_if_due drop_if_needless=drop_if_unused "
+    "give_up_silent=expire_transfer undelivered=on_chunk_undelivered Incoming=IncomingSnapshot",
+    "raft.transfer": "HandOver=LeadershipTransfer tell_target=send_timeout_now tell_again=on_heartbeat "
+    "leave_to_the_furthest=nominate_successor give_up=abort end=finish",
+    "replica.cluster_health": "Trouble=HealthWarning",
+    "replica.inputs": "Unserved=NotServed HandedOver=TransferCompleted Settles=Resolvable Ticket=Completion "
+    "Origin=MessageMetadata Arrival=Input",
+    "replica.long_polls": "WaitingTakes=LongPolls",
+    "replica.peer_status": "Standing=PeerStatus Standings=PeerStatusTable",
+    "replica.pending_jobs": "Foreseen=PendingJobs",
+    "replica.ready_loop": "turn=run_once",
+    "replica.recorder": "Tallies=Counters",
+    "rpc.leader_client": "LeaderCalls=LeaderClient",
+    "rpc.selector_loop": "Reception=SelectorLoop",
+    "service.responses": "CommandTicket=CommandFuture TakeTicket=TakeCompletion",
+    "simulation.actors.job_admin": "Steward=JobAdmin",
+    "simulation.checks": "Broken=simulation.checks.raft_invariants:PropertyViolation "
     "Runs=simulation.checks.raft_invariants:Runs term_in=simulation.checks.raft_invariants:term_in "
     "Seen=simulation.checks.raft_invariants:Seen Checks=simulation.checks.raft_invariants:Checks",
     "simulation.faults": "EFFECTS=simulation.faults.kinds:EFFECTS ROLES=simulation.faults.kinds:ROLES "
@@ -593,11 +648,24 @@ NAMES = {
     "RemoveServer=simulation.faults.kinds:RemoveServer Transfer=simulation.faults.kinds:Transfer "
     "BeginCoup=simulation.faults.kinds:BeginCoup DrawFault=simulation.faults.kinds:DrawFault "
     "aimed=simulation.faults.kinds:aimed",
+    "simulation.faults.targeted.base": "Story=FaultScript Coup=TargetedFault",
+    "simulation.mutants.base": "misreading=mutant",
     "simulation.world": "Action=simulation.world.world:Action "
     "ASKS_WHO_BELIEVES=simulation.world.world:ASKS_WHO_BELIEVES LATE=simulation.world.world:LATE "
     "LATEST_S=simulation.world.world:LATEST_S END_SEEN_WITHIN_S=simulation.world.world:END_SEEN_WITHIN_S "
     "FIRST_PORT=simulation.world.world:FIRST_PORT Listener=simulation.world.world:Listener "
     "NobodyWaits=simulation.world.world:NobodyWaits NOBODY_WAITS=simulation.world.world:NOBODY_WAITS "
     "World=simulation.world.world:World",
+    "simulation.world.components": "Parts=Components",
+    "simulation.world.tunable_table": "Bound=Tunable BOUNDS=TUNABLES",
+    "supervisor.restarter": "Keeper=Restarter",
+    "util.console": "tell=print_line",
+    "util.diagnostics": "tell=log_info complain=log_warning complain_of=log_exception "
+    "Complaint=RateLimitedWarning",
+    "worker.attempts": "Reins=ExecutionHandle",
+    "worker.executors.base": "Here=InProcessHandle",
+    "worker.executors.recycling": "Wear=RecyclePolicy",
+    "worker.executors.thread_pool": "Crew=RunnerThreads",
+    "worker.lease_process": "Keeper=LeaseProcess",
 }
 """The renamed names of each current module, as `OLD=NEW`, or as `OLD=MODULE:NEW` if the name moved elsewhere."""

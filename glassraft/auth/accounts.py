@@ -12,7 +12,7 @@ from typing import Any, Final
 from glassraft.errors import BadArgument, ConfigError
 from glassraft.rpc.authorization import RIGHTS, Account, Accounts
 from glassraft.util import text_input
-from glassraft.util.diagnostics import complain
+from glassraft.util.diagnostics import log_warning
 
 VARIABLE: Final = "GLASSRAFT_SECRETS"
 """The same text in a node's environment takes the place of the file."""
@@ -50,7 +50,7 @@ class AccountsFile:
         try:
             self._accounts = self._checked(_read(self._path))
         except ConfigError as error:
-            complain(f"{error}; the secrets stay as they were")
+            log_warning(f"{error}; the secrets stay as they were")
 
     def _checked(self, accounts: Accounts) -> Accounts:
         if self._is_nodes and not any("peer" in account.may for account in accounts.by_name.values()):

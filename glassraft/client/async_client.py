@@ -19,7 +19,7 @@ from glassraft.client.addresses import Nodes
 from glassraft.client.async_bulk import AsyncManyJobs
 from glassraft.client.async_managers import AsyncSchedules, AsyncWorkers
 from glassraft.client.client import JobQueue
-from glassraft.client.transport import Calls
+from glassraft.client.transport import Transport
 from glassraft.client.waiting import as_seconds, finished_since, or_not_known, value_of
 from glassraft.embedded.clock import Clock
 from glassraft.errors import NotFinished
@@ -94,7 +94,7 @@ class AsyncJob(JobId, Generic[R_co]):
 class AsyncJobQueue(AsyncManyJobs):
     """A queue for programs with asyncio. Each method is JobQueue's of that name, and raises what that does."""
 
-    def __init__(self, nodes: Nodes | Calls | JobQueue | None = None, **options: Any) -> None:
+    def __init__(self, nodes: Nodes | Transport | JobQueue | None = None, **options: Any) -> None:
         """As JobQueue; or around a JobQueue that is there, which this leaves open when it is closed."""
         self._is_borrowed = isinstance(nodes, JobQueue)
         self.sync = nodes if isinstance(nodes, JobQueue) else JobQueue(nodes, **options)

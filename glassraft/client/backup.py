@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Final
 
 import glassraft
-from glassraft.client.transport import Calls
+from glassraft.client.transport import Transport
 from glassraft.jobqueue import backup_file
 from glassraft.jobqueue.backup_file import Backup
 from glassraft.rpc.faults import Fault
@@ -25,7 +25,7 @@ Tell = Callable[[int, int], None]
 """Told how many bytes have come, and of how many."""
 
 
-def take(calls: Calls, path: Path, tell: Tell = lambda come, all: None) -> Backup:
+def take(calls: Transport, path: Path, tell: Tell = lambda come, all: None) -> Backup:
     """Write a backup to `path`, where it appears whole or not at all. Raises BadBackup, and what calls raise."""
     for tries_left in reversed(range(TRIES)):
         made_ms = time.time_ns() // 1_000_000
@@ -41,7 +41,7 @@ def take(calls: Calls, path: Path, tell: Tell = lambda come, all: None) -> Backu
     raise AssertionError("the last try returns or raises")
 
 
-def _pieces(calls: Calls, backup: str, tell: Tell) -> Iterator[dict[str, Any]]:
+def _pieces(calls: Transport, backup: str, tell: Tell) -> Iterator[dict[str, Any]]:
     come = 0
     while True:
         piece = calls.call("ReadBackup", backup, come, wait_s=READ_S, changes=False)

@@ -10,7 +10,7 @@ from itertools import repeat
 from typing import TYPE_CHECKING, Any, cast
 
 from glassraft.client.batches import Batch, Bulk, filter_as_wire
-from glassraft.client.transport import Calls
+from glassraft.client.transport import Transport
 from glassraft.jobqueue.canonical import canonical
 from glassraft.tasks.job import Job
 
@@ -28,7 +28,7 @@ def submitted_by(answer: Mapping[str, Any], queue: "JobQueue") -> Sequence[Job[A
 class ManyJobs:
     """A part of JobQueue, which has the calls that this makes."""
 
-    _calls: Calls
+    _calls: Transport
     _in_session: Callable[..., dict[str, Any]]
     _read: Callable[..., dict[str, Any]]
 

@@ -19,12 +19,12 @@ from glassraft.client.addresses import Nodes, cluster_meant
 from glassraft.client.batches import filter_as_wire
 from glassraft.client.bulk import ManyJobs, submitted_by
 from glassraft.client.cluster_settings import settings_as_wire, settings_in_seconds
-from glassraft.client.coalescing import Gathering
+from glassraft.client.coalescing import RequestCoalescer
 from glassraft.client.queue_settings import as_told, settings_in_ms
 from glassraft.client.schedules import Schedules
 from glassraft.client.session import SESSION_TTL_S
-from glassraft.client.session_calls import NumberedCalls
-from glassraft.client.transport import Calls
+from glassraft.client.session_calls import SessionClient
+from glassraft.client.transport import Transport
 from glassraft.client.waiting import Waits
 from glassraft.client.worker_api import AttemptCalls, refusal
 from glassraft.client.workers import Workers
@@ -45,7 +45,7 @@ from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.fields import LIMITS
 from glassraft.rpc.client_credentials import Cluster
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.leader_client import LeaderCalls
+from glassraft.rpc.leader_client import LeaderClient
 from glassraft.tasks.job import Job
 from glassraft.tasks.job_specs import (
     JobSpec,
@@ -89,11 +89,11 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
     (surely nothing was done), OutcomeUnknown (it may be done; it is never tried again by itself).
     """
 
-    _submissions: Gathering[str, Job[Any]] | None = None
+    _submissions: RequestCoalescer[str, Job[Any]] | None = None
 
     def __init__(
         self,
-        nodes: Nodes | Calls | Cluster | None = None,
+        nodes: Nodes | Transport | Cluster | None = None,
         *,
         timeout_s: float = TIMEOUT_S,
         session_ttl_s: int = SESSION_TTL_S,
@@ -108,10 +108,10 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         if not 60 <= session_ttl_s <= 86_400:
             raise BadArgument(f"session_ttl_s must be from 60 to 86400, not {session_ttl_s}")
         self._calls = _calls_to(nodes, timeout_s)
-        self._numbered = NumberedCalls(self._calls, session_ttl_s)
-        if isinstance(self._calls, LeaderCalls):  # a queue in this process may run jobs within a call
-            self._submissions = Gathering(self._submit_one, self._submit_some)
-            self._completions = Gathering(self._complete_one, self._complete_some)
+        self._numbered = SessionClient(self._calls, session_ttl_s)
+        if isinstance(self._calls, LeaderClient):  # a queue in this process may run jobs within a call
+            self._submissions = RequestCoalescer(self._submit_one, self._submit_some)
+            self._completions = RequestCoalescer(self._complete_one, self._complete_some)
             self._takes = lru_cache(maxsize=TAKERS)(self._taking_together)
         self.schedules = Schedules(self._in_session, self._read)
         """What submits jobs again and again."""
@@ -132,9 +132,11 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         One process at a time may have the file open; workers are started in it. Without a path
         the queue ends with `close`. `clock`: for tests. Raises StorageError where the file cannot be used.
         """
-        from glassraft.embedded.transport import EmbeddedCalls  # servers' code: a cluster's client needs none
+        from glassraft.embedded.transport import (
+            EmbeddedTransport,  # servers' code: a cluster's client needs none
+        )
 
-        return cls(EmbeddedCalls(path, clock))
+        return cls(EmbeddedTransport(path, clock))
 
     @classmethod
     def inline(cls) -> "JobQueue":
@@ -143,20 +145,20 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         Its time is what its jobs need: delays and backoffs are over at once. It is gone with `close`.
         """
         from glassraft.client.inline import InlineJobQueue
-        from glassraft.embedded.transport import EmbeddedCalls
+        from glassraft.embedded.transport import EmbeddedTransport
 
         clock = ManualClock()
-        return InlineJobQueue(EmbeddedCalls(None, clock), clock)
+        return InlineJobQueue(EmbeddedTransport(None, clock), clock)
 
     @property
     def nodes(self) -> Sequence[tuple[str, int]]:
         """The cluster's addresses, as far as they are known; none of a queue in this process."""
-        return tuple(self._calls.known.nodes) if isinstance(self._calls, LeaderCalls) else ()
+        return tuple(self._calls.known.nodes) if isinstance(self._calls, LeaderClient) else ()
 
     @property
     def cluster(self) -> Cluster | None:
         """What another process needs to use the same cluster; None of a queue in this process."""
-        return Cluster(self.nodes, self._calls.access) if isinstance(self._calls, LeaderCalls) else None
+        return Cluster(self.nodes, self._calls.access) if isinstance(self._calls, LeaderClient) else None
 
     def __enter__(self) -> "JobQueue":
         return self
@@ -388,11 +390,11 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         return self._numbered.call(method, *params, wait_s=wait_s)
 
 
-def _calls_to(nodes: Nodes | Calls | Cluster | None, timeout_s: float) -> Calls:
-    if isinstance(nodes, Calls):
+def _calls_to(nodes: Nodes | Transport | Cluster | None, timeout_s: float) -> Transport:
+    if isinstance(nodes, Transport):
         return nodes
     cluster = nodes if isinstance(nodes, Cluster) else cluster_meant(nodes)
-    return LeaderCalls(cluster.addresses, timeout_s=timeout_s, access=cluster.access)
+    return LeaderClient(cluster.addresses, timeout_s=timeout_s, access=cluster.access)
 
 
 def _aged(found: dict[str, Any], answer: Mapping[str, Any]) -> dict[str, Any]:

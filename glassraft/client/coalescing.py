@@ -47,7 +47,7 @@ class _Wish(Generic[Item, Answer]):
         self.error: GlassraftError | None = None
 
 
-class Gathering(Generic[Item, Answer]):
+class RequestCoalescer(Generic[Item, Answer]):
     """The calls of one method, for any number of threads."""
 
     def __init__(

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 from typing import Any, Final
 
 from glassraft.client.client import JobQueue
-from glassraft.client.transport import Calls
+from glassraft.client.transport import Transport
 from glassraft.client.worker_api import FOR_GOOD
 from glassraft.embedded.clock import ManualClock
 from glassraft.errors import BadArgument, GlassraftError
@@ -102,7 +102,7 @@ class InlineJobQueue(JobQueue):
     After its answer, and not within the call: what a job submits itself is under the same session.
     """
 
-    def __init__(self, calls: Calls, clock: ManualClock) -> None:
+    def __init__(self, calls: Transport, clock: ManualClock) -> None:
         """`clock` is the time of what `calls` go to."""
         super().__init__(calls)
         self._plain = JobQueue(calls)

@@ -8,7 +8,7 @@ import time
 from typing import Any, Final
 
 from glassraft.client.session import Session
-from glassraft.client.transport import Calls
+from glassraft.client.transport import Transport
 from glassraft.errors import NoQuorum
 from glassraft.rpc.faults import Fault
 from glassraft.util.at_fork import begin_in_each_process
@@ -20,10 +20,10 @@ SURE_SHARE: Final = 0.9
 and would take that for the beginning of another."""
 
 
-class NumberedCalls:
+class SessionClient:
     """One client's, for any number of threads."""
 
-    def __init__(self, calls: Calls, ttl_s: int) -> None:
+    def __init__(self, calls: Transport, ttl_s: int) -> None:
         """A session that is unused for `ttl_s` is forgotten by the nodes, and begun anew here."""
         self._calls = calls
         self._ttl_s = ttl_s

@@ -8,7 +8,7 @@ from typing import Any, Protocol, runtime_checkable
 
 
 @runtime_checkable
-class Calls(Protocol):
+class Transport(Protocol):
     """Any thread may call."""
 
     timeout_s: float

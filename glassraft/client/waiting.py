@@ -11,7 +11,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, nullcontext, suppress
 from typing import TYPE_CHECKING, Any, Final, TypeVar, cast
 
-from glassraft.client.transport import Calls
+from glassraft.client.transport import Transport
 from glassraft.errors import GlassraftError, JobFailed, NoQuorum, NotFinished
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical import canonical
@@ -41,7 +41,7 @@ WAIT_AT_ONCE: Final = 100
 class Waits:
     """A part of JobQueue, which has the calls that this makes."""
 
-    _calls: Calls
+    _calls: Transport
     _in_session: Callable[..., dict[str, Any]]
 
     def wait(self, jobs: Iterable[str], timeout_s: Duration | None = None) -> dict[str, dict[str, Any]]:

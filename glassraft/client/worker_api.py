@@ -9,9 +9,9 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from functools import partial
 from typing import Any, Final, NamedTuple
 
-from glassraft.client.coalescing import Gathering
+from glassraft.client.coalescing import RequestCoalescer
 from glassraft.client.queue_settings import as_queues
-from glassraft.client.transport import Calls
+from glassraft.client.transport import Transport
 from glassraft.client.workers import Taken, completed_as_wire
 from glassraft.errors import GlassraftError
 from glassraft.jobqueue.canonical import canonical
@@ -34,11 +34,11 @@ class _Completion(NamedTuple):
 class AttemptCalls:
     """A part of JobQueue, which has the calls that this makes."""
 
-    _calls: Calls
+    _calls: Transport
     _in_session: Callable[..., dict[str, Any]]
-    _completions: Gathering[_Completion, str] | None = None
+    _completions: RequestCoalescer[_Completion, str] | None = None
     """Of threads that complete jobs at the same time; none in a queue of this process."""
-    _takes: Callable[[str, str, int], Gathering[float, Taken]] | None = None
+    _takes: Callable[[str, str, int], RequestCoalescer[float, Taken]] | None = None
     """By worker, queues and lease: of threads that take a job each at the same time."""
 
     def take(
@@ -69,7 +69,7 @@ class AttemptCalls:
         answer = self._in_session("Take", *params, wait_s=wait_ms / 1000)
         return Taken(json.loads(answer["jobs"]), is_quiet=answer.get("quiet", False))
 
-    def _taking_together(self, worker: str, queues: str, lease_ms: int) -> Gathering[float, Taken]:
+    def _taking_together(self, worker: str, queues: str, lease_ms: int) -> RequestCoalescer[float, Taken]:
         """Each says until when he waits. Together they get what is there; for more, each waits by himself."""
         take = partial(self._take, worker, queues, lease_ms)
 
@@ -82,7 +82,7 @@ class AttemptCalls:
             ]
             return [*(Taken([job]) for job in jobs), *without]
 
-        return Gathering(lambda until: take(1, in_ms(max(0.0, until - time.monotonic()))), some)
+        return RequestCoalescer(lambda until: take(1, in_ms(max(0.0, until - time.monotonic()))), some)
 
     def extend(
         self,

@@ -4,7 +4,7 @@ import json
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from glassraft.client.transport import Calls
+from glassraft.client.transport import Transport
 from glassraft.tasks.job_specs import as_mapping, as_wire
 
 
@@ -19,7 +19,7 @@ class Taken(list[dict[str, Any]]):
 class Workers:
     """A queue's workers, as its leader has heard of them. Raises what JobQueue's methods raise."""
 
-    def __init__(self, calls: Calls) -> None:
+    def __init__(self, calls: Transport) -> None:
         self._calls = calls
 
     def list(self) -> Sequence[dict[str, Any]]:

@@ -20,16 +20,16 @@ from glassraft.replica.disk_space import DiskSpace, Room
 from glassraft.replica.handlers import ADDING
 from glassraft.replica.inputs import (
     Applied,
-    Arrival,
     CommandArrived,
     Confirmed,
+    Input,
+    NotServed,
     ReadArrived,
-    Settles,
+    Resolvable,
     TakeArrived,
-    Unserved,
 )
 from glassraft.replica.job_waiters import FinishedJobs
-from glassraft.replica.long_polls import NEVER, WaitingTakes
+from glassraft.replica.long_polls import NEVER, LongPolls
 from glassraft.replica.proposals import entry_of
 from glassraft.replica.schedules import Firings
 from glassraft.storage.queue_store import QueueStore
@@ -48,7 +48,7 @@ class EmbeddedDriver:
         self._queue = queue
         self._finished = finished
         self._clock = clock
-        self.takes = WaitingTakes(queue.machine, self._stamp_ms)
+        self.takes = LongPolls(queue.machine, self._stamp_ms)
         """The workers that wait; to be looked at from within `bring` alone."""
         self._firings = Firings()
         self._room = Room(lambda: DiskSpace(queue.used_bytes(), 1, 1))
@@ -59,7 +59,7 @@ class EmbeddedDriver:
         self._is_applying = False
         self._term = queue.machine.applied_term + 1
         self._apply("noop", commands.opening(self._stamp_ms()))
-        newest = queue.machine.repertoire.version
+        newest = queue.machine.capabilities.version
         if newest > queue.machine.version:  # there is no other node that could not follow
             text = cluster_settings.machine_version(newest)
             self._apply("command", commands.envelope("SetMachineVersion", text, self._stamp_ms()))
@@ -67,26 +67,26 @@ class EmbeddedDriver:
         self._thread.start()
         clock.watch(self.time_passed)
 
-    def bring(self, arrival: Arrival) -> None:
+    def bring(self, item: Input) -> None:
         """Serves a command, a Take or a read. Raises StorageError: then the queue must be opened anew."""
         with self._lock:
             if self._broken is not None:
                 raise self._broken
             self._recover()
-            if isinstance(arrival, CommandArrived):
+            if isinstance(item, CommandArrived):
                 if self._is_closed:
-                    return arrival.ticket.settle(Unserved("shutting_down"))
-                self._run(arrival)
-            elif isinstance(arrival, TakeArrived):
+                    return item.completion.resolve(NotServed("shutting_down"))
+                self._run(item)
+            elif isinstance(item, TakeArrived):
                 if self._is_closed:
-                    return arrival.command.ticket.settle(Unserved("shutting_down"))
-                self.takes.add(arrival, self._queue.machine.applied_index)
-            elif isinstance(arrival, ReadArrived):
-                return arrival.ticket.settle(Confirmed(self._queue.machine.applied_index))
+                    return item.command.completion.resolve(NotServed("shutting_down"))
+                self.takes.add(item, self._queue.machine.applied_index)
+            elif isinstance(item, ReadArrived):
+                return item.completion.resolve(Confirmed(self._queue.machine.applied_index))
             try:
                 self._do_what_is_due()
             except StorageError:
-                if isinstance(arrival, TakeArrived):
+                if isinstance(item, TakeArrived):
                     raise
                 # A command is done, and answered: the next call says what is wrong.
             self._changed.notify_all()
@@ -125,11 +125,11 @@ class EmbeddedDriver:
             self._apply("command", commands.envelope("Tick", slept, now_ms))
         return now_ms
 
-    def _run(self, arrival: CommandArrived) -> None:
-        shortage = self._shortage(arrival)
+    def _run(self, item: CommandArrived) -> None:
+        shortage = self._shortage(item)
         if shortage:
-            return arrival.ticket.settle(Unserved("no_room", shortage))
-        self._apply("command", entry_of(arrival, self._now_ms(), self._queue.machine), arrival.ticket)
+            return item.completion.resolve(NotServed("no_room", shortage))
+        self._apply("command", entry_of(item, self._now_ms(), self._queue.machine), item.completion)
         return None
 
     def _run_all(self, woken: Sequence[CommandArrived]) -> None:
@@ -139,18 +139,18 @@ class EmbeddedDriver:
                 self._run(command)
             except StorageError:
                 for left in woken[place:]:
-                    left.ticket.settle(Unserved("shutting_down"))
+                    left.completion.resolve(NotServed("shutting_down"))
                 raise
 
-    def _shortage(self, arrival: CommandArrived) -> str:
+    def _shortage(self, item: CommandArrived) -> str:
         """Why the command is not taken: the file holds more than it may, and what would be added to it is refused."""
         machine = self._queue.machine
-        if arrival.op not in ADDING:
+        if item.op not in ADDING:
             return ""
         shortage = self._room.excess(time.monotonic(), machine.cluster.max_bytes)
-        return "" if shortage and machine.was_answered(arrival.session, arrival.number) else shortage
+        return "" if shortage and machine.was_answered(item.session, item.number) else shortage
 
-    def _apply(self, kind: EntryKind, command: str, ticket: Settles | None = None) -> None:
+    def _apply(self, kind: EntryKind, command: str, completion: Resolvable | None = None) -> None:
         """Applied, and on the disk, before anybody is told."""
         index = self._queue.machine.applied_index + 1
         self._is_applying = True
@@ -162,8 +162,8 @@ class EmbeddedDriver:
             self.takes.refuse_all("shutting_down")
             self._finished.look_again()
             raise
-        if ticket is not None:
-            ticket.settle(Applied(index, outcomes[0]))
+        if completion is not None:
+            completion.resolve(Applied(index, outcomes[0]))
         for waiting in self._finished.waiting_for(outcomes):
             waiting.set()
         self._is_applying = False

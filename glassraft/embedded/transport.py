@@ -17,9 +17,9 @@ from glassraft.embedded.clock import Clock
 from glassraft.embedded.driver import EmbeddedDriver
 from glassraft.errors import BadArgument, GlassraftError, StorageError
 from glassraft.jobqueue.machine.initial_state import new_cluster_id
-from glassraft.replica.inputs import Arrival, Result, Unserved
+from glassraft.replica.inputs import Input, NotServed, Result
 from glassraft.replica.job_waiters import FinishedJobs
-from glassraft.replica.long_polls import NEVER, WaitingTakes
+from glassraft.replica.long_polls import NEVER, LongPolls
 from glassraft.rpc.call_context import CALLER, Caller
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.methods import ServedMethod, as_fault, find
@@ -41,7 +41,7 @@ IDENTITY: Final = Identity(EMBEDDED, EMBEDDED, 1, {})
 """Of no cluster: a node refuses such a file, and this refuses a node's. Newer files have a seed as well."""
 
 
-class EmbeddedCalls(Caller):
+class EmbeddedTransport(Caller):
     """One queue file and its methods. Any thread of this process may call; no other process may."""
 
     def __init__(self, path: str | os.PathLike[str] | None = None, clock: Clock | None = None) -> None:
@@ -133,13 +133,13 @@ class EmbeddedCalls(Caller):
 
     # What stands behind the methods
 
-    def bring(self, arrival: Arrival) -> None:
+    def enqueue(self, item: Input) -> None:
         """Apply what arrived."""
-        self._driver.bring(arrival)
+        self._driver.bring(item)
 
     def unserved(self, result: Result | None) -> Fault:
         """Without a cluster there are two reasons."""
-        if isinstance(result, Unserved) and result.why == "no_room":
+        if isinstance(result, NotServed) and result.why == "no_room":
             return Fault.named("full", result.detail)
         return Fault.named("shutting_down", "this queue is being closed")
 
@@ -176,7 +176,7 @@ class EmbeddedCalls(Caller):
         return self.queue.machine.applied_index
 
     @property
-    def takes(self) -> WaitingTakes:
+    def takes(self) -> LongPolls:
         """Those that wait in this process."""
         return self._driver.takes
 

@@ -50,14 +50,14 @@ def main(arguments: Sequence[str] | None = None) -> int:
         out.mkdir(parents=True, exist_ok=True)
         output_files.check(numbers, *pictures.values())
         results = _run(points, options)
-        console.tell(table(results))
+        console.print_line(table(results))
         write_csv(results, numbers)
-        console.tell(f"wrote {numbers}")
+        console.print_line(f"wrote {numbers}")
         for path in pictures.values():
             path.unlink(missing_ok=True)  # it would be of other numbers
         for scenario, path in pictures.items():
             plots.draw(results, scenario, path)
-            console.tell(f"wrote {path}")
+            console.print_line(f"wrote {path}")
     except (GlassraftError, OSError) as error:
         print(f"evaluation: {error}", file=sys.stderr)
         return 1

@@ -38,7 +38,7 @@ def main(arguments: list[str] | None = None) -> int:
             count += 1
             for broken in found:
                 where = f"{INVARIANTS[broken.invariant].section}, event {event['seq']} of n{event['node']}"
-                console.tell(f"{broken.invariant} is broken ({where}): n{event['node']} {broken.text}")
+                console.print_line(f"{broken.invariant} is broken ({where}): n{event['node']} {broken.text}")
     except OSError as error:
         print(f"{error.filename or folder} cannot be read: {error.strerror or error}", file=sys.stderr)
         return 2

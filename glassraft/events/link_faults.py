@@ -6,7 +6,7 @@ The nodes apply it (replica/link_faults.py), their events tell of it, and the wi
 from typing import NamedTuple
 
 
-class Way(NamedTuple):
+class LinkFault(NamedTuple):
     """One way over a link."""
 
     delay_ms: int = 0
@@ -19,5 +19,5 @@ class Way(NamedTuple):
         return self.loss >= 100
 
 
-WHOLE = Way()
-CUT = Way(loss=100)
+WHOLE = LinkFault()
+CUT = LinkFault(loss=100)

@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, NamedTuple
 
-from glassraft.events.link_faults import CUT, Way
+from glassraft.events.link_faults import CUT, LinkFault
 from glassraft.events.reader import Event
 from glassraft.events.types import COMMON
 
@@ -72,7 +72,7 @@ class NodeFold:
     timer_duration: float = 0.0
     cut: list[int] = field(default_factory=list)
     """From whom it is cut off on purpose."""
-    ways: dict[tuple[int, int], Way] = field(default_factory=dict)
+    ways: dict[tuple[int, int], LinkFault] = field(default_factory=dict)
     """What befalls messages on purpose on its links, by who sends them to whom; cuts too."""
     pid: int = 0
     stop_reason: str = ""
@@ -306,10 +306,10 @@ class NodeFold:
             self.match_index = {peer: self.match_index.get(peer, 0) for peer in others}
 
 
-def ways_in(event: Event) -> dict[tuple[int, int], Way]:
+def ways_in(event: Event) -> dict[tuple[int, int], LinkFault]:
     """What an event says of its node's links; older ones tell of cuts alone."""
     if "ways" in event:
-        return {(src, dst): Way(delay_ms, loss) for src, dst, delay_ms, loss in event["ways"]}
+        return {(src, dst): LinkFault(delay_ms, loss) for src, dst, delay_ms, loss in event["ways"]}
     id = event["node"]
     return {way: CUT for peer in event["cut"] for way in ((id, peer), (peer, id))}
 

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from pathlib import Path
 
 from glassraft.events.files import EventFile
-from glassraft.util.diagnostics import complain
+from glassraft.util.diagnostics import log_warning
 from glassraft.util.json_encoder import make_encoder
 
 DISK_RETRY_S = 1.0
@@ -239,7 +239,7 @@ class EventWriter:
     def _complain(self, error: OSError, file: EventFile, so: str) -> None:
         if not self._complained:
             self._complained = True
-            complain(f"events: {error.strerror or error} ({file.path}); the node goes on, and {so}")
+            log_warning(f"events: {error.strerror or error} ({file.path}); the node goes on, and {so}")
 
 
 _encode_strict = make_encoder(default=str)

@@ -24,7 +24,7 @@ So it is the same for live, recorded and simulated runs:
 Each `why` gives an `Answer`: a question, its conditions in order and a conclusion. moment.py comes first.
 """
 
-from glassraft.explain.cluster_state import Moment
+from glassraft.explain.cluster_state import ClusterState
 from glassraft.explain.commit import why_not_committed
 from glassraft.explain.counterexample import how_to_keep, how_to_lose
 from glassraft.explain.elections import Chance, who_could_win, why_not_leading, why_standing
@@ -38,11 +38,11 @@ from glassraft.explain.votes import why_no_vote, why_refused, why_voted
 __all__ = [
     "Answer",
     "Chance",
+    "ClusterState",
     "Condition",
     "Fate",
     "Known",
     "Majorities",
-    "Moment",
     "can_vanish",
     "how_to_keep",
     "how_to_lose",

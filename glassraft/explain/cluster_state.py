@@ -12,7 +12,7 @@ from glassraft.events.link_faults import WHOLE
 
 
 @dataclass(frozen=True, slots=True)
-class Moment:
+class ClusterState:
     """The nodes, the messages between them, and what no event tells: who runs.
 
     Nothing is copied: ask before more events are folded.
@@ -38,7 +38,7 @@ class Moment:
         now: float = 0.0,
         paused: Collection[int] = (),
         held: Sequence[str] | None = None,
-    ) -> "Moment":
+    ) -> "ClusterState":
         """What a fold has come to."""
         return cls(fold.nodes, fold.messages, frozenset(running), now, frozenset(paused), held)
 

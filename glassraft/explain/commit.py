@@ -7,11 +7,11 @@ Next: vanish.py, which says whether the entry can still get lost.
 from collections.abc import Iterable
 
 from glassraft.events import NodeFold
-from glassraft.explain.cluster_state import Moment, holds, is_majority, needed
+from glassraft.explain.cluster_state import ClusterState, holds, is_majority, needed
 from glassraft.explain.node_names import Answer, Condition, answer, listed, names, share
 
 
-def why_not_committed(moment: Moment, index: int, term: int, node: int | None = None) -> Answer:
+def why_not_committed(moment: ClusterState, index: int, term: int, node: int | None = None) -> Answer:
     """Why the entry of this term at this index is not committed; with `node`, why that one does not know it is."""
     if is_committed(moment, index, term):
         if node is None or moment.node(node).commit_index >= index:
@@ -47,7 +47,7 @@ def why_not_committed(moment: Moment, index: int, term: int, node: int | None = 
     return answer(question, [leads, has, *_counted(moment, leader, index, term)], conclusion)
 
 
-def is_committed(moment: Moment, index: int, term: int) -> bool:
+def is_committed(moment: ClusterState, index: int, term: int) -> bool:
     """Whether some node knows that the entry of this term at this index is committed."""
     known = [node for node in moment.nodes.values() if node.commit_index >= index]
     if any(holds(node, index, term) for node in known):
@@ -65,14 +65,14 @@ def is_committed(moment: Moment, index: int, term: int) -> bool:
     )
 
 
-def is_forgotten(moment: Moment, index: int, term: int) -> bool:
+def is_forgotten(moment: ClusterState, index: int, term: int) -> bool:
     """Whether an entry was committed there and went from the logs (§7), so that nobody can tell if it was this one."""
     known = [node for node in moment.nodes.values() if node.commit_index >= index]
     may_be_it = (node.first_log_index > index and not 0 < node.base_term < term for node in known)
     return bool(known) and all(may_be_it) and not is_committed(moment, index, term)
 
 
-def who_has(moment: Moment, index: int, term: int) -> list[int]:
+def who_has(moment: ClusterState, index: int, term: int) -> list[int]:
     """Who has this entry in its log, or has run it and let it go (§7)."""
     went = is_committed(moment, index, term)
     return [
@@ -91,7 +91,7 @@ def holders(leader: NodeFold, index: int) -> list[int]:
     ]
 
 
-def _having(moment: Moment, leader: NodeFold, index: int) -> list[int]:
+def _having(moment: ClusterState, leader: NodeFold, index: int) -> list[int]:
     """The voters who have the leader's entry at this index, whether it has heard so or not."""
     term = leader.term_at(index)
     return [
@@ -101,7 +101,7 @@ def _having(moment: Moment, leader: NodeFold, index: int) -> list[int]:
     ]
 
 
-def _counted(moment: Moment, leader: NodeFold, index: int, term: int) -> list[Condition]:
+def _counted(moment: ClusterState, leader: NodeFold, index: int, term: int) -> list[Condition]:
     """What the leader asks before it calls the entry committed (Figure 2: Rules for Servers, Leaders)."""
     have, told = _having(moment, leader, index), holders(leader, index)
     on_majority = Condition(
@@ -127,7 +127,7 @@ def _counted(moment: Moment, leader: NodeFold, index: int, term: int) -> list[Co
     return [on_majority, own, Condition("or one after it is committed", False, values, "§5.4.2")]
 
 
-def _what_lacks(moment: Moment, leader: NodeFold, index: int, term: int) -> str:
+def _what_lacks(moment: ClusterState, leader: NodeFold, index: int, term: int) -> str:
     """What the leader waits for, in a sentence."""
     wanted = index
     if is_majority(_having(moment, leader, index), leader.members) and term != leader.term:
@@ -148,14 +148,14 @@ def _what_lacks(moment: Moment, leader: NodeFold, index: int, term: int) -> str:
     return f"{count} more must have {what}: {reasons}."
 
 
-def how_few_it_reaches(moment: Moment, leader: NodeFold) -> str:
+def how_few_it_reaches(moment: ClusterState, leader: NodeFold) -> str:
     """ "n1 reaches only n2: 2 of 5, and 3 are needed", of one that can talk with no majority."""
     reached, voters = moment.heard_by(leader.id), leader.members
     others = f"only {listed(set(reached) - {leader.id})}" if len(reached) > 1 else "nobody"
     return f"n{leader.id} reaches {others}: {len(reached)} of {len(voters)}, and {needed(voters)} are needed"
 
 
-def _grouped(moment: Moment, leader: NodeFold, voters: Iterable[int], index: int) -> list[str]:
+def _grouped(moment: ClusterState, leader: NodeFold, voters: Iterable[int], index: int) -> list[str]:
     """Why the leader does not know of these voters that they have its entry, those alike together."""
     groups: dict[str, list[int]] = {}
     for voter in voters:
@@ -166,7 +166,7 @@ def _grouped(moment: Moment, leader: NodeFold, voters: Iterable[int], index: int
     ]
 
 
-def _why_lacking(moment: Moment, leader: NodeFold, voter: int, index: int) -> str:
+def _why_lacking(moment: ClusterState, leader: NodeFold, voter: int, index: int) -> str:
     """Why the leader does not know that this voter has its entry, with places for who it is."""
     if voter not in moment.running:
         return "{who} {does} not run"
@@ -189,7 +189,7 @@ def _why_lacking(moment: Moment, leader: NodeFold, voter: int, index: int) -> st
     return "{who} get{s} it with the next messages"
 
 
-def _no_leader(moment: Moment) -> str:
+def _no_leader(moment: ClusterState) -> str:
     up = sorted(moment.running)
     members = max(moment.nodes.values(), key=lambda node: node.term).members if moment.nodes else []
     if members and not is_majority(up, members):
@@ -197,7 +197,7 @@ def _no_leader(moment: Moment) -> str:
     return "Only a leader commits, and nobody leads."
 
 
-def _who_stands(moment: Moment) -> str:
+def _who_stands(moment: ClusterState) -> str:
     standing = [
         node for node in moment.nodes.values() if node.role == "candidate" and node.id in moment.running
     ]
@@ -207,7 +207,7 @@ def _who_stands(moment: Moment) -> str:
     return f"n{newest.id} stands in term {newest.term}"
 
 
-def _is_committed(moment: Moment, index: int, term: int) -> Answer:
+def _is_committed(moment: ClusterState, index: int, term: int) -> Answer:
     having = who_has(moment, index, term)
     knowing = [node.id for node in moment.nodes.values() if node.commit_index >= index]
     on = Condition("on a majority", True, names(having), "§5.3")
@@ -215,7 +215,7 @@ def _is_committed(moment: Moment, index: int, term: int) -> Answer:
     return Answer(f"Is entry {index} committed?", (on, told), "Yes: it stays for ever, at this place.")
 
 
-def _why_not_told(moment: Moment, index: int, term: int, id: int) -> Answer:
+def _why_not_told(moment: ClusterState, index: int, term: int, id: int) -> Answer:
     """The entry is committed; why this node does not know that."""
     node, leader = moment.node(id), moment.leader
     question = f"Why does n{id} not know that entry {index} is committed?"

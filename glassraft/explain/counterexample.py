@@ -8,7 +8,7 @@ from collections.abc import Collection, Sequence
 from typing import Final, NamedTuple
 
 from glassraft.events import Flight
-from glassraft.explain.cluster_state import Moment
+from glassraft.explain.cluster_state import ClusterState
 from glassraft.explain.entry_loss import way_to_keep, way_to_lose
 from glassraft.explain.node_names import listed
 from glassraft.explain.reachability import Arrival, Server, Way, Writing
@@ -17,13 +17,13 @@ MOST_PROPOSED: Final = 20
 """An entry leaves all logs with the first that takes its place, or that of one before it."""
 
 
-def how_to_lose(moment: Moment, index: int, term: int) -> tuple[str, ...]:
+def how_to_lose(moment: ClusterState, index: int, term: int) -> tuple[str, ...]:
     """Lines after which another entry is committed in the place of this one; none where that cannot be."""
     way, _ = way_to_lose(moment, index, term)
     return () if way is None else Script(moment).play(way, index)
 
 
-def how_to_keep(moment: Moment, index: int, term: int) -> tuple[str, ...]:
+def how_to_keep(moment: ClusterState, index: int, term: int) -> tuple[str, ...]:
     """Lines after which the entry is committed; none where nobody who has it can lead."""
     way = way_to_keep(moment, index, term)
     return () if way is None else Script(moment).play(way, index)
@@ -41,7 +41,7 @@ class Waiting(NamedTuple):
 class Script:
     """Writes lines, and keeps track of what they change: who leads, and which messages wait, in their order."""
 
-    def __init__(self, moment: Moment) -> None:
+    def __init__(self, moment: ClusterState) -> None:
         self._lines: list[str] = []
         self._moment = moment
         up = {*moment.running, *moment.paused}

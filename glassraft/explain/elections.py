@@ -3,7 +3,7 @@
 from dataclasses import dataclass
 
 from glassraft.events import NodeFold
-from glassraft.explain.cluster_state import Moment, is_majority, needed
+from glassraft.explain.cluster_state import ClusterState, is_majority, needed
 from glassraft.explain.node_names import Answer, Condition, answer, listed, names, share
 from glassraft.explain.reachability import Future, Server
 from glassraft.explain.votes import what_became_of_the_vote
@@ -22,7 +22,7 @@ class Chance:
     """The first term after its own in which a majority of those who would elect it are free to."""
 
 
-def who_could_win(moment: Moment) -> tuple[Chance, ...]:
+def who_could_win(moment: ClusterState) -> tuple[Chance, ...]:
     """The chances of all who may stand, by their ids."""
     future = Future(moment)
     return tuple(
@@ -30,7 +30,7 @@ def who_could_win(moment: Moment) -> tuple[Chance, ...]:
     )
 
 
-def _chance(moment: Moment, future: Future, server: Server) -> Chance:
+def _chance(moment: ClusterState, future: Future, server: Server) -> Chance:
     voters = future.voters(server)
     willing = future.willing(future.servers, server)
     reached = [id for id in willing if id == server.id or moment.reaches(server.id, id)]
@@ -42,7 +42,7 @@ def _chance(moment: Moment, future: Future, server: Server) -> Chance:
     return Chance(server.id, tuple(reached) if can_now else (), tuple(willing) if can_later else (), term)
 
 
-def why_not_leading(moment: Moment, id: int) -> Answer:
+def why_not_leading(moment: ClusterState, id: int) -> Answer:
     """Why this node does not lead."""
     node = moment.node(id)
     if node.role == "leader" and id in moment.running:
@@ -71,7 +71,7 @@ def why_not_leading(moment: Moment, id: int) -> Answer:
     return answer(question, [runs, votes, late, granted], said)
 
 
-def why_standing(moment: Moment, id: int, rule: str) -> Answer:
+def why_standing(moment: ClusterState, id: int, rule: str) -> Answer:
     """Why this node has just begun an election, by the rule of that name."""
     node = moment.node(id)
     waited = f"{node.timer_duration:.2f} s" if node.timer_duration else ""
@@ -84,7 +84,7 @@ def why_standing(moment: Moment, id: int, rule: str) -> Answer:
     return Answer(f"Why does n{id} stand for election?", tuple(conditions), said)
 
 
-def _leads(moment: Moment, node: NodeFold) -> Answer:
+def _leads(moment: ClusterState, node: NodeFold) -> Answer:
     elected = Condition(f"elected in term {node.term}", True, names(who_elected(moment, node.id)), "§5.2")
     others = [other for other in _who_stood(moment, node.term) if other != node.id]
     fewer = [
@@ -101,33 +101,33 @@ def _leads(moment: Moment, node: NodeFold) -> Answer:
     return Answer(f"Does n{node.id} lead?", (elected, *fewer, newest), ending)
 
 
-def _who_stood(moment: Moment, term: int) -> list[int]:
+def _who_stood(moment: ClusterState, term: int) -> list[int]:
     """Who voted for itself in that term, as far as it is in it still."""
     return [id for id, node in sorted(moment.nodes.items()) if (node.term, node.voted_for) == (term, id)]
 
 
-def _voted_for(moment: Moment, candidate: int, term: int) -> list[int]:
+def _voted_for(moment: ClusterState, candidate: int, term: int) -> list[int]:
     return [id for id, node in moment.nodes.items() if (node.term, node.voted_for) == (term, candidate)]
 
 
-def who_elected(moment: Moment, leader: int) -> tuple[int, ...]:
+def who_elected(moment: ClusterState, leader: int) -> tuple[int, ...]:
     """The voters behind a leader: those whom it counted, or where that was not seen, those who say so themselves."""
     node = moment.node(leader)
     return tuple(sorted(node.elected_by or _voted_for(moment, leader, node.term)))
 
 
-def _standing(moment: Moment, id: int) -> str:
+def _standing(moment: ClusterState, id: int) -> str:
     return "stands still, or cannot be reached" if id in moment.paused else "does not run"
 
 
-def _timer(moment: Moment, node: NodeFold) -> str:
+def _timer(moment: ClusterState, node: NodeFold) -> str:
     if node.role == "candidate":
         return f"stands in term {node.term}"
     left = node.timer_started + node.timer_duration - moment.now
     return f"{left:.1f} s are left" if 0 < left <= node.timer_duration else ""
 
 
-def _why_it_waits(moment: Moment, node: NodeFold) -> str:
+def _why_it_waits(moment: ClusterState, node: NodeFold) -> str:
     leader = node.leader_id
     if leader is None:
         return f"n{node.id} hears no leader, and stands for election when its timer runs out."
@@ -141,7 +141,9 @@ def _why_it_waits(moment: Moment, node: NodeFold) -> str:
     return f"n{node.id} takes n{leader} for the leader until its timer runs out."
 
 
-def _what_the_others_said(moment: Moment, node: NodeFold, voters: tuple[int, ...], *, pre_vote: bool) -> str:
+def _what_the_others_said(
+    moment: ClusterState, node: NodeFold, voters: tuple[int, ...], *, pre_vote: bool
+) -> str:
     """Why it has too few votes: what became of each that it has not got, those alike together."""
     has = node.pre_votes_granted if pre_vote else node.votes_granted
     reasons: dict[str, list[int]] = {}
@@ -156,7 +158,7 @@ def _what_the_others_said(moment: Moment, node: NodeFold, voters: tuple[int, ...
     return f"{over or f'{missing} more must vote for it.'} {said}."
 
 
-def _why_it_is_over(moment: Moment, node: NodeFold) -> str:
+def _why_it_is_over(moment: ClusterState, node: NodeFold) -> str:
     """Why this candidate cannot win its term any more; "" while it can (§5.2)."""
     term, future = node.term, Future(moment)
     winner = next(
@@ -173,7 +175,7 @@ def _why_it_is_over(moment: Moment, node: NodeFold) -> str:
     return f"Split vote: nobody can win term {term} any more. The next timeout begins term {term + 1}."
 
 
-def _can_win(moment: Moment, future: Future, id: int) -> bool:
+def _can_win(moment: ClusterState, future: Future, id: int) -> bool:
     """Whether a majority has voted for this candidate, or still may in its term."""
     node, server = moment.node(id), future.servers[id]
     free = [

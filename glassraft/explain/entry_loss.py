@@ -10,7 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Literal
 
-from glassraft.explain.cluster_state import Moment
+from glassraft.explain.cluster_state import ClusterState
 from glassraft.explain.commit import is_committed, is_forgotten
 from glassraft.explain.node_names import listed
 from glassraft.explain.reachability import Choice, Future, Servers, Way
@@ -34,7 +34,7 @@ class Fate:
     """Who would elect that one, itself among them."""
 
 
-def can_vanish(moment: Moment, index: int, term: int) -> Fate:
+def can_vanish(moment: ClusterState, index: int, term: int) -> Fate:
     """Whether another entry can still be committed in the place of this one."""
     if is_committed(moment, index, term):
         return Fate("committed", "No: it is committed.")
@@ -56,18 +56,18 @@ def can_vanish(moment: Moment, index: int, term: int) -> Fate:
     return Fate("can vanish", f"Yes: n{winner} can win{with_whom}{late}.", winner, voters)
 
 
-def way_to_lose(moment: Moment, index: int, term: int) -> tuple[Way | None, bool]:
+def way_to_lose(moment: ClusterState, index: int, term: int) -> tuple[Way | None, bool]:
     """How a server without the entry can come to lead; and whether all was tried."""
     return _way(moment, lambda node_term: node_term != term, index)
 
 
-def way_to_keep(moment: Moment, index: int, term: int) -> Way | None:
+def way_to_keep(moment: ClusterState, index: int, term: int) -> Way | None:
     """How a server with the entry can come to lead, or go on leading."""
     way, _ = _way(moment, lambda node_term: node_term == term, index)
     return way
 
 
-def _way(moment: Moment, suits: Callable[[int], bool], index: int) -> tuple[Way | None, bool]:
+def _way(moment: ClusterState, suits: Callable[[int], bool], index: int) -> tuple[Way | None, bool]:
     future = Future(moment)
     up, leads = set(moment.running), moment.leader.id if moment.leader else None
 

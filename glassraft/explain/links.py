@@ -1,10 +1,10 @@
 """Why a message does not come through (§5.5)."""
 
-from glassraft.explain.cluster_state import Moment
+from glassraft.explain.cluster_state import ClusterState
 from glassraft.explain.node_names import Answer, Condition, answer
 
 
-def why_not_reached(moment: Moment, src: int, dst: int) -> Answer:
+def why_not_reached(moment: ClusterState, src: int, dst: int) -> Answer:
     """Why the one node cannot reach the other, or hears no answer."""
     state = "" if dst in moment.running else "paused" if dst in moment.paused else "gone"
     conditions = {

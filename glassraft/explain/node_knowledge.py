@@ -3,7 +3,7 @@
 from typing import NamedTuple
 
 from glassraft.events import Flight
-from glassraft.explain.cluster_state import Moment
+from glassraft.explain.cluster_state import ClusterState
 from glassraft.explain.commit import who_has
 from glassraft.explain.elections import who_elected
 
@@ -19,7 +19,7 @@ class Known(NamedTuple):
     """Up to there it told its log; 0 where it said nothing of that."""
 
 
-def known_by(moment: Moment, id: int) -> dict[int, Known | None]:
+def known_by(moment: ClusterState, id: int) -> dict[int, Known | None]:
     """What this node can know of each other one, by the messages that it has got; None where it has heard nothing."""
     node = moment.node(id)
     return {
@@ -66,7 +66,7 @@ class Majorities(NamedTuple):
         return tuple(sorted(set(self.holders) & set(self.electors)))
 
 
-def majorities(moment: Moment, index: int, term: int) -> Majorities:
+def majorities(moment: ClusterState, index: int, term: int) -> Majorities:
     """Behind this entry, and behind who leads; nobody elected where nobody leads."""
     leader = moment.leader
     voters = leader.members if leader else sorted(moment.nodes)

@@ -14,7 +14,7 @@ from typing import Final, NamedTuple
 
 from glassraft.events import Flight, NodeFold
 from glassraft.events.replay import Run
-from glassraft.explain.cluster_state import Moment, is_majority, needed
+from glassraft.explain.cluster_state import ClusterState, is_majority, needed
 
 MOST_STATES: Final = 4_000
 """A search that has seen so many states gives up: about a quarter of a second."""
@@ -132,7 +132,7 @@ class Way(NamedTuple):
 class Future:
     """The servers of a moment, its messages, and who votes by which log."""
 
-    def __init__(self, moment: Moment) -> None:
+    def __init__(self, moment: ClusterState) -> None:
         self.messages = moment.under_way
         self.servers: Servers = {}
         self._configurations: list[tuple[int, int, tuple[int, ...]]] = []

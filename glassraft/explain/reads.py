@@ -1,12 +1,12 @@
 """Why a linearizable read gets no answer (diss. §6.4)."""
 
 from glassraft.events import NodeFold
-from glassraft.explain.cluster_state import Moment, is_majority
+from glassraft.explain.cluster_state import ClusterState, is_majority
 from glassraft.explain.commit import how_few_it_reaches
 from glassraft.explain.node_names import Answer, Condition, answer, share
 
 
-def why_read_waits(moment: Moment, id: int) -> Answer:
+def why_read_waits(moment: ClusterState, id: int) -> Answer:
     """Why a read that was sent to this node waits, or would."""
     node = moment.node(id)
     question = f"Why does a read at n{id} get no answer?"
@@ -53,13 +53,13 @@ def why_read_waits(moment: Moment, id: int) -> Answer:
     return Answer(f"Is a read at n{id} answered?", tuple(conditions), "Yes, at once.")
 
 
-def _who_can_answer(moment: Moment, node: NodeFold) -> str:
+def _who_can_answer(moment: ClusterState, node: NodeFold) -> str:
     if is_majority(moment.heard_by(node.id), node.members):
         return f"n{node.id} waits for answers that are under way"
     return how_few_it_reaches(moment, node)
 
 
-def _has_answered(moment: Moment, leader: NodeFold, voter: int) -> bool:
+def _has_answered(moment: ClusterState, leader: NodeFold, voter: int) -> bool:
     """Whether the leader has heard an answer to the last that it sent there."""
     heard = leader.heard.get(voter)
     if heard is None or heard.kind != "AppendEntriesReply" or heard.term != leader.term:

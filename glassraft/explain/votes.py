@@ -5,7 +5,7 @@ from typing import Final, NamedTuple
 
 from glassraft.events import Flight
 from glassraft.events.replay import Voter
-from glassraft.explain.cluster_state import Moment
+from glassraft.explain.cluster_state import ClusterState
 from glassraft.explain.node_names import Answer, Condition, answer
 
 # Refusals
@@ -85,7 +85,7 @@ ENTRIES: Final[Mapping[str, Rule]] = {
 """What is asked, in this order, by the names that the events have in `why` (raft/election.py, raft/replication.py)."""
 
 
-def why_refused(moment: Moment, message: str) -> Answer:
+def why_refused(moment: ClusterState, message: str) -> Answer:
     """Why the answer with this id is a refusal; or the answer to the request with this id."""
     flight = moment.messages[message]
     reply = flight if flight.kind.endswith("Reply") else answer_to(moment, flight)
@@ -98,7 +98,7 @@ def why_refused(moment: Moment, message: str) -> Answer:
 
 
 def why_voted(
-    moment: Moment, voter: int, candidate: int, rule: str, *, granted: bool, pre_vote: bool = False
+    moment: ClusterState, voter: int, candidate: int, rule: str, *, granted: bool, pre_vote: bool = False
 ) -> Answer:
     """Why this node has just given its vote, or refused it, by the rule of that name."""
     node = moment.node(voter)
@@ -159,7 +159,7 @@ def _so(request: Flight | None, reply: Flight) -> str:
 # What became of a vote
 
 
-def why_no_vote(moment: Moment, message: str) -> Answer:
+def why_no_vote(moment: ClusterState, message: str) -> Answer:
     """Why the candidate got no vote for this request, whatever it is by now; or that it got one."""
     request = moment.messages[message]
     candidate, voter, reply = request.src, request.dst, answer_to(moment, request)
@@ -180,7 +180,7 @@ def why_no_vote(moment: Moment, message: str) -> Answer:
     )
 
 
-def what_became_of_the_vote(moment: Moment, candidate: int, voter: int, pre_vote: bool) -> str:
+def what_became_of_the_vote(moment: ClusterState, candidate: int, voter: int, pre_vote: bool) -> str:
     """Of a vote that the candidate has not got, in a few words."""
     request = _last_request(moment, candidate, voter, pre_vote)
     if request is None and _knows_since(moment, moment.node(candidate).timer_started):
@@ -188,13 +188,13 @@ def what_became_of_the_vote(moment: Moment, candidate: int, voter: int, pre_vote
     return _fate(moment, voter, request)
 
 
-def _knows_since(moment: Moment, then: float) -> bool:
+def _knows_since(moment: ClusterState, then: float) -> bool:
     """Whether the messages that are still known go back so far."""
     first = next(iter(moment.messages.values()), None)
     return first is not None and first.sent_ts < then
 
 
-def _fate(moment: Moment, voter: int, request: Flight | None) -> str:
+def _fate(moment: ClusterState, voter: int, request: Flight | None) -> str:
     if request is None:
         return "not known, since the events do not go back so far"
     reply = answer_to(moment, request)
@@ -221,7 +221,7 @@ REASONS: Final[Mapping[str, str]] = {
 }
 
 
-def answer_to(moment: Moment, request: Flight) -> Flight | None:
+def answer_to(moment: ClusterState, request: Flight) -> Flight | None:
     """The answer that its receiver sent, where it is still known."""
     wanted = (request.dst, request.src, f"{request.kind}Reply")
     is_later = False
@@ -233,7 +233,7 @@ def answer_to(moment: Moment, request: Flight) -> Flight | None:
     return None
 
 
-def _request_of(moment: Moment, reply: Flight) -> Flight | None:
+def _request_of(moment: ClusterState, reply: Flight) -> Flight | None:
     wanted = (reply.dst, reply.src, reply.kind.removesuffix("Reply"))
     for flight in moment.messages.values():
         if (flight.src, flight.dst, flight.kind) == wanted and answer_to(moment, flight) is reply:
@@ -250,7 +250,7 @@ def _belong(request: Flight, reply: Flight) -> bool:
     return bool(reply.fields.get("pre_vote")) == is_pre_vote and came is not None and reply.sent_ts >= came
 
 
-def _last_request(moment: Moment, candidate: int, voter: int, pre_vote: bool) -> Flight | None:
+def _last_request(moment: ClusterState, candidate: int, voter: int, pre_vote: bool) -> Flight | None:
     """The last request for its vote, in the candidate's term."""
     term = moment.node(candidate).term
     found = None

@@ -11,7 +11,7 @@ from glassraft.learning.lesson import Part
 from glassraft.learning.live_commands import RealCluster
 from glassraft.learning.runner import Way
 from glassraft.learning.translations import ENGLISH, Texts
-from glassraft.util.diagnostics import complain_of
+from glassraft.util.diagnostics import log_exception
 
 
 class OnProcesses(Way):
@@ -49,7 +49,7 @@ class OnProcesses(Way):
             self.trouble = str(error)
         except Exception as error:
             self.trouble = "this step failed: the terminal says more"
-            complain_of(error)
+            log_exception(error)
         else:
             self._has_happened(told)
         finally:

@@ -19,7 +19,7 @@ from glassraft.rpc.sockets import is_loopback
 from glassraft.storage import node_files
 from glassraft.storage.identity import Identity
 from glassraft.storage.restoring import Copied
-from glassraft.util.diagnostics import tell
+from glassraft.util.diagnostics import log_info
 
 MEET_AGAIN_S = 0.05
 """A new node asks the others so often whether they are there: a new cluster has a leader within two seconds."""
@@ -33,7 +33,7 @@ def identity_of(config: Config, id: int, cluster_id: str) -> Identity:
     return Identity(cluster_id, config.cluster, id, {node.id: str(node) for node in config.nodes})
 
 
-class Lobby(RpcServer):
+class BootstrapServer(RpcServer):
     """Where a new node serves until its cluster begins: those who found it, while everybody else has to wait."""
 
     def __init__(self, config: Config, node: NodeAddress, founding: Founding) -> None:
@@ -65,7 +65,7 @@ class Lobby(RpcServer):
             self._says = f"{self._node.name} is new, and {waits}"
             if time.monotonic() >= say_at and said != self._says:
                 said = self._says
-                tell(f"{said}. {how_to_come_back(self._node.id)}")
+                log_info(f"{said}. {how_to_come_back(self._node.id)}")
 
 
 def refuse_loopback(config: Config, id: int) -> None:
@@ -97,7 +97,7 @@ def found_cluster(
         founding = Founding(config, id, copied.sha256 if copied else "")
         cleanup.callback(founding.close)
         if founding.meet_all():
-            lobby = Lobby(config, config.node(id), founding)
+            lobby = BootstrapServer(config, config.node(id), founding)
             cleanup.callback(lobby.stop, STOP_GRACE_S)
             lobby.start()
             lobby.wait(ending)

@@ -13,7 +13,7 @@ from glassraft.rpc.client_credentials import Access
 from glassraft.rpc.faults import Fault
 from glassraft.storage.recovery import LeftBehind
 from glassraft.util import host_port
-from glassraft.util.diagnostics import tell
+from glassraft.util.diagnostics import log_info
 
 ASK_TIMEOUT_S: Final = 1.0
 TELL_AGAIN_S: Final = 5.0
@@ -42,5 +42,5 @@ def _has_heard(node: LeftBehind, successor: str, access: Access) -> bool:
         return False
     except Fault as fault:
         return fault.name == "wrong_cluster"  # it has joined this one, say
-    tell(f"n{node.node_id} at {node.address} has come back, and was told that its cluster is over")
+    log_info(f"n{node.node_id} at {node.address} has come back, and was told that its cluster is over")
     return True

@@ -13,13 +13,13 @@ from glassraft.config.reader import wrong_with_host
 from glassraft.errors import ConfigError, GlassraftError
 from glassraft.rpc.client_credentials import Access
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.leader_client import LeaderCalls
+from glassraft.rpc.leader_client import LeaderClient
 from glassraft.rpc.sockets import is_loopback
 from glassraft.storage import node_files
 from glassraft.storage.identity import Identity, read_newest_members
 from glassraft.supervisor.admin_client import add_server, cluster_of, members_of, settled_members
 from glassraft.util import host_port
-from glassraft.util.diagnostics import tell
+from glassraft.util.diagnostics import log_info
 
 JOIN_TIMEOUT_S = 3600.0
 """How long a new server asks to be added: much longer than a large log takes to arrive."""
@@ -89,7 +89,7 @@ def make_joining_files(config: Config, id: int, cluster_id: str) -> None:
 
 def refuse_lost_member(id: int, contact: tuple[str, int], access: Access) -> None:
     """A member whose files are gone has forgotten its votes and entries: as a voter it could undo what is committed."""
-    with contextlib.closing(LeaderCalls([contact], access=access)) as calls:
+    with contextlib.closing(LeaderClient([contact], access=access)) as calls:
         is_member = id in settled_members(calls, CHANGE_TIMEOUT_S)
     if is_member:
         raise ConfigError(
@@ -106,7 +106,7 @@ def refuse_moved_member(
     known = members.get(address.id)
     if known is None or not _is_elsewhere(known, address):
         return  # nobody need be asked, who might wait for this very node to begin
-    with contextlib.closing(LeaderCalls([contact], access=access)) as calls:
+    with contextlib.closing(LeaderClient([contact], access=access)) as calls:
         is_member = address.id in settled_members(calls, CHANGE_TIMEOUT_S)
         if is_member and (where := _known_elsewhere(calls, address)):
             raise ConfigError(
@@ -115,7 +115,7 @@ def refuse_moved_member(
             )
 
 
-def _known_elsewhere(calls: LeaderCalls, address: NodeAddress) -> str:
+def _known_elsewhere(calls: LeaderClient, address: NodeAddress) -> str:
     """Where the cluster has this member, if that is not where it serves now."""
     with contextlib.suppress(GlassraftError):
         _, members = members_of(calls)
@@ -144,7 +144,7 @@ def ask_to_be_added(address: NodeAddress, cluster_id: str, contact: tuple[str, i
     """
 
     def ask() -> None:
-        calls = LeaderCalls([contact], access=access)
+        calls = LeaderClient([contact], access=access)
         calls.learn_members()  # that one may be on its way out
         try:
             if cluster_of(contact, JOIN_TIMEOUT_S, access, say) != cluster_id:
@@ -161,6 +161,6 @@ def ask_to_be_added(address: NodeAddress, cluster_id: str, contact: tuple[str, i
             calls.close()
 
     def say(text: str) -> None:
-        tell(f"{address.name}: {text}")
+        log_info(f"{address.name}: {text}")
 
     threading.Thread(target=ask, name="join", daemon=True).start()

@@ -25,7 +25,7 @@ from glassraft.storage.identity import Identity, read_identity
 from glassraft.storage.node_files import NodeFiles
 from glassraft.storage.snapshot_file import SnapshotNames
 from glassraft.util import host_port
-from glassraft.util.diagnostics import tell
+from glassraft.util.diagnostics import log_info
 
 ASK_TIMEOUT_S: Final = 2.0
 
@@ -63,7 +63,7 @@ def recover(config: Config, id: int, lost: Collection[int], host: str = "", port
             else:
                 _refuse_if_ahead(each, addresses[each], old, files.log.last, access)
         _apply_all(files)
-        tell(_what_may_be_lost(id, lost, files))
+        log_info(_what_may_be_lost(id, lost, files))
         now_ms = time.time_ns() // 1_000_000
         served = addresses[id]
         if files.raft.identity.members:  # of which config.json has a say

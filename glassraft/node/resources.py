@@ -5,7 +5,7 @@ import ctypes
 import sys
 
 from glassraft.config import Config
-from glassraft.util.diagnostics import complain
+from glassraft.util.diagnostics import log_warning
 
 if sys.platform != "win32":
     import resource
@@ -45,7 +45,7 @@ def raise_limits(config: Config) -> None:
         with contextlib.suppress(OSError, ValueError):
             resource.setrlimit(resource.RLIMIT_NOFILE, (most, hard))
         if most < wanted:
-            complain(
+            log_warning(
                 f"this process may open {most} files, and {wanted} are needed for {config.limits.max_connections} "
                 "connections: raise the limit (ulimit -n), or lower max_connections in config.json"
             )

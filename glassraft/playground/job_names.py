@@ -11,7 +11,7 @@ from glassraft.events import Event
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
 from glassraft.raft.messages import Entry
-from glassraft.raft.ready import Note
+from glassraft.raft.ready import TraceEvent
 from glassraft.simulation.scenario import Scenario
 from glassraft.simulation.world.node import Node
 
@@ -28,7 +28,7 @@ class NamingScenario(Scenario):
         self._alike: dict[str, list[str]] = {}
         """By name, the ids of the jobs that were submitted under it."""
 
-    def noted(self, node: Node, note: Note) -> None:
+    def noted(self, node: Node, note: TraceEvent) -> None:
         """A server noted what happened: once an entry is committed, its jobs have their ids."""
         if note.event == "commit":
             was, index = note.fields["was"], note.fields["index"]

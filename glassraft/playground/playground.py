@@ -201,7 +201,7 @@ class _Live:
             message = carried.message
             alike = (type(message).__name__, message.sender, message.receiver)
             places[alike] += 1
-            found.append(Waiting(carried.arrival.origin.id, *alike, places[alike], carried.is_aside))
+            found.append(Waiting(carried.item.origin.id, *alike, places[alike], carried.is_aside))
         return found
 
     def states(self) -> Mapping[int, State]:

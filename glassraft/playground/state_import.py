@@ -9,14 +9,14 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from glassraft.events import Flight, NodeFold
-from glassraft.explain import Moment
+from glassraft.explain import ClusterState
 from glassraft.playground.history_tree import HOLD_ALL
 
 JOBS_NEED = 2
 """So many entries every node must have committed: the queue's jobs came of some."""
 
 
-def lines_of(moment: Moment, jobs: Iterable[tuple[str, str]] = ()) -> list[str]:
+def lines_of(moment: ClusterState, jobs: Iterable[tuple[str, str]] = ()) -> list[str]:
     """The script's beginning. `jobs`: task and state of those that the queue has, where that is known.
 
     Pre-votes and snapshots that are under way are left out: they are sent anew.
@@ -37,12 +37,12 @@ def lines_of(moment: Moment, jobs: Iterable[tuple[str, str]] = ()) -> list[str]:
     ]
 
 
-def that_go_along(moment: Moment) -> Moment:
+def that_go_along(moment: ClusterState) -> ClusterState:
     """The same moment, in which only those messages are under way that a script can begin with."""
     return replace(moment, held=[flight.id for flight in moment.under_way if any(_sent(moment, flight))])
 
 
-def as_printed(moment: Moment) -> Moment:
+def as_printed(moment: ClusterState) -> ClusterState:
     """The same moment, going on as a playground does: by the paper as printed, without pre-votes."""
     return replace(moment, nodes={id: replace(node, settings={}) for id, node in moment.nodes.items()})
 
@@ -61,11 +61,11 @@ def _holds(jobs: Iterable[tuple[str, str]]) -> Iterator[str]:
         yield f"holds {' '.join(words)}"
 
 
-def _runs(moment: Moment, id: int) -> bool:
+def _runs(moment: ClusterState, id: int) -> bool:
     return id in moment.running or id in moment.paused
 
 
-def _given(moment: Moment, node: NodeFold) -> str:
+def _given(moment: ClusterState, node: NodeFold) -> str:
     """One node, in the order in which the word wants it."""
     base = node.first_log_index - 1
     base_term = node.base_term or (node.log[0][2] if node.log and base else 0)
@@ -92,7 +92,7 @@ def _given(moment: Moment, node: NodeFold) -> str:
     )
 
 
-def _sent(moment: Moment, flight: Flight) -> Iterator[str]:
+def _sent(moment: ClusterState, flight: Flight) -> Iterator[str]:
     """A message that is under way between two that run."""
     fields, sender = flight.fields, moment.node(flight.src)
     if not (_runs(moment, flight.src) and _runs(moment, flight.dst)) or fields.get("pre_vote"):

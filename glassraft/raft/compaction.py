@@ -25,35 +25,35 @@ def on_state_machine_synced(server: "Server", event: "StateMachineSynced") -> No
 def wants_sync(server: "Server") -> bool:
     """Whether the state machine's file must be synced before another stride can go from the log."""
     first_unsynced = max(server.synced_index, server.log.base.index)
-    stride = server.log.fewer(server.settings.compact_entries)
+    batch = server.log.scale_for_entry_size(server.settings.compact_entries)
     # What the tail keeps is looked at last, since this is asked with every Ready.
-    if server.sync_under_way or server.last_applied - first_unsynced < stride:
+    if server.sync_under_way or server.last_applied - first_unsynced < batch:
         return False
-    server.sync_under_way = _has_unneeded(server, first_unsynced + stride)
+    server.sync_under_way = _may_discard(server, first_unsynced + batch)
     return server.sync_under_way
 
 
-def compact_a_stride(server: "Server") -> "LogPosition | None":
+def compact_batch(server: "Server") -> "LogPosition | None":
     """Let the oldest entries go, if it is time; the log's new base."""
     log = server.log
-    stride = log.fewer(server.settings.compact_entries)
-    if server.synced_index - log.base.index < stride or server.now <= server.compacted_at:
+    batch = log.scale_for_entry_size(server.settings.compact_entries)
+    if server.synced_index - log.base.index < batch or server.now <= server.compacted_at:
         return None
-    if not _has_unneeded(server, log.base.index + stride):
+    if not _may_discard(server, log.base.index + batch):
         return None
     server.compacted_at = server.now
     was = log.first_index
-    log.compact(log.base.index + stride)
+    log.compact(log.base.index + batch)
     server.configurations.compact(log.base.index)
-    server.note("compact", "highest_compactable", first=log.first_index, was=was, base_term=log.base.term)
+    server.trace("compact", "highest_compactable", first=log.first_index, was=was, base_term=log.base.term)
     return log.base
 
 
-def _has_unneeded(server: "Server", index: int) -> bool:
+def _may_discard(server: "Server", index: int) -> bool:
     """Whether this entry is below the kept tail, which is longer while a snapshot is made, sent or caught up from."""
     log, settings = server.log, server.settings
-    if index > log.last_index - log.fewer(settings.kept_entries):
+    if index > log.last_index - log.scale_for_entry_size(settings.kept_entries):
         return False
-    needed_after = snapshot.needed_after(server)
-    kept_for_snapshot = log.fewer(settings.kept_for_snapshot)
+    needed_after = snapshot.retain_after(server)
+    kept_for_snapshot = log.scale_for_entry_size(settings.kept_for_snapshot)
     return needed_after is None or index <= max(needed_after, log.last_index - kept_for_snapshot)

@@ -3,7 +3,7 @@
 A server uses the newest configuration in its log from the moment that the entry is appended,
 committed or not (diss. §4.1); when the entry is truncated, the one before it counts again. The
 entry's text also carries the members' addresses: they are the replica's, and nothing here reads
-them but `addresses_in`. Next: membership.py, which decides when there is a new one.
+them but `parse_addresses`. Next: membership.py, which decides when there is a new one.
 """
 
 import json
@@ -44,7 +44,7 @@ class Configuration:
         )
 
 
-NOBODY = Configuration(voters=())
+EMPTY_CONFIGURATION = Configuration(voters=())
 """What a server knows that has yet to be told whose member it is."""
 
 
@@ -99,7 +99,9 @@ class ConfigurationHistory:
         self._rows = [(index, configuration)]
 
 
-def configuration_text(configuration: Configuration, addresses: Mapping[int, Address], stamp_ms: int) -> str:
+def encode_configuration(
+    configuration: Configuration, addresses: Mapping[int, Address], stamp_ms: int
+) -> str:
     """The command of a configuration's entry: canonical JSON, alike on every node."""
     document = {
         "addresses": {str(id): [*addresses[id]] for id in configuration.members if id in addresses},
@@ -119,7 +121,7 @@ def parse_configuration(text: str) -> Configuration:
     return Configuration(voters, learners)
 
 
-def addresses_in(text: str) -> dict[int, Address]:
+def parse_addresses(text: str) -> dict[int, Address]:
     """The members' addresses that `configuration_text` carries. ValueError where it is none."""
     rows = _document(text).get("addresses")
     if type(rows) is not dict:

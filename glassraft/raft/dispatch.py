@@ -8,6 +8,7 @@ from glassraft.raft.inputs import (
     ChangeMembership,
     LeaderGone,
     PartlyApplied,
+    PauseReplication,
     Persisted,
     Propose,
     Read,
@@ -15,11 +16,10 @@ from glassraft.raft.inputs import (
     SnapshotFailed,
     SnapshotMade,
     SnapshotVerified,
-    Spare,
     StateMachineSynced,
     Stopping,
-    TimeIs,
-    Transfer,
+    TimerTick,
+    TransferLeadership,
     Undelivered,
 )
 from glassraft.raft.messages import (
@@ -39,10 +39,10 @@ if TYPE_CHECKING:
 Handler = Callable[["Server", Any], None]
 
 
-def on_time(server: "Server", event: TimeIs) -> None:
+def on_time(server: "Server", event: TimerTick) -> None:
     """A timer may be due (§5.2)."""
     if server.now >= transfer.deadline(server):
-        transfer.give_up(server, "election_timeout_elapsed")
+        transfer.abort(server, "election_timeout_elapsed")
     if server.role != "leader":
         if server.now >= server.election_deadline:
             _election_time_is_over(server)
@@ -72,23 +72,23 @@ def on_persisted(server: "Server", event: Persisted) -> None:
 
 def on_partly_applied(server: "Server", event: PartlyApplied) -> None:
     """Applying takes long: what is left of it comes with the next Ready."""
-    reads.take_back(server, event.reads)
+    reads.requeue(server, event.reads)
     server.last_applied = event.index
 
 
 def on_stopping(server: "Server", event: Stopping) -> None:
     """Nobody is left waiting for this server, and it does not begin to lead any more."""
     server.is_stopping = True
-    reads.refuse_all(server, "shutting_down")
-    membership.refuse_waiting_adds(server, "shutting_down")
-    transfer.give_up(server, "shutting_down", "shutting_down")
+    reads.reject_all(server, "shutting_down")
+    membership.reject_pending_adds(server, "shutting_down")
+    transfer.abort(server, "shutting_down", "shutting_down")
 
 
 def with_terms(handler: Handler) -> Handler:
     """Before a message means anything: it must be from who is heard here, and a newer term is taken over (§5.1)."""
 
     def handle(server: "Server", message: Any) -> None:
-        if not membership.hears(server, message):
+        if not membership.accepts_message(server, message):
             return
         if server.rules.term_is_newer(message.term, server.current_term) and not election.is_left_alone(
             server, message
@@ -100,12 +100,12 @@ def with_terms(handler: Handler) -> Handler:
 
 
 HANDLERS: dict[type, Handler] = {
-    TimeIs: on_time,
+    TimerTick: on_time,
     Propose: replication.on_propose,
     Read: reads.on_read,
     ChangeMembership: membership.on_change_membership,
-    Transfer: transfer.on_transfer,
-    Spare: replication.on_spare,
+    TransferLeadership: transfer.on_transfer,
+    PauseReplication: replication.on_spare,
     Persisted: on_persisted,
     PartlyApplied: on_partly_applied,
     StateMachineSynced: compaction.on_state_machine_synced,

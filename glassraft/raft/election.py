@@ -36,12 +36,12 @@ def time_out(server: "Server") -> None:
     if server.settings.pre_vote:
         ask_for_pre_votes(server)
     else:
-        campaign(server, "election_timeout_elapsed")
+        start_election(server, "election_timeout_elapsed")
 
 
 def ask_for_pre_votes(server: "Server") -> None:
     """Ask everyone whether they would vote for this server, which stays what it is (diss. §9.6)."""
-    server.lose_leader("election_timeout_elapsed")
+    server.forget_leader("election_timeout_elapsed")
     server.start_election_timer("election_timeout_elapsed")
     server.pre_vote_round += 1
     asked = PreVote(server.rules.next_term(server.current_term), server.pre_vote_round)
@@ -53,7 +53,7 @@ def ask_for_pre_votes(server: "Server") -> None:
     _count_pre_vote(server, asked, server.id, granted=True)
 
 
-def campaign(server: "Server", why: str, *, transfer: bool = False) -> None:
+def start_election(server: "Server", why: str, *, transfer: bool = False) -> None:
     """Begin an election: ask everyone for a vote (§5.2). `transfer`: the leader wants it (diss. §3.10)."""
     server.become_candidate(why)
     for peer in server.peers:
@@ -88,7 +88,7 @@ def _count(server: "Server", voter: int, granted: bool) -> None:
     server.votes[voter] = granted or server.votes.get(voter, False)
     in_favour, against = _sides(server.votes)
     voters = server.rules.electorate(server.configuration)
-    server.note("votes", "", granted=in_favour, refused=against, needed=len(voters) // 2 + 1)
+    server.trace("votes", "", granted=in_favour, refused=against, needed=len(voters) // 2 + 1)
     if server.rules.is_majority(in_favour, voters):
         server.become_leader("is_majority")
 
@@ -97,7 +97,7 @@ def _count_pre_vote(server: "Server", asked: PreVote, voter: int, granted: bool)
     asked.votes[voter] = granted
     in_favour, against = _sides(asked.votes)
     voters = server.rules.electorate(server.configuration)
-    server.note(
+    server.trace(
         "pre_votes",
         "",
         for_term=asked.term,
@@ -106,7 +106,7 @@ def _count_pre_vote(server: "Server", asked: PreVote, voter: int, granted: bool)
         needed=len(voters) // 2 + 1,
     )
     if server.rules.is_majority(in_favour, voters):
-        campaign(server, "majority_would_vote")
+        start_election(server, "majority_would_vote")
 
 
 def _sides(votes: dict[int, bool]) -> tuple[list[int], list[int]]:
@@ -148,9 +148,9 @@ def _on_pre_vote(server: "Server", request: RequestVote) -> None:
 
 def _answer(server: "Server", request: RequestVote, granted: bool, why: str) -> None:
     if request.pre_vote:
-        server.note("pre_vote", why, candidate=request.sender, granted=granted, for_term=request.term)
+        server.trace("pre_vote", why, candidate=request.sender, granted=granted, for_term=request.term)
     elif not granted:
-        server.note("vote", why, candidate=request.sender, granted=False)
+        server.trace("vote", why, candidate=request.sender, granted=False)
     server.send(
         RequestVoteReply(
             server.id,
@@ -167,9 +167,9 @@ def _answer(server: "Server", request: RequestVote, granted: bool, why: str) -> 
 # Standing by a leader
 
 
-def hear_leader(server: "Server", term: int, leader: int) -> None:
+def follow_leader(server: "Server", term: int, leader: int) -> None:
     """A message of its term's leader: follow it, and wait anew (§5.2)."""
-    server.assertions.one_leader_a_term(server.role == "leader", term, leader)
+    server.assertions.one_leader_per_term(server.role == "leader", term, leader)
     server.become_follower(term, leader, "heard_leader_of_its_term")
     server.leader_heard_at = server.now
     if server.hurries_until == -NEVER:
@@ -188,7 +188,7 @@ def on_leader_gone(server: "Server", event: LeaderGone) -> None:
         return
     server.leader_heard_at = -NEVER
     server.hurries_until = server.now + server.settings.election_longest_s
-    server.lose_leader("leader_is_gone")
+    server.forget_leader("leader_is_gone")
     server.start_election_timer("leader_is_gone")
 
 
@@ -211,7 +211,7 @@ def is_disregarded(server: "Server", request: RequestVote) -> bool:
 def quorum_heard_at(server: "Server") -> float:
     """When this leader had last heard from a majority; it hears itself for ever."""
     return server.rules.time_of_majority(
-        NEVER if voter == server.id else server.progress[voter].heard_at
+        NEVER if voter == server.id else server.progress[voter].last_reply_at
         for voter in server.rules.electorate(server.configuration)
     )
 

@@ -12,22 +12,22 @@ from glassraft.raft.ready import HardState
 
 
 @dataclass(frozen=True, slots=True)
-class TimeIs:
+class TimerTick:
     """The clock has moved: timers that are due go off."""
 
 
 class Propose(NamedTuple):
-    """A client's command for the log. The ticket comes back in Ready.placed or Ready.refused."""
+    """A client's command for the log. The ticket comes back in Ready.appended or Ready.rejected."""
 
-    ticket: Any
+    completion: Any
     command: str
 
 
 class Read(NamedTuple):
-    """A linearizable read is asked for. The ticket comes back in Ready.reads or Ready.refused."""
+    """A linearizable read is asked for. The ticket comes back in Ready.reads or Ready.rejected."""
 
-    ticket: Any
-    until: float = float("inf")
+    completion: Any
+    deadline: float = float("inf")
     """A leader that no majority has confirmed by then refuses it (monotonic seconds)."""
 
 
@@ -35,25 +35,25 @@ class Read(NamedTuple):
 class ChangeMembership:
     """An operator adds or removes a server (diss. §4).
 
-    The ticket comes back in Ready.placed with the entry by whose commit it is done: for "add" that
-    is the one that makes the server a voter, once it has caught up. Or it comes back in Ready.refused.
+    The ticket comes back in Ready.appended with the entry by whose commit it is done: for "add" that
+    is the one that makes the server a voter, once it has caught up. Or it comes back in Ready.rejected.
     """
 
-    ticket: Any
+    completion: Any
     change: Literal["add", "remove"]
     server: int
 
 
 @dataclass(frozen=True, slots=True)
-class Transfer:
-    """Another server should lead: `target`, or any. The ticket comes back in Ready.transferred or Ready.refused."""
+class TransferLeadership:
+    """Another server should lead: `target`, or any. The ticket comes back in Ready.transferred or Ready.rejected."""
 
-    ticket: Any
+    completion: Any
     target: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
-class Spare:
+class PauseReplication:
     """A leader sends these servers no entries and no snapshots until it is told otherwise: they have no room for them.
 
     To a majority that is nothing but slow followers, so safety is not concerned; who says so sees to it that the
@@ -132,17 +132,17 @@ class LeaderGone:
 
 @dataclass(frozen=True, slots=True)
 class Stopping:
-    """The process ends: the tickets of reads, changes of membership and transfers come back in Ready.refused."""
+    """The process ends: the tickets of reads, changes of membership and transfers come back in Ready.rejected."""
 
 
-Event = (
+RaftInput = (
     Message
-    | TimeIs
+    | TimerTick
     | Propose
     | Read
     | ChangeMembership
-    | Transfer
-    | Spare
+    | TransferLeadership
+    | PauseReplication
     | Persisted
     | PartlyApplied
     | StateMachineSynced

@@ -15,15 +15,15 @@ from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition
 TAIL_ENTRIES = 200
 """What is usually under way. More would lie scattered among what each turn makes and drops, and slow that."""
 
-CATCHING_UP = 10
+CATCH_UP_TAIL_FACTOR = 10
 """So many times as many stay while more than those wait to be applied, or they would be read back from the disk."""
 
 TAIL_BYTES = 16 * 1024 * 1024
 
-LARGE = 25 * 1024
+LARGE_ENTRY_BYTES = 25 * 1024
 """Bytes of a command. Of entries that are larger a log keeps fewer: as many as take no more room."""
 
-SIZES_COUNT = 1_000
+SIZE_AVERAGE_ENTRIES = 1_000
 """How large entries are is told by about so many of the newest: a few large ones among others change little."""
 
 EntryReader = Callable[[int, int], Sequence[Entry]]
@@ -62,7 +62,7 @@ class Log:
         self.last_index = tail_end if last_index is None else last_index
         self._tail_first = self._tail[0].index if self._tail else self.last_index + 1
         self._tail_size = sum(len(entry.command) for entry in self._tail)
-        self._usual_size = self._tail_size / max(1, len(self._tail))
+        self._average_size = self._tail_size / max(1, len(self._tail))
         self._read = read
         self._max_entries = TAIL_ENTRIES if tail_entries is None else tail_entries
         self._max_bytes = TAIL_BYTES if tail_bytes is None else tail_bytes
@@ -106,7 +106,7 @@ class Log:
             and self.term_at(position.index) == position.term
         )
 
-    def first_of_run(self, index: int) -> int:
+    def first_index_of_term_at(self, index: int) -> int:
         """The first index held of the term that the entry at `index` is of; the base's own is its index."""
         run = bisect_right(self._run_starts, index) - 1
         return self._run_starts[run] if run >= 0 else self.base.index
@@ -131,12 +131,16 @@ class Log:
         self._tail.append(entry)
         size = len(entry.command)
         self._tail_size += size
-        self._usual_size += (size - self._usual_size) / SIZES_COUNT
+        self._average_size += (size - self._average_size) / SIZE_AVERAGE_ENTRIES
         self.last_index = entry.index
 
-    def fewer(self, entries: int) -> int:
+    def scale_for_entry_size(self, entries: int) -> int:
         """So many entries, or where they are large those that take as much room as these would at LARGE."""
-        return entries if self._usual_size <= LARGE else max(1, int(entries * LARGE / self._usual_size))
+        return (
+            entries
+            if self._average_size <= LARGE_ENTRY_BYTES
+            else max(1, int(entries * LARGE_ENTRY_BYTES / self._average_size))
+        )
 
     def truncate(self, first: int) -> None:
         """Remove the entry at `first` and all that follow it (§5.3)."""
@@ -203,7 +207,7 @@ class Log:
 
         Works in strides of a quarter of the tail, so that it costs nothing an entry.
         """
-        kept = self._max_entries * (CATCHING_UP if unapplied > self._max_entries else 1)
+        kept = self._max_entries * (CATCH_UP_TAIL_FACTOR if unapplied > self._max_entries else 1)
         if len(self._tail) <= kept * 5 // 4 and self._tail_size <= self._max_bytes * 5 // 4:
             return
         drop = 0

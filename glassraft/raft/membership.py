@@ -37,28 +37,28 @@ class CatchUp:
     """How a learner comes along: in each round it is to get all that the log held when the round began."""
 
     target: int
-    began_at: float
+    started_at: float
     round: int = 1
 
 
 @dataclass(frozen=True, slots=True)
-class WaitingAdd:
+class PendingAdd:
     """Somebody waits until this learner has become a voter."""
 
-    ticket: Any
+    completion: Any
     learner: int
 
 
 @dataclass(slots=True)
-class Leaver:
+class RemovedPeer:
     """A server that was removed and is still sent entries, so that it learns of it where it can be reached."""
 
     progress: "Progress"
     index: int
     """Of the configuration's entry without it."""
-    until: float = float("inf")
+    deadline: float = float("inf")
     """When it is given up: some time after the entry was committed."""
-    told_in_round: int | None = None
+    notified_in_round: int | None = None
     """The first AppendEntries that told it that the entry is committed."""
 
 
@@ -73,8 +73,8 @@ def use_newest_configuration(server: "Server", why: str) -> None:
     server.quorum_due = 0.0  # a majority of others
     server.next_ready.members_changed = True
     if server.role == "leader":
-        _look_after_others(server)
-    server.note(
+        _update_progress_table(server)
+    server.trace(
         "membership",
         why,
         members=[*configuration.voters],
@@ -83,16 +83,16 @@ def use_newest_configuration(server: "Server", why: str) -> None:
     )
 
 
-def _look_after_others(server: "Server") -> None:
+def _update_progress_table(server: "Server") -> None:
     for peer in server.progress.keys() - set(server.peers):
-        server.leavers[peer] = Leaver(server.progress.pop(peer), server.configurations.newest_index)
+        server.leavers[peer] = RemovedPeer(server.progress.pop(peer), server.configurations.newest_index)
     for peer in server.peers:
         server.leavers.pop(peer, None)
         server.progress.setdefault(peer, server.new_progress())
-    watch_learners(server)
+    track_learners(server)
 
 
-def watch_learners(server: "Server") -> None:
+def track_learners(server: "Server") -> None:
     """A leader follows each learner's rounds, those of an earlier leader's too."""
     learners = server.configuration.learners
     for gone in server.catch_ups.keys() - set(learners):
@@ -109,7 +109,7 @@ def may_campaign(server: "Server") -> bool:
     return server.rules.may_campaign(server.id, server.configuration, committed)
 
 
-def hears(server: "Server", message: Message) -> bool:
+def accepts_message(server: "Server", message: Message) -> bool:
     """Whether a message means anything here, for who sent it (diss. §4.1)."""
     if message.sender in server.peers:
         return True
@@ -125,50 +125,50 @@ def hears(server: "Server", message: Message) -> bool:
 def on_change_membership(server: "Server", event: "ChangeMembership") -> None:
     """An operator adds or removes a server."""
     if server.role != "leader":
-        return server.refuse(event.ticket, "not_leader")
-    if server.hand_over is not None:
-        return server.refuse(event.ticket, "transferring")
+        return server.reject(event.completion, "not_leader")
+    if server.transfer is not None:
+        return server.reject(event.completion, "transferring")
     CHANGES[event.change](server, event)
 
 
 def _add(server: "Server", event: "ChangeMembership") -> None:
     if event.server in server.configuration.voters:
-        return server.refuse(event.ticket, _why_not_now(server) or "already_member")
+        return server.reject(event.completion, _reason_to_wait(server) or "already_member")
     if event.server not in server.configuration.learners:
-        why = _why_not_now(server)
+        why = _reason_to_wait(server)
         if why:
-            return server.refuse(event.ticket, why)
+            return server.reject(event.completion, why)
         _append(server, server.configuration.with_learner(event.server))
-    server.waiting_adds.append(WaitingAdd(event.ticket, event.server))
+    server.waiting_adds.append(PendingAdd(event.completion, event.server))
 
 
 def _remove(server: "Server", event: "ChangeMembership") -> None:
-    why = _why_not_removed(server, event.server) or _why_not_now(server)
+    why = _reason_not_to_remove(server, event.server) or _reason_to_wait(server)
     if why:
-        return server.refuse(event.ticket, why)
+        return server.reject(event.completion, why)
     _append(server, server.configuration.without(event.server))
-    server.place(event.ticket, server.log.last_index)
-    refuse_waiting_adds(server, "removed", learner=event.server)
+    server.report_appended(event.completion, server.log.last_index)
+    reject_pending_adds(server, "removed", learner=event.server)
 
 
 CHANGES: Mapping[str, Callable[["Server", "ChangeMembership"], None]] = {"add": _add, "remove": _remove}
 
 
-def _why_not_removed(server: "Server", id: int) -> str:
+def _reason_not_to_remove(server: "Server", id: int) -> str:
     if id not in server.members:
         # Who hears that it is none gives its files up, and another leader may undo what is not committed.
-        return _why_not_now(server) or "not_member"
+        return _reason_to_wait(server) or "not_member"
     if id not in server.configuration.voters:
         return ""
     others = server.configuration.without(id).voters
     if not others:
         return "last_voter"
     since = server.now - server.settings.election_longest_s
-    heard = [voter for voter in others if voter == server.id or server.progress[voter].heard_at > since]
+    heard = [voter for voter in others if voter == server.id or server.progress[voter].last_reply_at > since]
     return "" if server.rules.others_can_go_on(heard, others) else "no_quorum_left"
 
 
-def _why_not_now(server: "Server") -> str:
+def _reason_to_wait(server: "Server") -> str:
     """The rule that forbids a change at this moment; "" where none does."""
     if not server.rules.term_allows_change(server.log, server.commit_index, server.current_term):
         return "term_not_committed"
@@ -185,17 +185,17 @@ def _append(server: "Server", configuration: "Configuration") -> None:
 # A learner catches up (diss. §4.2.1)
 
 
-def hear_learner(server: "Server", learner: int) -> None:
+def on_learner_progress(server: "Server", learner: int) -> None:
     """A learner has got so far: perhaps its round is over, and perhaps it was fast enough to vote from now on."""
     catch_up = server.catch_ups.get(learner)
     if catch_up is None or server.progress[learner].match_index < catch_up.target:
         return
-    took_s = server.now - catch_up.began_at
+    took_s = server.now - catch_up.started_at
     is_fast = server.rules.learner_has_caught_up(took_s, server.settings.election_shortest_s)
-    if is_fast and _why_not_now(server):
-        catch_up.target, catch_up.began_at = server.log.last_index, server.now
+    if is_fast and _reason_to_wait(server):
+        catch_up.target, catch_up.started_at = server.log.last_index, server.now
         return
-    server.note(
+    server.trace(
         "catch_up",
         "learner_has_caught_up",
         peer=learner,
@@ -206,7 +206,7 @@ def hear_learner(server: "Server", learner: int) -> None:
     if is_fast:
         _promote(server, learner)
     else:
-        _begin_next_round(server, learner, catch_up)
+        _start_next_round(server, learner, catch_up)
 
 
 def _promote(server: "Server", learner: int) -> None:
@@ -214,22 +214,22 @@ def _promote(server: "Server", learner: int) -> None:
     waiting = [add for add in server.waiting_adds if add.learner == learner]
     server.waiting_adds = [add for add in server.waiting_adds if add.learner != learner]
     for add in waiting:
-        server.place(add.ticket, server.log.last_index)
+        server.report_appended(add.completion, server.log.last_index)
 
 
-def _begin_next_round(server: "Server", learner: int, catch_up: CatchUp) -> None:
-    catch_up.target, catch_up.began_at = server.log.last_index, server.now
+def _start_next_round(server: "Server", learner: int, catch_up: CatchUp) -> None:
+    catch_up.target, catch_up.started_at = server.log.last_index, server.now
     catch_up.round += 1
     if catch_up.round > CATCH_UP_ROUNDS:
-        refuse_waiting_adds(server, "not_caught_up", learner=learner)
+        reject_pending_adds(server, "not_caught_up", learner=learner)
 
 
-def refuse_waiting_adds(server: "Server", why: str, learner: int | None = None) -> None:
+def reject_pending_adds(server: "Server", why: str, learner: int | None = None) -> None:
     """Tell who waits for this learner, or for any, that it is no voter."""
     still_waiting = []
     for add in server.waiting_adds:
         if learner in (None, add.learner):
-            server.refuse(add.ticket, why)
+            server.reject(add.completion, why)
         else:
             still_waiting.append(add)
     server.waiting_adds = still_waiting
@@ -238,39 +238,39 @@ def refuse_waiting_adds(server: "Server", why: str, learner: int | None = None) 
 # A server is removed (diss. §4.2.2)
 
 
-def tell_leaver(server: "Server", request: AppendEntries) -> None:
+def record_removal_sent(server: "Server", request: AppendEntries) -> None:
     """An AppendEntries goes to a removed server; perhaps it tells that the removal is committed."""
-    leaver = server.leavers[request.receiver]
+    removed = server.leavers[request.receiver]
     told = min(request.leader_commit, request.prev_log.index + len(request.entries))
-    if leaver.told_in_round is None and told >= leaver.index:
-        leaver.told_in_round = request.round
+    if removed.notified_in_round is None and told >= removed.index:
+        removed.notified_in_round = request.round
 
 
-def tell_leavers_soon(server: "Server") -> None:
+def notify_removed_peers(server: "Server") -> None:
     """A removed server whose removal is committed hears of it at once."""
-    for leaver in server.leavers.values():
-        if leaver.told_in_round is None and leaver.index <= server.commit_index:
-            leaver.progress.must_send = True
+    for removed in server.leavers.values():
+        if removed.notified_in_round is None and removed.index <= server.commit_index:
+            removed.progress.must_send = True
 
 
-def hear_leaver(server: "Server", reply: AppendEntriesReply) -> None:
+def on_removed_peer_reply(server: "Server", reply: AppendEntriesReply) -> None:
     """A removed server has got so far; when it knows all, it is left alone."""
-    leaver = server.leavers[reply.sender]
-    if leaver.told_in_round is None:
+    removed = server.leavers[reply.sender]
+    if removed.notified_in_round is None:
         # Once it has the entry: a message for each answer would be a storm where messages are doubled.
-        if leaver.progress.match_index >= leaver.index <= server.commit_index:
-            leaver.progress.must_send = True
-    elif reply.success and reply.round >= leaver.told_in_round:
+        if removed.progress.match_index >= removed.index <= server.commit_index:
+            removed.progress.must_send = True
+    elif reply.success and reply.round >= removed.notified_in_round:
         del server.leavers[reply.sender]
         server.next_ready.members_changed = True
 
 
-def give_up_leavers(server: "Server") -> None:
+def expire_removed_peers(server: "Server") -> None:
     """What a removed server does not hear within an election timeout after its removal, it never will."""
-    for id, leaver in list(server.leavers.items()):
-        if leaver.index <= server.commit_index:
-            leaver.until = min(leaver.until, server.now + server.settings.election_longest_s)
-        if server.now >= leaver.until:
+    for id, removed in list(server.leavers.items()):
+        if removed.index <= server.commit_index:
+            removed.deadline = min(removed.deadline, server.now + server.settings.election_longest_s)
+        if server.now >= removed.deadline:
             del server.leavers[id]
             server.next_ready.members_changed = True
 

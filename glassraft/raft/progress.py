@@ -17,7 +17,7 @@ class SnapshotTransfer:
     """None until there is one."""
     offset: int = 0
     """What the follower wants next."""
-    round_under_way: int | None = None
+    round_in_flight: int | None = None
     """The round of the chunk that waits for its answer; at most one at a time."""
     sent_at: float = 0.0
     may_send: bool = False
@@ -30,33 +30,33 @@ class Progress:
 
     next_index: int
     match_index: int = 0
-    round_under_way: int | None = None
+    round_in_flight: int | None = None
     """The round of the AppendEntries that waits for its answer; at most one at a time."""
     sent_at: float = 0.0
     sent_index: int = 0
     """The last entry that it carries."""
-    took_s: float = 0.0
+    round_trip_s: float = 0.0
     """From the last one that carried entries to its answer."""
-    rests_until: float = 0.0
+    deferred_until: float = 0.0
     """It was sent all that there was, and gets the next entries then, unless a majority needs it."""
-    rests_up_to: int = 0
+    deferred_until_bytes: int = 0
     """Or once the leader's proposed_bytes are more than this."""
     must_send: bool = True
     """A heartbeat is due, or a read needs one."""
     waits_for_heartbeat: bool = False
     """The last one could not be delivered: try again with the next heartbeat, not at once."""
-    heard_at: float = 0.0
+    last_reply_at: float = 0.0
     """When this follower last answered (monotonic seconds)."""
     transfer: SnapshotTransfer | None = None
     """Its next entry is gone from the log: it gets a snapshot (§7)."""
-    needs_after: int | None = None
+    retain_after: int | None = None
     """It has got a snapshot: what follows stays in the log until it has caught up."""
-    unanswered: deque[tuple[int, float]] = field(default_factory=deque)
+    unacknowledged_rounds: deque[tuple[int, float]] = field(default_factory=deque)
     """Rounds without an answer, and when each was sent; kept for leases alone."""
-    stands_by_since: float = float("-inf")
+    lease_start: float = float("-inf")
     """From then on this follower wants no other leader, for the shortest election timeout."""
 
     @property
-    def gets_up_to(self) -> int:
+    def expected_index(self) -> int:
         """The last entry that it has, or is being sent."""
-        return self.match_index if self.round_under_way is None else self.sent_index
+        return self.match_index if self.round_in_flight is None else self.sent_index

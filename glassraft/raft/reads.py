@@ -21,16 +21,16 @@ if TYPE_CHECKING:
 
 
 @dataclass(slots=True)
-class WaitingRead:
+class PendingRead:
     """A read that waits for a majority to confirm the leader, and for its index to be applied."""
 
-    ticket: Any
+    completion: Any
     round: int
     """Replies to this round or an earlier one prove nothing about this read."""
     read_index: int | None = None
     """None until this leader has committed an entry of its own term."""
     confirmed_by: set[int] = field(default_factory=set)
-    until: float = float("inf")
+    deadline: float = float("inf")
     """When it is given up, unless it is confirmed by then."""
     is_confirmed: bool = False
     """Nobody else led when the read came in: this leader had a lease then, or a majority has said so since."""
@@ -39,12 +39,12 @@ class WaitingRead:
 def on_read(server: "Server", event: "Read") -> None:
     """A client wants to read what is committed now."""
     if server.role != "leader":
-        return server.refuse(event.ticket, "not_leader")
-    read = WaitingRead(
-        event.ticket,
+        return server.reject(event.completion, "not_leader")
+    read = PendingRead(
+        event.completion,
         server.round,
         confirmed_by={server.id},
-        until=event.until,
+        deadline=event.deadline,
         is_confirmed=has_lease(server),
     )
     server.waiting_reads.append(read)
@@ -74,49 +74,51 @@ def release_confirmed(server: "Server") -> None:
                 )
             )
         ):
-            server.next_ready.reads.append(read.ticket)
+            server.next_ready.reads.append(read.completion)
         else:
             still_waiting.append(read)
     server.waiting_reads = still_waiting
 
 
-def take_back(server: "Server", tickets: Iterable[Any]) -> None:
+def requeue(server: "Server", completions: Iterable[Any]) -> None:
     """These reads were let go with entries that are not applied yet: they wait for those."""
     index = server.last_applied
-    server.waiting_reads += [WaitingRead(ticket, 0, index, is_confirmed=True) for ticket in tickets]
+    server.waiting_reads += [
+        PendingRead(completion, 0, index, is_confirmed=True) for completion in completions
+    ]
 
 
-def give_up_overdue(server: "Server") -> None:
+def reject_overdue(server: "Server") -> None:
     """Without a majority nobody would ever confirm the oldest reads."""
-    while server.waiting_reads and server.waiting_reads[0].until <= server.now:
-        server.refuse(server.waiting_reads.pop(0).ticket, "no_quorum")
+    while server.waiting_reads and server.waiting_reads[0].deadline <= server.now:
+        server.reject(server.waiting_reads.pop(0).completion, "no_quorum")
 
 
-def refuse_all(server: "Server", why: str) -> None:
+def reject_all(server: "Server", why: str) -> None:
     """No read is answered here any longer."""
     for read in server.waiting_reads:
-        server.refuse(read.ticket, why)
+        server.reject(read.completion, why)
     server.waiting_reads = []
 
 
 # Leases
 
 
-def note_sent(server: "Server", progress: "Progress", round: int) -> None:
+def record_round_sent(server: "Server", progress: "Progress", round: int) -> None:
     """A round goes out now: if it is answered, its receiver stands by this leader from now on."""
     if server.settings.lease_reads:
         too_old = server.now - server.settings.election_shortest_s
-        while progress.unanswered and progress.unanswered[0][1] < too_old:
-            progress.unanswered.popleft()
-        progress.unanswered.append((round, server.now))
+        while progress.unacknowledged_rounds and progress.unacknowledged_rounds[0][1] < too_old:
+            progress.unacknowledged_rounds.popleft()
+        progress.unacknowledged_rounds.append((round, server.now))
 
 
-def note_answered(server: "Server", progress: "Progress", round: int) -> None:
+def record_round_acknowledged(server: "Server", progress: "Progress", round: int) -> None:
     """The receiver of this round has heard it."""
-    while progress.unanswered and progress.unanswered[0][0] <= round:
-        answered, sent_at = progress.unanswered.popleft()
+    while progress.unacknowledged_rounds and progress.unacknowledged_rounds[0][0] <= round:
+        answered, sent_at = progress.unacknowledged_rounds.popleft()
         if answered == round:
-            progress.stands_by_since = sent_at  # the receiver may have heard it as soon as that
+            progress.lease_start = sent_at  # the receiver may have heard it as soon as that
 
 
 def has_lease(server: "Server") -> bool:
@@ -124,7 +126,7 @@ def has_lease(server: "Server") -> bool:
     if not server.settings.lease_reads or server.gave_lease_up:
         return False
     since = server.rules.time_of_majority(
-        float("inf") if voter == server.id else server.progress[voter].stands_by_since
+        float("inf") if voter == server.id else server.progress[voter].lease_start
         for voter in server.configuration.voters
     )
     return server.now < since + server.rules.lease_lasts_s(server.settings.election_shortest_s)

@@ -16,10 +16,10 @@ class HardState(NamedTuple):
     voted_for: int | None = None
 
 
-NEVER_STARTED = HardState()
+INITIAL_HARD_STATE = HardState()
 
 
-class Note(NamedTuple):
+class TraceEvent(NamedTuple):
     """Something happened, and the rule that decided: the raw material of the structured log."""
 
     event: str
@@ -28,15 +28,15 @@ class Note(NamedTuple):
     term: int
 
 
-class Placed(NamedTuple):
+class ProposalAppended(NamedTuple):
     """A proposal has its place in the leader's log. It is committed only if this entry is."""
 
-    ticket: Any
+    completion: Any
     index: int  # type: ignore[assignment]  # as in LogPosition
     term: int
 
 
-class Refused(NamedTuple):
+class Rejected(NamedTuple):
     """What this server cannot serve. `why`:
 
     not_leader           nothing was done
@@ -60,11 +60,11 @@ class Refused(NamedTuple):
     shutting_down        the process ends
     """
 
-    ticket: Any
+    completion: Any
     why: str
 
 
-class Chunk(NamedTuple):
+class SnapshotChunk(NamedTuple):
     """A piece of a snapshot that was received: the bytes from `offset` on."""
 
     snapshot: SnapshotMeta
@@ -72,7 +72,7 @@ class Chunk(NamedTuple):
     data: bytes
 
 
-class Installation(NamedTuple):
+class SnapshotInstallation(NamedTuple):
     """A snapshot takes the place of the log up to its last entry; `keeps_log`: what follows is kept (§7)."""
 
     snapshot: SnapshotMeta
@@ -80,10 +80,10 @@ class Installation(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Transferred:
+class LeadershipTransferred:
     """A transfer is over: who leads, and in which term."""
 
-    ticket: Any
+    completion: Any
     leader_id: int
     term: int
 
@@ -111,8 +111,8 @@ class Ready:
     entries: tuple[Entry, ...] = ()
     messages_after: list[Message] = field(default_factory=list)
     committed: tuple[Entry, ...] = ()
-    placed: list[Placed] = field(default_factory=list)
-    refused: list[Refused] = field(default_factory=list)
+    appended: list[ProposalAppended] = field(default_factory=list)
+    rejected: list[Rejected] = field(default_factory=list)
     reads: list[Any] = field(default_factory=list)
     members_changed: bool = False
     """Other servers are spoken to from now on: before anything else, the network must know them."""
@@ -120,10 +120,10 @@ class Ready:
     sync_wanted: bool = False
     snapshot_wanted: bool = False
     drop_snapshot: bool = False
-    chunks: list[Chunk] = field(default_factory=list)
-    check: SnapshotMeta | None = None
-    install: Installation | None = None
-    transferred: list[Transferred] = field(default_factory=list)
+    chunks: list[SnapshotChunk] = field(default_factory=list)
+    verify_snapshot: SnapshotMeta | None = None
+    install: SnapshotInstallation | None = None
+    transferred: list[LeadershipTransferred] = field(default_factory=list)
 
     @property
     def must_persist(self) -> bool:
@@ -136,7 +136,7 @@ class Ready:
         )
 
     @property
-    def leads_on(self) -> bool:
+    def may_trigger_more(self) -> bool:
         """Whether the next Ready may ask for more, of what was persisted or applied for this one."""
         return self.must_persist or bool(self.committed)
 
@@ -148,8 +148,8 @@ class Ready:
             or self.messages_now
             or self.messages_after
             or self.committed
-            or self.placed
-            or self.refused
+            or self.appended
+            or self.rejected
             or self.reads
             or self.members_changed
             or self.compact_to
@@ -157,6 +157,6 @@ class Ready:
             or self.snapshot_wanted
             or self.drop_snapshot
             or self.chunks
-            or self.check
+            or self.verify_snapshot
             or self.transferred
         )

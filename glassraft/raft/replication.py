@@ -7,14 +7,14 @@ from glassraft.raft import election, membership, reads, snapshot, transfer
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Entry
 
 if TYPE_CHECKING:
-    from glassraft.raft.inputs import Propose, Spare, Undelivered
+    from glassraft.raft.inputs import PauseReplication, Propose, Undelivered
     from glassraft.raft.progress import Progress
     from glassraft.raft.server import Server
 
-ANSWERS_WITHIN: Final = 1 / 3
+REPLY_WAIT_FRACTION: Final = 1 / 3
 """Of Settings.rest_every_s: who was sent entries and has not answered by then is no longer relied on."""
 
-REST_BYTES: Final = 64 * 1024
+MAX_DEFERRED_BYTES: Final = 64 * 1024
 """So much gathers for one that rests, or it would have more to do at once than it is spared."""
 
 
@@ -24,39 +24,39 @@ REST_BYTES: Final = 64 * 1024
 def on_propose(server: "Server", event: "Propose") -> None:
     """A client's command: append it to the leader's log (§5.3)."""
     if server.role != "leader":
-        return server.refuse(event.ticket, "not_leader")
-    if server.hand_over is not None:
-        return server.refuse(event.ticket, "transferring")
+        return server.reject(event.completion, "not_leader")
+    if server.transfer is not None:
+        return server.reject(event.completion, "transferring")
     if server.log.last_index - server.commit_index >= server.settings.uncommitted_entries:
-        return server.refuse(event.ticket, "full")
+        return server.reject(event.completion, "full")
     index = server.log.last_index + 1
     server.append(Entry(index, server.current_term, "command", event.command))
     server.proposed_bytes += len(event.command)
-    server.place(event.ticket, index)
+    server.report_appended(event.completion, index)
 
 
-def on_spare(server: "Server", event: "Spare") -> None:
+def on_spare(server: "Server", event: "PauseReplication") -> None:
     """These followers have no room: what they lack goes to them once they have, from the log or as a snapshot (§7)."""
     server.spared = event.servers
     for peer in event.servers & server.progress.keys():
-        server.progress[peer].transfer = server.progress[peer].needs_after = None
+        server.progress[peer].transfer = server.progress[peer].retain_after = None
 
 
 def heartbeat(server: "Server") -> None:
     """Tell every follower that this leader lives, and try again what was lost (§5.2, §5.3)."""
     server.heartbeat_due = server.now + server.settings.heartbeat_s
-    transfer.tell_again(server)
-    reads.give_up_overdue(server)
-    membership.give_up_leavers(server)
+    transfer.on_heartbeat(server)
+    reads.reject_overdue(server)
+    membership.expire_removed_peers(server)
     for _, progress in server.followers():
         progress.must_send = True
         progress.waits_for_heartbeat = False
         if server.now - progress.sent_at >= server.settings.election_shortest_s:
-            progress.round_under_way = None
-        snapshot.give_up_silent(server, progress)
+            progress.round_in_flight = None
+        snapshot.expire_transfer(server, progress)
 
 
-def send_what_is_due(server: "Server") -> None:
+def send_to_followers(server: "Server") -> None:
     """An AppendEntries to each follower that lacks entries or is due a heartbeat, one under way at a time.
 
     Who needs a snapshot first gets heartbeats alone, beside its chunks. Those that no majority needs may get their
@@ -67,7 +67,7 @@ def send_what_is_due(server: "Server") -> None:
         with_entries = (
             progress.next_index <= server.log.last_index
             and peer not in server.spared
-            and progress.round_under_way is None
+            and progress.round_in_flight is None
             and not progress.waits_for_heartbeat
             and not server.rules.needs_snapshot(server.log, progress.next_index)
         )
@@ -77,7 +77,7 @@ def send_what_is_due(server: "Server") -> None:
         elif with_entries or progress.must_send:
             _send_append_entries(server, peer, progress, with_entries)
         if progress.transfer is not None:
-            snapshot.send_what_is_due(server, peer, progress.transfer)
+            snapshot.send_chunk_if_due(server, peer, progress.transfer)
 
 
 def _quickest_first(server: "Server") -> Iterable[tuple[int, "Progress"]]:
@@ -85,7 +85,7 @@ def _quickest_first(server: "Server") -> Iterable[tuple[int, "Progress"]]:
     followers = server.followers()
     if not server.settings.rest_every_s:
         return followers
-    return sorted(followers, key=lambda follower: follower[1].took_s)
+    return sorted(followers, key=lambda follower: follower[1].round_trip_s)
 
 
 def _rests_until(server: "Server", progress: "Progress") -> float:
@@ -93,18 +93,20 @@ def _rests_until(server: "Server", progress: "Progress") -> float:
 
     Nobody needs it while as many as commit the last entry have that, or are being sent it and answer soon.
     """
-    has_rested = server.now >= progress.rests_until or server.proposed_bytes > progress.rests_up_to
+    has_rested = (
+        server.now >= progress.deferred_until or server.proposed_bytes > progress.deferred_until_bytes
+    )
     if has_rested or progress.must_send:
         return 0.0
     voters = server.rules.electorate(server.configuration)
     last = server.log.last_index
     others = [server.progress[voter] for voter in voters if voter != server.id]
-    getting = [each for each in others if each.gets_up_to >= last]
+    getting = [each for each in others if each.expected_index >= last]
     if len(getting) + (server.id in voters) <= len(voters) // 2:
         return 0.0
     asked_at = [each.sent_at for each in getting if each.match_index < last]
-    answers_by = min(asked_at, default=election.NEVER) + server.settings.rest_every_s * ANSWERS_WITHIN
-    return min(progress.rests_until, answers_by)
+    answers_by = min(asked_at, default=election.NEVER) + server.settings.rest_every_s * REPLY_WAIT_FRACTION
+    return min(progress.deferred_until, answers_by)
 
 
 def _send_append_entries(server: "Server", peer: int, progress: "Progress", with_entries: bool) -> None:
@@ -116,14 +118,14 @@ def _send_append_entries(server: "Server", peer: int, progress: "Progress", with
             max_entries=server.settings.batch_entries,
             max_bytes=server.settings.batch_bytes,
         )
-        progress.round_under_way = server.round
+        progress.round_in_flight = server.round
         progress.sent_at = server.now
         progress.sent_index = entries[-1].index
         has_all = progress.sent_index == server.log.last_index
-        progress.rests_until = server.now + server.settings.rest_every_s if has_all else 0.0
-        progress.rests_up_to = server.proposed_bytes + REST_BYTES
+        progress.deferred_until = server.now + server.settings.rest_every_s if has_all else 0.0
+        progress.deferred_until_bytes = server.proposed_bytes + MAX_DEFERRED_BYTES
     progress.must_send = False
-    reads.note_sent(server, progress, server.round)
+    reads.record_round_sent(server, progress, server.round)
     request = AppendEntries(
         sender=server.id,
         receiver=peer,
@@ -135,7 +137,7 @@ def _send_append_entries(server: "Server", peer: int, progress: "Progress", with
     )
     server.send(request)
     if peer in server.leavers:
-        membership.tell_leaver(server, request)
+        membership.record_removal_sent(server, request)
 
 
 def on_append_entries_reply(server: "Server", reply: AppendEntriesReply) -> None:
@@ -145,33 +147,33 @@ def on_append_entries_reply(server: "Server", reply: AppendEntriesReply) -> None
     progress = server.progress_of(reply.sender)
     if progress is None or server.rules.refuses_a_stale_request(reply):
         return  # such a refusal was sent before this term: it says nothing of this leader's rounds
-    progress.heard_at = server.now
-    reads.note_answered(server, progress, reply.round)
-    if progress.round_under_way == reply.round:
-        progress.round_under_way = None
-        progress.took_s = server.now - progress.sent_at
+    progress.last_reply_at = server.now
+    reads.record_round_acknowledged(server, progress, reply.round)
+    if progress.round_in_flight == reply.round:
+        progress.round_in_flight = None
+        progress.round_trip_s = server.now - progress.sent_at
     before = (progress.next_index, progress.match_index)
     if reply.success:
         progress.match_index = max(progress.match_index, reply.match_index)
         progress.next_index = max(progress.next_index, progress.match_index + 1)
-        snapshot.end_if_needless(server, progress)
+        snapshot.finish_transfer_if_done(server, progress)
     else:
         progress.next_index = server.rules.next_index_after_refusal(
             server.log, reply, progress.next_index, progress.match_index
         )
         if reply.sender not in server.spared:
-            snapshot.begin_or_go_on(server, progress)
+            snapshot.start_or_resume_transfer(server, progress)
     if reply.sender in server.leavers:
-        return membership.hear_leaver(server, reply)
+        return membership.on_removed_peer_reply(server, reply)
     if (progress.next_index, progress.match_index) != before:
-        server.note(
+        server.trace(
             "progress", reply.why, peer=reply.sender, next=progress.next_index, match=progress.match_index
         )
     for read in server.waiting_reads:
         if server.rules.reply_confirms_read(reply.round, read.round):
             read.confirmed_by.add(reply.sender)
     advance_commit_index(server)
-    membership.hear_learner(server, reply.sender)
+    membership.on_learner_progress(server, reply.sender)
 
 
 def on_undelivered(server: "Server", event: "Undelivered") -> None:
@@ -179,10 +181,10 @@ def on_undelivered(server: "Server", event: "Undelivered") -> None:
     progress = server.progress_of(event.peer)
     if progress is None:
         return
-    if progress.round_under_way == event.round:
-        progress.round_under_way = None
+    if progress.round_in_flight == event.round:
+        progress.round_in_flight = None
         progress.waits_for_heartbeat = True
-    snapshot.undelivered(progress, event.round)
+    snapshot.on_chunk_undelivered(progress, event.round)
 
 
 def advance_commit_index(server: "Server") -> None:
@@ -196,7 +198,7 @@ def advance_commit_index(server: "Server") -> None:
     if index > server.commit_index:
         holders = sorted(id for id, match_index in match_indexes.items() if match_index >= index)
         server.commit(index, "commit_index_by_majority", holders)
-        membership.tell_leavers_soon(server)
+        membership.notify_removed_peers(server)
 
 
 # The follower's side
@@ -206,7 +208,7 @@ def on_append_entries(server: "Server", request: AppendEntries) -> None:
     """The leader's entries, or its heartbeat (Figure 2: AppendEntries RPC)."""
     if server.rules.term_is_stale(request.term, server.current_term):
         return _refuse(server, request, "term_is_stale")
-    election.hear_leader(server, request.term, request.sender)
+    election.follow_leader(server, request.term, request.sender)
     if not server.rules.log_holds_previous_entry(server.log, request.prev_log):
         return _refuse(server, request, "log_holds_previous_entry")
     _take_over(server, request.entries)

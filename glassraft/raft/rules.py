@@ -132,7 +132,7 @@ class Rules:
         """A refusal tells the conflicting term and its first index, or where the log ends (§5.3)."""
         if prev_log.index > log.last_index:
             return LogPosition(0, log.last_index + 1)
-        return LogPosition(log.term_at(prev_log.index), log.first_of_run(prev_log.index))
+        return LogPosition(log.term_at(prev_log.index), log.first_index_of_term_at(prev_log.index))
 
     def refuses_a_stale_request(self, reply: AppendEntriesReply) -> bool:
         """Such a refusal tells its term and nothing else, even to who leads that term by now (§5.1)."""

@@ -20,22 +20,22 @@ from glassraft.raft.assertions import Assertions
 from glassraft.raft.configuration import (
     Configuration,
     ConfigurationHistory,
-    configuration_text,
+    encode_configuration,
     parse_configuration,
 )
-from glassraft.raft.inputs import Event
+from glassraft.raft.inputs import RaftInput
 from glassraft.raft.log import Log
 from glassraft.raft.messages import AppendEntries, Entry, Message, SnapshotMeta
 from glassraft.raft.progress import Progress
 from glassraft.raft.ready import (
-    NEVER_STARTED,
+    INITIAL_HARD_STATE,
     HardState,
-    Installation,
-    Note,
-    Placed,
+    LeadershipTransferred,
+    ProposalAppended,
     Ready,
-    Refused,
-    Transferred,
+    Rejected,
+    SnapshotInstallation,
+    TraceEvent,
 )
 from glassraft.raft.rules import Rules
 from glassraft.raft.settings import DEFAULT_SETTINGS, Settings
@@ -58,7 +58,7 @@ def _no_opening(now: float) -> str:
 
 
 def _without_addresses(configuration: Configuration, now: float) -> str:
-    return configuration_text(configuration, {}, 0)
+    return encode_configuration(configuration, {}, 0)
 
 
 class Server:
@@ -78,14 +78,14 @@ class Server:
         *,
         random: Random,
         now: float = 0.0,
-        hard_state: HardState = NEVER_STARTED,
+        hard_state: HardState = INITIAL_HARD_STATE,
         log: Log | None = None,
         applied: int = 0,
         history: Iterable[tuple[int, Configuration]] = (),
         settings: Settings = DEFAULT_SETTINGS,
         rules: Rules | None = None,
         assertions: Assertions | None = None,
-        opening: Callable[[float], str] = _no_opening,
+        noop_command: Callable[[float], str] = _no_opening,
         write_configuration: Callable[[Configuration, float], str] = _without_addresses,
         read_chunk: ChunkReader = _no_snapshot,
     ) -> None:
@@ -94,7 +94,7 @@ class Server:
         self.rules = rules or Rules()
         self.assertions = assertions or Assertions()
         self.random = random
-        self.opening = opening
+        self.noop_command = noop_command
         self.write_configuration = write_configuration
         self.read_chunk = read_chunk
         self.now = now
@@ -129,11 +129,11 @@ class Server:
         self.proposed_bytes = 0
         """Of all commands that it put into its log."""
         self.quorum_due = 0.0
-        self.waiting_reads: list[reads.WaitingRead] = []
+        self.waiting_reads: list[reads.PendingRead] = []
         self.catch_ups: dict[int, membership.CatchUp] = {}
-        self.leavers: dict[int, membership.Leaver] = {}
-        self.waiting_adds: list[membership.WaitingAdd] = []
-        self.hand_over: transfer.HandOver | None = None
+        self.leavers: dict[int, membership.RemovedPeer] = {}
+        self.waiting_adds: list[membership.PendingAdd] = []
+        self.transfer: transfer.LeadershipTransfer | None = None
         self.gave_lease_up = False
         self.spared: frozenset[int] = frozenset()
         """Followers that are sent no entries, since they have no room."""
@@ -154,13 +154,13 @@ class Server:
         self.making_snapshot_after: int | None = None
         """What was applied when the one under way was asked for."""
         self.next_snapshot_at = float("-inf")
-        self.incoming: snapshot.Incoming | None = None
+        self.incoming: snapshot.IncomingSnapshot | None = None
 
         self._unsaved_from: int | None = None
         self._outbox: list[Message] = []
         self.next_ready = Ready()
         """What ready() hands out next, as far as it is known."""
-        self.notes: list[Note] = []
+        self.trace_events: list[TraceEvent] = []
         """What happened since take_notes() was called, in order."""
 
         self.election_timeout_s = 0.0
@@ -176,13 +176,13 @@ class Server:
         return self.configurations.newest
 
     @property
-    def takes_proposals(self) -> bool:
+    def accepts_proposals(self) -> bool:
         """Whether it leads, and is not about to hand over."""
-        return self.role == "leader" and self.hand_over is None
+        return self.role == "leader" and self.transfer is None
 
     # Events in
 
-    def step(self, event: Event, now: float) -> None:
+    def step(self, event: RaftInput, now: float) -> None:
         """Take in one event. `now` (monotonic seconds) never goes back."""
         if now > self.now:
             self.now = now
@@ -190,7 +190,7 @@ class Server:
 
     @property
     def next_deadline(self) -> float:
-        """When TimeIs must be stepped at the latest (monotonic seconds)."""
+        """When TimerTick must be stepped at the latest (monotonic seconds)."""
         if self.role == "leader":
             deadline = min(self.heartbeat_due, self.entries_due, election.quorum_deadline(self))
         else:
@@ -210,10 +210,10 @@ class Server:
             is_removed = membership.is_removed(self)
             if is_removed:
                 replication.heartbeat(self)  # the others learn from it that the removal is committed
-            replication.send_what_is_due(self)
-            transfer.tell_target(self)
+            replication.send_to_followers(self)
+            transfer.send_timeout_now(self)
             if is_removed:
-                transfer.leave_to_the_furthest(self)
+                transfer.nominate_successor(self)
                 self.become_follower(self.current_term, None, "removed_leader_steps_down")
         committed = self._take_committed() if self.durable_index > self.last_applied else ()
         reads.release_confirmed(self)
@@ -229,14 +229,14 @@ class Server:
             may_go_now = isinstance(message, AppendEntries) and ready.hard_state is None
             (ready.messages_now if may_go_now else ready.messages_after).append(message)
         self._outbox.clear()
-        ready.compact_to = compaction.compact_a_stride(self)
+        ready.compact_to = compaction.compact_batch(self)
         ready.sync_wanted = compaction.wants_sync(self)
-        ready.drop_snapshot = snapshot.drop_if_needless(self)
+        ready.drop_snapshot = snapshot.drop_if_unused(self)
         return ready
 
-    def take_notes(self) -> list[Note]:
+    def take_trace_events(self) -> list[TraceEvent]:
         """What happened since the last call, in order."""
-        notes, self.notes = self.notes, []
+        notes, self.trace_events = self.trace_events, []
         return notes
 
     def _take_committed(self) -> tuple[Entry, ...]:
@@ -256,23 +256,23 @@ class Server:
 
     def become_follower(self, term: int, leader_id: int | None, why: str) -> None:
         """Step down, or follow another: on a newer term, or on hearing this one's leader (§5.1, §5.2)."""
-        self.assertions.term_never_goes_back(self.current_term, term)
+        self.assertions.term_never_decreases(self.current_term, term)
         was, self.role = self.role, "follower"
         self.pre_vote = None
         self._enter_term(term, why)
         if self.leader_id != leader_id:
             self.leader_id = leader_id
             if leader_id is not None:
-                self.note("leader", why, leader_id=leader_id)
-                transfer.end(self)
+                self.trace("leader", why, leader_id=leader_id)
+                transfer.finish(self)
         if was != "follower":
             self.votes.clear()
             self.progress.clear()
             self.catch_ups.clear()
             self.leavers.clear()
-            membership.refuse_waiting_adds(self, "deposed")
-            reads.refuse_all(self, "not_leader")
-            self.note("role", why, role="follower", was=was, leader_id=leader_id)
+            membership.reject_pending_adds(self, "deposed")
+            reads.reject_all(self, "not_leader")
+            self.trace("role", why, role="follower", was=was, leader_id=leader_id)
             self.start_election_timer(why)
 
     def become_candidate(self, why: str) -> None:
@@ -281,13 +281,13 @@ class Server:
         self.leader_id = None
         self._enter_term(self.rules.next_term(self.current_term), why)
         self.votes = {}
-        self.note("role", why, role="candidate", was=was, leader_id=None)
+        self.trace("role", why, role="candidate", was=was, leader_id=None)
         self.vote_for(self.id, "votes_for_itself")
         self.start_election_timer(why)
 
     def become_leader(self, why: str) -> None:
         """Lead this term: nextIndex after the last entry, a heartbeat to all, the term's empty entry (§5.2, §8)."""
-        transfer.give_up(self, "elected_again")
+        transfer.abort(self, "elected_again")
         self.role = "leader"
         self.leader_id = self.id
         self.votes = {}
@@ -295,38 +295,38 @@ class Server:
         self.progress = {peer: self.new_progress() for peer in self.peers}
         self.quorum_due = 0.0
         self.spared = frozenset()
-        membership.watch_learners(self)
+        membership.track_learners(self)
         self.gave_lease_up = False
-        self.note("role", why, role="leader", was="candidate", leader_id=self.id)
+        self.trace("role", why, role="leader", was="candidate", leader_id=self.id)
         replication.heartbeat(self)
-        self.open_term()
+        self.append_noop()
 
-    def open_term(self) -> None:
+    def append_noop(self) -> None:
         """A leader begins its term by committing an empty entry (§8)."""
-        self.append(Entry(self.log.last_index + 1, self.current_term, "noop", self.opening(self.now)))
+        self.append(Entry(self.log.last_index + 1, self.current_term, "noop", self.noop_command(self.now)))
 
     def new_progress(self) -> Progress:
         """What a leader assumes of a follower at first; it has an election timeout to answer."""
-        return Progress(next_index=self.log.last_index + 1, heard_at=self.now)
+        return Progress(next_index=self.log.last_index + 1, last_reply_at=self.now)
 
-    def lose_leader(self, why: str) -> None:
+    def forget_leader(self, why: str) -> None:
         """Nobody is heard any longer who leads this term."""
         if self.leader_id is not None:
             self.leader_id = None
-            self.note("leader", why, leader_id=None)
+            self.trace("leader", why, leader_id=None)
 
     def vote_for(self, candidate: int, why: str) -> None:
         """Cast this term's vote. It counts, and is told, once it is on disk."""
-        self.assertions.one_vote_a_term(self.voted_for, candidate, self.current_term)
+        self.assertions.one_vote_per_term(self.voted_for, candidate, self.current_term)
         self.voted_for = candidate
         self.pre_vote = None
-        self.note("vote", why, candidate=candidate, granted=True)
+        self.trace("vote", why, candidate=candidate, granted=True)
 
     def _enter_term(self, term: int, why: str) -> None:
         if term != self.current_term:
             self.voted_for = None  # a vote is for a term: stepping down within it does not clear it (§5.2)
             was, self.current_term = self.current_term, term
-            self.note("term", why, was=was)
+            self.trace("term", why, was=was)
 
     # The log
 
@@ -336,10 +336,10 @@ class Server:
             self.log.append(entry)
         if self._unsaved_from is None:
             self._unsaved_from = entries[0].index
-        if self.notes and self.notes[-1].event == "append":
-            self.notes[-1].fields["entries"].extend(entries)
+        if self.trace_events and self.trace_events[-1].event == "append":
+            self.trace_events[-1].fields["entries"].extend(entries)
         else:
-            self.note("append", "", entries=list(entries))
+            self.trace("append", "", entries=list(entries))
         for entry in entries:
             if entry.kind == "configuration":
                 self.configurations.append(entry.index, parse_configuration(entry.command))
@@ -349,7 +349,7 @@ class Server:
         """Remove the entry at `first` and all that follow it (§5.3)."""
         self.assertions.leader_only_appends(self.role == "leader", first)
         self.assertions.committed_entries_stay(self.commit_index, first)
-        self.note("truncate", why, first=first, last=self.log.last_index)
+        self.trace("truncate", why, first=first, last=self.log.last_index)
         self.log.truncate(first)
         self.durable_index = min(self.durable_index, first - 1)
         if self._unsaved_from is not None and self._unsaved_from >= first:
@@ -379,8 +379,8 @@ class Server:
         self.durable_index = max(self.durable_index, last.index)
         self.commit_index = max(self.commit_index, last.index)
         self.last_applied = self.synced_index = last.index
-        self.next_ready.install = Installation(meta, keeps_log)
-        self.note(
+        self.next_ready.install = SnapshotInstallation(meta, keeps_log)
+        self.trace(
             "install",
             "log_goes_on_after_snapshot" if keeps_log else "snapshot_is_ahead",
             index=last.index,
@@ -400,12 +400,12 @@ class Server:
 
     def commit(self, index: int, why: str, holders: list[int] | None = None) -> None:
         """Everything up to `index` is committed."""
-        self.assertions.commit_only_rises(self.commit_index, index, self.log.last_index)
+        self.assertions.commit_index_never_decreases(self.commit_index, index, self.log.last_index)
         was, self.commit_index = self.commit_index, index
         fields: dict[str, Any] = {"index": index, "was": was}
         if holders is not None:
             fields["holders"] = holders
-        self.note("commit", why, **fields)
+        self.trace("commit", why, **fields)
 
     # Whom a leader sends entries
 
@@ -432,7 +432,7 @@ class Server:
         self.election_timeout_s = self.rules.election_timeout_s(*between_s, self.random)
         self._timer_noted_at = self.now
         self.election_deadline = self.now + self.election_timeout_s
-        self.note("timer", why, kind="election", duration=round(self.election_timeout_s, 4))
+        self.trace("timer", why, kind="election", duration=round(self.election_timeout_s, 4))
 
     def restart_election_timer(self, why: str) -> None:
         """The leader was heard, or a vote granted: start waiting anew (§5.2).
@@ -449,19 +449,21 @@ class Server:
         """Hand a message to the next ready()."""
         self._outbox.append(message)
 
-    def note(self, event: str, why: str, /, **fields: Any) -> None:
+    def trace(self, event: str, why: str, /, **fields: Any) -> None:
         """Record what happened and the rule that decided."""
-        self.notes.append(Note(event, why, fields, self.current_term))
+        self.trace_events.append(TraceEvent(event, why, fields, self.current_term))
 
-    def refuse(self, ticket: Any, why: str) -> None:
+    def reject(self, completion: Any, why: str) -> None:
         """A proposal or read cannot be served here."""
-        self.next_ready.refused.append(Refused(ticket, why))
+        self.next_ready.rejected.append(Rejected(completion, why))
 
-    def transferred(self, ticket: Any) -> None:
+    def report_transferred(self, completion: Any) -> None:
         """A transfer is over: this term's leader is known."""
         assert self.leader_id is not None
-        self.next_ready.transferred.append(Transferred(ticket, self.leader_id, self.current_term))
+        self.next_ready.transferred.append(
+            LeadershipTransferred(completion, self.leader_id, self.current_term)
+        )
 
-    def place(self, ticket: Any, index: int) -> None:
+    def report_appended(self, completion: Any, index: int) -> None:
         """A proposal has got its place in the log."""
-        self.next_ready.placed.append(Placed(ticket, index, self.current_term))
+        self.next_ready.appended.append(ProposalAppended(completion, index, self.current_term))

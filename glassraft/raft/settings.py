@@ -26,7 +26,7 @@ class Settings:
     """A leader that no majority answers steps down, and voters stand by one that they hear (diss. §6.2)."""
     kept_entries: int = 10_000
     """So many of the newest entries stay in the log when it is compacted (§7). This and the next two are for entries
-    of usual size: of large ones there are fewer (Log.fewer)."""
+    of usual size: of large ones there are fewer (Log.scale_for_entry_size)."""
     kept_for_snapshot: int = 200_000
     """So many at most while a follower gets a snapshot, which must find what follows it when it has it."""
     compact_entries: int = 1_000

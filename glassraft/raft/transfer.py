@@ -13,7 +13,7 @@ from glassraft.raft import election, membership
 from glassraft.raft.messages import TimeoutNow, TimeoutNowReply
 
 if TYPE_CHECKING:
-    from glassraft.raft.inputs import Transfer
+    from glassraft.raft.inputs import TransferLeadership
     from glassraft.raft.server import Server
 
 FRESH_HEARTBEATS = 2
@@ -21,15 +21,15 @@ FRESH_HEARTBEATS = 2
 
 
 @dataclass(slots=True)
-class HandOver:
+class LeadershipTransfer:
     """A transfer under way: to whom, and until when it is waited for (monotonic seconds)."""
 
-    ticket: Any
+    completion: Any
     target: int
-    until: float
-    to_anybody: bool = False
+    deadline: float
+    any_target: bool = False
     """Whether another target will do as well."""
-    told: bool = False
+    timeout_now_sent: bool = False
     """Whether TimeoutNow has gone out since the last heartbeat: it may be lost."""
     declined: set[int] = field(default_factory=set)
     """Who was told, and does not stand: it is about to stop."""
@@ -38,82 +38,82 @@ class HandOver:
 # The leader's side
 
 
-def on_transfer(server: "Server", event: "Transfer") -> None:
+def on_transfer(server: "Server", event: "TransferLeadership") -> None:
     """Somebody wants another leader: the one named, or the follower that is furthest."""
     if server.role != "leader":
-        return server.refuse(event.ticket, "not_leader")
-    if server.hand_over is not None:
-        return server.refuse(event.ticket, "transfer_under_way")
+        return server.reject(event.completion, "not_leader")
+    if server.transfer is not None:
+        return server.reject(event.completion, "transfer_under_way")
     if event.target == server.id:
-        return server.transferred(event.ticket)
+        return server.report_transferred(event.completion)
     if event.target is not None and event.target not in server.configuration.voters:
-        return server.refuse(event.ticket, "not_voter")
+        return server.reject(event.completion, "not_voter")
     if event.target in server.spared:
-        return server.refuse(event.ticket, "target_spared")
-    target = _furthest_follower(server) if event.target is None else event.target
+        return server.reject(event.completion, "target_spared")
+    target = _best_target(server) if event.target is None else event.target
     if target is None:
-        return server.refuse(event.ticket, "no_target")
+        return server.reject(event.completion, "no_target")
     until = server.now + server.settings.election_longest_s
-    server.hand_over = HandOver(event.ticket, target, until, to_anybody=event.target is None)
-    server.note("transfer", "asked_for", target=target, state="begun")
+    server.transfer = LeadershipTransfer(event.completion, target, until, any_target=event.target is None)
+    server.trace("transfer", "asked_for", target=target, state="begun")
 
 
-def _furthest_follower(server: "Server", but: Collection[int] = ()) -> int | None:
+def _best_target(server: "Server", excluded: Collection[int] = ()) -> int | None:
     """The voter that answers and whose log is the longest, `but` none of these; None where nobody answers."""
     since = server.now - server.settings.election_shortest_s
     fresh_since = server.now - FRESH_HEARTBEATS * server.settings.heartbeat_s
     answering = [
-        (progress.heard_at >= fresh_since, progress.match_index, -voter)
+        (progress.last_reply_at >= fresh_since, progress.match_index, -voter)
         for voter in server.configuration.voters
-        if voter != server.id and voter not in but and voter not in server.spared
-        if (progress := server.progress[voter]).heard_at > since
+        if voter != server.id and voter not in excluded and voter not in server.spared
+        if (progress := server.progress[voter]).last_reply_at > since
     ]
     return -max(answering)[2] if answering else None
 
 
-def tell_target(server: "Server") -> None:
+def send_timeout_now(server: "Server") -> None:
     """Tell the target to stand as soon as it has every entry."""
-    hand_over = server.hand_over
-    if hand_over is None or hand_over.told:
+    transfer = server.transfer
+    if transfer is None or transfer.timeout_now_sent:
         return
-    progress = server.progress.get(hand_over.target)
+    progress = server.progress.get(transfer.target)
     if progress and server.rules.target_may_stand(progress.match_index, server.log.last_index):
-        hand_over.told = True
+        transfer.timeout_now_sent = True
         server.gave_lease_up = True  # it can be voted out at any moment (diss. §6.4.1)
-        server.send(TimeoutNow(server.id, hand_over.target, server.current_term))
+        server.send(TimeoutNow(server.id, transfer.target, server.current_term))
 
 
-def tell_again(server: "Server") -> None:
+def on_heartbeat(server: "Server") -> None:
     """A heartbeat is due and this server leads still: TimeoutNow may have been lost, or the target is paused."""
-    if server.hand_over is not None:
-        _turn_to_the_furthest(server, server.hand_over)
+    if server.transfer is not None:
+        _retry(server, server.transfer)
 
 
-def _turn_to_the_furthest(server: "Server", hand_over: HandOver) -> None:
-    hand_over.told = False
-    if hand_over.to_anybody:
-        target = _furthest_follower(server, but=hand_over.declined)
+def _retry(server: "Server", transfer: LeadershipTransfer) -> None:
+    transfer.timeout_now_sent = False
+    if transfer.any_target:
+        target = _best_target(server, excluded=transfer.declined)
         if target is None:
-            return give_up(server, "nobody_stands")
-        hand_over.target = target
+            return abort(server, "nobody_stands")
+        transfer.target = target
 
 
-def leave_to_the_furthest(server: "Server") -> None:
+def nominate_successor(server: "Server") -> None:
     """A leader that was removed steps down (diss. §4.2.2): nobody need wait an election timeout for the next one."""
-    target = _furthest_follower(server)
+    target = _best_target(server)
     if target is not None:
         server.send(TimeoutNow(server.id, target, server.current_term))
 
 
 def on_timeout_now_reply(server: "Server", reply: TimeoutNowReply) -> None:
     """Where the target stands, its newer term has told this server to step down (§5.1). Else it declines."""
-    hand_over = server.hand_over
-    if hand_over is None or reply.sender != hand_over.target:
+    transfer = server.transfer
+    if transfer is None or reply.sender != transfer.target:
         return
     if server.role == "leader" and reply.term == server.current_term:
-        hand_over.declined.add(reply.sender)
-        if hand_over.to_anybody:
-            _turn_to_the_furthest(server, hand_over)
+        transfer.declined.add(reply.sender)
+        if transfer.any_target:
+            _retry(server, transfer)
 
 
 # How it ends
@@ -121,23 +121,23 @@ def on_timeout_now_reply(server: "Server", reply: TimeoutNowReply) -> None:
 
 def deadline(server: "Server") -> float:
     """When a transfer under way is given up (monotonic seconds)."""
-    return server.hand_over.until if server.hand_over is not None else election.NEVER
+    return server.transfer.deadline if server.transfer is not None else election.NEVER
 
 
-def give_up(server: "Server", why: str, answer: str = "transfer_failed") -> None:
+def abort(server: "Server", why: str, rejection: str = "transfer_failed") -> None:
     """Nobody else leads: proposals are welcome again, if this server leads still."""
-    hand_over, server.hand_over = server.hand_over, None
-    if hand_over is not None:
-        server.note("transfer", why, target=hand_over.target, state="given up")
-        server.refuse(hand_over.ticket, answer)
+    transfer, server.transfer = server.transfer, None
+    if transfer is not None:
+        server.trace("transfer", why, target=transfer.target, state="given up")
+        server.reject(transfer.completion, rejection)
 
 
-def end(server: "Server") -> None:
+def finish(server: "Server") -> None:
     """Another server is heard that leads."""
-    hand_over, server.hand_over = server.hand_over, None
-    if hand_over is not None:
-        server.note("transfer", "heard_leader", target=hand_over.target, state="done")
-        server.transferred(hand_over.ticket)
+    transfer, server.transfer = server.transfer, None
+    if transfer is not None:
+        server.trace("transfer", "heard_leader", target=transfer.target, state="done")
+        server.report_transferred(transfer.completion)
 
 
 # The target's side
@@ -147,5 +147,5 @@ def on_timeout_now(server: "Server", request: TimeoutNow) -> None:
     """The leader wants this server in its place: it stands at once, and voters know why (diss. §3.10)."""
     is_stale = server.rules.term_is_stale(request.term, server.current_term)
     if not is_stale and membership.may_campaign(server):
-        election.campaign(server, "leader_wants_it", transfer=True)
+        election.start_election(server, "leader_wants_it", transfer=True)
     server.send(TimeoutNowReply(server.id, request.sender, server.current_term))

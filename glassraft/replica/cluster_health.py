@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from glassraft.replica.cluster_clock import BELIEVED_AFTER_S
 from glassraft.replica.low_disk import enough_have_room, refused_for, short_nodes
-from glassraft.replica.peer_status import Standing
+from glassraft.replica.peer_status import PeerStatus
 
 if TYPE_CHECKING:
     from glassraft.replica.replica import Replica
@@ -20,7 +20,7 @@ ASTRAY_MS: Final = 5_000
 """A clock that is further from the median of all is worth a person's look; until then it moves nothing."""
 
 
-class Trouble(NamedTuple):
+class HealthWarning(NamedTuple):
     """Something that the cluster goes on with, and that will not mend itself: what about, and what to do."""
 
     about: str
@@ -33,7 +33,7 @@ class Overview:
     def __init__(self) -> None:
         self.nodes: Mapping[str, Mapping[str, Any]] = {}
         """By id: machine (the version that the node can apply; 0: not known), shortage, clock_ahead_ms."""
-        self.troubles: tuple[Trouble, ...] = ()
+        self.troubles: tuple[HealthWarning, ...] = ()
         self._look_at = 0.0
         self._leads_since: float | None = None
 
@@ -72,7 +72,7 @@ def _nodes(replica: "Replica", now: float) -> Mapping[str, Mapping[str, Any]]:
     machine, own = replica.queue.machine, replica.server.id
     ahead_ms = replica.cluster_clock.ahead_ms(now, replica.clock.wall_ms())
     shortage = replica.room.excess(now, machine.cluster.max_bytes) or replica.room.shortage(now)
-    standing = Standing(machine.repertoire.version, shortage)
+    standing = PeerStatus(machine.capabilities.version, shortage)
     nodes: dict[str, Mapping[str, Any]] = {}
     for node in sorted(replica.server.members):
         known = standing if node == own else replica.standings.of(node, now)
@@ -84,29 +84,31 @@ def _nodes(replica: "Replica", now: float) -> Mapping[str, Mapping[str, Any]]:
     return nodes
 
 
-def _of_all_clocks(replica: "Replica") -> Iterator[Trouble]:
+def _of_all_clocks(replica: "Replica") -> Iterator[HealthWarning]:
     ahead_s = replica.cluster_clock.doubted_ms / 1_000
     if ahead_s:
-        yield Trouble(
+        yield HealthWarning(
             "the clocks",
             f"a majority of the nodes' clocks has leapt {ahead_s:,.0f} s ahead: if that is wrong, set them back within "
             f"{BELIEVED_AFTER_S:g} s, because then the cluster's time follows them, and never goes back",
         )
 
 
-def _of_clocks(nodes: Mapping[str, Mapping[str, Any]]) -> Iterator[Trouble]:
+def _of_clocks(nodes: Mapping[str, Mapping[str, Any]]) -> Iterator[HealthWarning]:
     for node, seen in nodes.items():
         ahead_ms = seen["clock_ahead_ms"]
         if ahead_ms is not None and abs(ahead_ms) > ASTRAY_MS:
             side = "ahead of" if ahead_ms > 0 else "behind"
-            yield Trouble(
+            yield HealthWarning(
                 f"clock of n{node}",
                 f"the clock of n{node} is {abs(ahead_ms) / 1_000:.1f} s {side} the median of the nodes' clocks, "
                 "which is the cluster's time: set it right",
             )
 
 
-def _of_disks(replica: "Replica", nodes: Mapping[str, Mapping[str, Any]], now: float) -> Iterator[Trouble]:
+def _of_disks(
+    replica: "Replica", nodes: Mapping[str, Mapping[str, Any]], now: float
+) -> Iterator[HealthWarning]:
     for node, seen in nodes.items():
         if seen["shortage"]:
             is_spared = int(node) != replica.server.id and enough_have_room(
@@ -115,36 +117,38 @@ def _of_disks(replica: "Replica", nodes: Mapping[str, Mapping[str, Any]], now: f
             text = (
                 f"no room on n{node}, so it gets no more entries while the others go on; {seen['shortage']}"
             )
-            yield Trouble(f"room on n{node}", text if is_spared else refused_for(int(node), seen["shortage"]))
+            yield HealthWarning(
+                f"room on n{node}", text if is_spared else refused_for(int(node), seen["shortage"])
+            )
 
 
-def _of_snapshots(replica: "Replica") -> Iterator[Trouble]:
+def _of_snapshots(replica: "Replica") -> Iterator[HealthWarning]:
     snapshots, leader = replica.snapshots, replica.server.id
     waiting = [node for node, progress in replica.server.progress.items() if progress.transfer]
     if not waiting:
         snapshots.failure = ""  # whoever needs one later may find room
     elif snapshots.failure:
         for node in waiting:
-            yield Trouble(
+            yield HealthWarning(
                 f"copy for n{node}",
                 f"n{node} needs a copy of the whole queue to catch up, and n{leader}, which leads, cannot make one; "
                 f"{snapshots.failure}, or hand the lead over",
             )
 
 
-def _of_schedules(replica: "Replica") -> Iterator[Trouble]:
+def _of_schedules(replica: "Replica") -> Iterator[HealthWarning]:
     by_zone: dict[str, list[str]] = {}
     for name, zone in replica.firings.held(replica.queue.machine, replica.now_ms()):
         by_zone.setdefault(zone, []).append(name)
     for zone, names in by_zone.items():
         others = f" and {len(names) - 1} more" if len(names) > 1 else ""
         text = f"schedule {names[0]!r}{others} cannot fire: {no_zone(replica.server.id, zone)}"
-        yield Trouble(f"time zone {zone}", text)
+        yield HealthWarning(f"time zone {zone}", text)
 
 
-def _of_pause(replica: "Replica") -> Iterator[Trouble]:
+def _of_pause(replica: "Replica") -> Iterator[HealthWarning]:
     if replica.queue.machine.cluster.paused:
-        yield Trouble(
+        yield HealthWarning(
             "the pause",
             "the whole cluster is paused, as a restored one is at first: no job starts until somebody resumes it "
             "(python jobs.py cluster resume)",

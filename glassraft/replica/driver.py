@@ -11,15 +11,15 @@ from collections import deque
 from collections.abc import Callable
 
 from glassraft.replica.inputs import (
-    Arrival,
     CommandArrived,
+    Completion,
+    Input,
     Look,
     ShutDown,
-    Ticket,
     TimePassed,
     TransferArrived,
 )
-from glassraft.replica.ready_loop import turn
+from glassraft.replica.ready_loop import run_once
 from glassraft.replica.replica import Replica
 
 TURNS_FOR_OTHERS = 8
@@ -40,7 +40,7 @@ class Driver:
     def __init__(self, replica: Replica, on_failure: Callable[[BaseException], None]) -> None:
         self._replica = replica
         self._on_failure = on_failure
-        self._inbox: deque[Arrival] = deque()
+        self._inbox: deque[Input] = deque()
         self._driving = threading.Lock()
         self._stopped = False
         self._failed = False
@@ -54,18 +54,18 @@ class Driver:
 
     def start(self) -> None:
         """Begin to keep time: elections, heartbeats, what is due. The first turn records how it starts."""
-        self.bring(TimePassed())
+        self.enqueue(TimePassed())
         self._timer.start()
 
-    def bring(self, arrival: Arrival) -> None:
+    def enqueue(self, item: Input) -> None:
         """Something arrived. It is stepped by this thread, or by the one that drives now.
 
         A command that comes while others are under way waits for what comes next, most often the first answer
         to those: so commands that come together share a turn, a sync and a message. Alone, none waits.
         Safe from any thread, and from within a turn. After a failure nothing is stepped any more.
         """
-        self._inbox.append(arrival)
-        if type(arrival) is CommandArrived and self._replica.pending:
+        self._inbox.append(item)
+        if type(item) is CommandArrived and self._replica.pending:
             return
         self._drive_if_nobody_does()
 
@@ -106,9 +106,9 @@ class Driver:
         Turns go on meanwhile, and what is asked of this node is held until it can say who leads.
         """
         if self._replica.server.role == "leader" and not self._failed:
-            ticket = Ticket()
-            self.bring(TransferArrived(ticket, None))
-            ticket.wait(timeout_s)
+            completion = Completion()
+            self.enqueue(TransferArrived(completion, None))
+            completion.wait(timeout_s)
 
     def shut_down(self) -> None:
         """Finish the batch under way and tell those who wait; whoever comes after that is told at once.
@@ -150,12 +150,12 @@ class Driver:
         inbox = self._inbox
         done = 0
         while self._has_work() and done < turns and not self._failed:
-            arrivals: list[Arrival] = []
-            while inbox and len(arrivals) < BATCH_ARRIVALS:
-                arrivals.append(inbox.popleft())
+            inputs: list[Input] = []
+            while inbox and len(inputs) < BATCH_ARRIVALS:
+                inputs.append(inbox.popleft())
             self._turn_began = self._replica.clock.monotonic()
             try:
-                self._has_more = turn(self._replica, arrivals)
+                self._has_more = run_once(self._replica, inputs)
                 self._deadline = self._replica.next_deadline
             except BaseException as error:
                 self._fail(error)
@@ -192,7 +192,7 @@ class Driver:
             if self._deadline <= monotonic():
                 # The turn that steps it finds the next deadline; until then there is nothing to bring.
                 self._deadline = NEVER
-                self.bring(TimePassed())
+                self.enqueue(TimePassed())
             with self._timer_wakes:
                 # From here on, whoever makes an earlier deadline wakes this thread.
                 self._wakes_at = NEVER

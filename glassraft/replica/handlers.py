@@ -9,15 +9,15 @@ from typing import Any
 from glassraft.raft.configuration import Address
 from glassraft.raft.inputs import (
     ChangeMembership,
-    Event,
     LeaderGone,
+    RaftInput,
     Read,
     SnapshotDamaged,
     SnapshotFailed,
     SnapshotMade,
     SnapshotVerified,
     StateMachineSynced,
-    Transfer,
+    TransferLeadership,
     Undelivered,
 )
 from glassraft.raft.messages import (
@@ -35,14 +35,14 @@ from glassraft.replica.inputs import (
     Look,
     MessageArrived,
     MessageLost,
-    Origin,
+    MessageMetadata,
+    NotServed,
     ReadArrived,
     ShutDown,
     SnapshotTaken,
     TakeArrived,
     TimePassed,
     TransferArrived,
-    Unserved,
     WorkFailed,
 )
 from glassraft.replica.low_disk import why_no_more
@@ -54,45 +54,47 @@ ADDING = frozenset({"Submit", "RunSchedule"})
 """Commands that a leader takes only while there is room. All else goes on: it makes room, or ends what runs."""
 
 
-def _command(replica: Replica, arrival: CommandArrived, now: float) -> None:
+def _command(replica: Replica, item: CommandArrived, now: float) -> None:
     if replica.stopping:
         # Who does not lead has surely done nothing, and may know who does.
-        arrival.ticket.settle(Unserved("shutting_down" if replica.server.role == "leader" else "not_leader"))
+        item.completion.resolve(
+            NotServed("shutting_down" if replica.server.role == "leader" else "not_leader")
+        )
         return
-    if replica.server.hand_over is not None:
-        replica.held.append(arrival)
+    if replica.server.transfer is not None:
+        replica.held.append(item)
         return
     machine = replica.queue.machine
-    if machine.repertoire.needs(arrival.op) > machine.version:
-        arrival.ticket.settle(Unserved("too_new"))
-    elif arrival.op in ADDING and (why := _no_room_for(replica, arrival, now)):
-        arrival.ticket.settle(Unserved("no_room", why))
+    if machine.capabilities.needs(item.op) > machine.version:
+        item.completion.resolve(NotServed("too_new"))
+    elif item.op in ADDING and (why := _no_room_for(replica, item, now)):
+        item.completion.resolve(NotServed("no_room", why))
     else:
-        propose(replica, arrival, now)
-        if arrival.op == "Submit":
-            replica.takes.submitted(arrival.arguments, replica.server.log.last_index)
+        propose(replica, item, now)
+        if item.op == "Submit":
+            replica.takes.submitted(item.arguments, replica.server.log.last_index)
 
 
-def _no_room_for(replica: Replica, arrival: CommandArrived, now: float) -> str:
+def _no_room_for(replica: Replica, item: CommandArrived, now: float) -> str:
     """Why a leader does not take this command; what was answered before gets its answer in any case."""
     if replica.server.role != "leader":
         return ""
     why = why_no_more(replica, now)
-    is_settled = bool(why) and replica.queue.machine.was_answered(arrival.session, arrival.number)
+    is_settled = bool(why) and replica.queue.machine.was_answered(item.session, item.number)
     return "" if is_settled else why
 
 
-def _take(replica: Replica, arrival: TakeArrived, now: float) -> None:
+def _take(replica: Replica, item: TakeArrived, now: float) -> None:
     if replica.server.role == "leader":
-        replica.takes.add(arrival, replica.server.log.last_index)
-    elif replica.server.hand_over is not None:
-        replica.held.append(arrival)
+        replica.takes.add(item, replica.server.log.last_index)
+    elif replica.server.transfer is not None:
+        replica.held.append(item)
     else:
-        arrival.command.ticket.settle(Unserved("not_leader"))
+        item.command.completion.resolve(NotServed("not_leader"))
 
 
-def _message(replica: Replica, arrival: MessageArrived, now: float) -> None:
-    message, origin = arrival.message, arrival.origin
+def _message(replica: Replica, item: MessageArrived, now: float) -> None:
+    message, origin = item.message, item.origin
     replica.recorder.received(message, origin)
     replica.cluster_clock.heard(message.sender, origin.wall_ms, now)
     if origin.standing is not None and replica.server.role == "leader":
@@ -101,8 +103,8 @@ def _message(replica: Replica, arrival: MessageArrived, now: float) -> None:
         _compare_queues(replica, message, origin, now)
     elif isinstance(message, AppendEntriesReply):
         replica.digests.agrees(message.sender)
-    if arrival.respond is not None:
-        replica.network.expect_reply(arrival)
+    if item.respond is not None:
+        replica.network.expect_reply(item)
     replica.server.step(message, now)
     if message.sender == replica.server.leader_id:
         replica.leader_heard_at = now
@@ -110,7 +112,7 @@ def _message(replica: Replica, arrival: MessageArrived, now: float) -> None:
             replica.had_all_at = now
 
 
-def _compare_queues(replica: Replica, message: Message, origin: Origin, now: float) -> None:
+def _compare_queues(replica: Replica, message: Message, origin: MessageMetadata, now: float) -> None:
     digests, server = replica.digests, replica.server
     if isinstance(message, AppendEntries):
         digests.hear_leader(message.sender, origin.applied, origin.digest, now)
@@ -121,9 +123,9 @@ def _compare_queues(replica: Replica, message: Message, origin: Origin, now: flo
             raise QueuesDiffer(f"this leader's queue is not that of {names}, a majority: {WHAT_TO_DO}")
 
 
-def _lost(replica: Replica, arrival: MessageLost, now: float) -> None:
-    message = arrival.message
-    replica.recorder.lost(message, arrival.id, arrival.why)
+def _lost(replica: Replica, item: MessageLost, now: float) -> None:
+    message = item.message
+    replica.recorder.lost(message, item.id, item.why)
     if isinstance(message, AppendEntries | InstallSnapshot):
         replica.server.step(Undelivered(message.receiver, message.round), now)
     elif isinstance(message, AppendEntriesReply | InstallSnapshotReply):
@@ -131,69 +133,69 @@ def _lost(replica: Replica, arrival: MessageLost, now: float) -> None:
         replica.server.step(Undelivered(message.sender, message.round), now)
 
 
-def _read(replica: Replica, arrival: ReadArrived, now: float) -> None:
-    if replica.server.role != "leader" and replica.server.hand_over is not None:
-        replica.held.append(arrival)
+def _read(replica: Replica, item: ReadArrived, now: float) -> None:
+    if replica.server.role != "leader" and replica.server.transfer is not None:
+        replica.held.append(item)
     else:
-        replica.server.step(Read(arrival.ticket, now + PENDING_S), now)
+        replica.server.step(Read(item.completion, now + PENDING_S), now)
 
 
-def _snapshot_taken(replica: Replica, arrival: SnapshotTaken, now: float) -> None:
-    server, last = replica.server, arrival.last
+def _snapshot_taken(replica: Replica, item: SnapshotTaken, now: float) -> None:
+    server, last = replica.server, item.last
     configuration_index, configuration = server.configurations.at(last.index)
-    id = f"n{server.id}-{last.term}-{last.index}-{arrival.sha256[:12]}"
-    snapshot = SnapshotMeta(last, id, arrival.size, arrival.sha256, configuration, configuration_index)
+    id = f"n{server.id}-{last.term}-{last.index}-{item.sha256[:12]}"
+    snapshot = SnapshotMeta(last, id, item.size, item.sha256, configuration, configuration_index)
     server.step(SnapshotMade(snapshot), now)
 
 
-def _step(replica: Replica, event: Event, now: float) -> None:
+def _step(replica: Replica, event: RaftInput, now: float) -> None:
     """What came of work beside the turns is an event of the server's own."""
     replica.server.step(event, now)
 
 
-def _work_failed(replica: Replica, arrival: WorkFailed, now: float) -> None:
-    raise arrival.error
+def _work_failed(replica: Replica, item: WorkFailed, now: float) -> None:
+    raise item.error
 
 
-def _change(replica: Replica, arrival: ChangeArrived, now: float) -> None:
+def _change(replica: Replica, item: ChangeArrived, now: float) -> None:
     if replica.stopping:
-        return arrival.ticket.settle(Unserved("shutting_down"))
-    if arrival.address is not None and replica.server.role == "leader":  # others may know old members
-        refusal = _why_not_there(replica, arrival.server, arrival.address)
+        return item.completion.resolve(NotServed("shutting_down"))
+    if item.address is not None and replica.server.role == "leader":  # others may know old members
+        refusal = _why_not_there(replica, item.server, item.address)
         if refusal is not None:
-            return arrival.ticket.settle(refusal)
-        replica.addresses[arrival.server] = arrival.address
-    replica.server.step(ChangeMembership(arrival.ticket, arrival.change, arrival.server), now)
+            return item.completion.resolve(refusal)
+        replica.addresses[item.server] = item.address
+    replica.server.step(ChangeMembership(item.completion, item.change, item.server), now)
 
 
-def _why_not_there(replica: Replica, server: int, address: Address) -> Unserved | None:
+def _why_not_there(replica: Replica, server: int, address: Address) -> NotServed | None:
     """A member stays where it is, and no other server can be there."""
     places = {member: replica.addresses.get(member) for member in replica.server.members}
     if server in places:
-        return None if places[server] == address else Unserved("already_member")
+        return None if places[server] == address else NotServed("already_member")
     for member, place in places.items():
         if place == address:
-            return Unserved("address_taken", f"{host_port.to_text(*address)} is the address of n{member}")
+            return NotServed("address_taken", f"{host_port.to_text(*address)} is the address of n{member}")
     return None
 
 
-def _transfer(replica: Replica, arrival: TransferArrived, now: float) -> None:
+def _transfer(replica: Replica, item: TransferArrived, now: float) -> None:
     if replica.stopping:
-        return arrival.ticket.settle(Unserved("shutting_down"))
-    replica.server.step(Transfer(arrival.ticket, arrival.target), now)
+        return item.completion.resolve(NotServed("shutting_down"))
+    replica.server.step(TransferLeadership(item.completion, item.target), now)
 
 
-def _look(replica: Replica, arrival: Look, now: float) -> None:
-    arrival.see(replica)
+def _look(replica: Replica, item: Look, now: float) -> None:
+    item.see(replica)
 
 
-def _time_passed(replica: Replica, arrival: TimePassed, now: float) -> None:
+def _time_passed(replica: Replica, item: TimePassed, now: float) -> None:
     overdue = [index for index, pending in replica.pending.items() if pending.until <= now]
     for index in overdue:
-        replica.pending.pop(index).ticket.settle(Unserved("no_quorum"))
+        replica.pending.pop(index).completion.resolve(NotServed("no_quorum"))
 
 
-def _shut_down(replica: Replica, arrival: ShutDown, now: float) -> None:
+def _shut_down(replica: Replica, item: ShutDown, now: float) -> None:
     replica.stopping = True
 
 

@@ -20,7 +20,7 @@ from glassraft.raft.inputs import (
     StateMachineSynced,
 )
 from glassraft.raft.messages import LogPosition, Message
-from glassraft.replica.peer_status import Standing
+from glassraft.replica.peer_status import PeerStatus
 
 if TYPE_CHECKING:
     from glassraft.replica.replica import Replica
@@ -34,7 +34,7 @@ class Applied(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class Unserved:
+class NotServed:
     """It was not served. `why`:
 
     not_leader      another node leads; nothing was done
@@ -69,24 +69,24 @@ class NothingReady:
 
 
 @dataclass(frozen=True, slots=True)
-class HandedOver:
+class TransferCompleted:
     """A transfer is over: who leads now, in which term."""
 
     leader_id: int
     term: int
 
 
-Result = Applied | Unserved | Confirmed | NothingReady | HandedOver
+Result = Applied | NotServed | Confirmed | NothingReady | TransferCompleted
 
 
-class Settles(Protocol):
+class Resolvable(Protocol):
     """Somebody waits for a result."""
 
-    def settle(self, result: Result) -> None:
+    def resolve(self, result: Result) -> None:
         """Called once, from within the turn; must not block."""
 
 
-class Ticket:
+class Completion:
     """Where one thread waits for one result."""
 
     __slots__ = ("_lock", "result")
@@ -96,7 +96,7 @@ class Ticket:
         self._lock = Lock()
         self._lock.acquire()
 
-    def settle(self, result: Result) -> None:
+    def resolve(self, result: Result) -> None:
         """Let the waiting thread go on with this result."""
         if self.result is None:
             self.result = result
@@ -111,13 +111,13 @@ class Ticket:
 class _Nobody:
     """Waits for nothing: the ticket of what the node asks for by itself."""
 
-    def settle(self, result: object) -> None: ...
+    def resolve(self, result: object) -> None: ...
 
 
 NOBODY = _Nobody()
 
 
-class Origin(NamedTuple):
+class MessageMetadata(NamedTuple):
     """Where and when a message was sent: its id, the sender's Lamport and wall clock, and the sender's queue.
 
     `applied` and `digest` say what the sender's queue was like; 0 and "" where it said nothing. `standing` is
@@ -129,15 +129,15 @@ class Origin(NamedTuple):
     wall_ms: int
     applied: int = 0
     digest: str = ""
-    standing: Standing | None = None
+    standing: PeerStatus | None = None
 
 
 class MessageArrived(NamedTuple):
     """A peer's message. A request has `respond`, to which the network hands the one reply."""
 
     message: Message
-    origin: Origin
-    respond: Callable[[Message, Origin], None] | None = None
+    origin: MessageMetadata
+    respond: Callable[[Message, MessageMetadata], None] | None = None
 
 
 class MessageLost(NamedTuple):
@@ -153,7 +153,7 @@ class CommandArrived(NamedTuple):
 
     op: str
     arguments: str
-    ticket: Settles
+    completion: Resolvable
     session: str = ""
     number: int = 0
     low: int = 0
@@ -175,7 +175,7 @@ class TakeArrived:
 class ReadArrived(NamedTuple):
     """A client wants to read what is committed now."""
 
-    ticket: Settles
+    completion: Resolvable
 
 
 @dataclass(frozen=True, slots=True)
@@ -200,7 +200,7 @@ class ChangeArrived:
 
     change: Literal["add", "remove"]
     server: int
-    ticket: Settles
+    completion: Resolvable
     address: Address | None = None
 
 
@@ -208,7 +208,7 @@ class ChangeArrived:
 class TransferArrived:
     """Another node should lead: the `target`, or any."""
 
-    ticket: Settles
+    completion: Resolvable
     target: int | None
 
 
@@ -229,7 +229,7 @@ class ShutDown:
     """The node stops: whoever waits is told."""
 
 
-Arrival = (
+Input = (
     MessageArrived
     | MessageLost
     | CommandArrived

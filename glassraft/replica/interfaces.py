@@ -8,11 +8,11 @@ from collections.abc import Sequence
 from threading import Event
 from typing import Protocol
 
-from glassraft.jobqueue.machine.machine import Machine, Outcome
+from glassraft.jobqueue.machine.machine import Outcome, StateMachine
 from glassraft.raft.inputs import Persisted
 from glassraft.raft.messages import Entry, LogPosition, Message, SnapshotMeta
-from glassraft.raft.ready import Chunk, HardState, Installation
-from glassraft.replica.inputs import MessageArrived, Origin
+from glassraft.raft.ready import HardState, SnapshotChunk, SnapshotInstallation
+from glassraft.replica.inputs import MessageArrived, MessageMetadata
 
 
 class Disk(Protocol):
@@ -29,7 +29,7 @@ class Disk(Protocol):
         hard_state: HardState | None,
         truncate_from: int | None,
         entries: Sequence[Entry],
-        installation: Installation,
+        installation: SnapshotInstallation,
         queue_file: str,
         configuration: str,
     ) -> None:
@@ -42,7 +42,7 @@ class Disk(Protocol):
 class Queue(Protocol):
     """What commands are applied to: storage.QueueStore, or a simulated one."""
 
-    machine: Machine
+    machine: StateMachine
 
     def apply(self, entries: Sequence[Entry]) -> list[Outcome]:
         """Apply in order; one outcome each. Readers see it after commit()."""
@@ -72,7 +72,7 @@ class Snapshots(Protocol):
     def drop(self) -> None:
         """The snapshot that was made is not needed any longer. Never blocks."""
 
-    def write(self, chunk: Chunk) -> None:
+    def write(self, chunk: SnapshotChunk) -> None:
         """Keep a piece of a snapshot that is being received."""
 
     def check(self, snapshot: SnapshotMeta) -> None:
@@ -91,7 +91,7 @@ class Network(Protocol):
     def expect_reply(self, arrived: MessageArrived) -> None:
         """A request is about to be stepped; its reply will be handed to send()."""
 
-    def send(self, message: Message, origin: Origin) -> None:
+    def send(self, message: Message, origin: MessageMetadata) -> None:
         """Take a message on its way. Never blocks; what cannot be delivered comes back as MessageLost."""
 
 

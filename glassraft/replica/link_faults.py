@@ -9,7 +9,7 @@ import random
 import threading
 from collections.abc import Callable, Collection, Mapping
 
-from glassraft.events.link_faults import CUT, WHOLE, Way
+from glassraft.events.link_faults import CUT, WHOLE, LinkFault
 
 DIRECTIONS = ("to", "from", "both")
 
@@ -20,9 +20,9 @@ class Links:
     def __init__(self, *, may_be_cut: bool = False) -> None:
         """`may_be_cut`: whether config.json allows it, and all else that is done here."""
         self.may_be_cut = may_be_cut
-        self.there: Mapping[int, Way] = {}
+        self.there: Mapping[int, LinkFault] = {}
         """By peer, what befalls messages to it. Who is absent gets them all, and at once."""
-        self.back: Mapping[int, Way] = {}
+        self.back: Mapping[int, LinkFault] = {}
         """The same for messages that come from it."""
         self._lock = threading.Lock()
 
@@ -41,7 +41,7 @@ class Links:
         self, peers: Collection[int], *, cut: bool, direction: str = "both", delay_ms: int = 0, loss: int = 0
     ) -> None:
         """From now on messages "to" these peers, "from" them or "both" are lost, or so late and lossy."""
-        way = CUT if cut else Way(delay_ms, loss)
+        way = CUT if cut else LinkFault(delay_ms, loss)
         with self._lock:
             if direction != "from":
                 self.there = _changed(self.there, peers, way)
@@ -49,12 +49,14 @@ class Links:
                 self.back = _changed(self.back, peers, way)
 
 
-def _changed(ways: Mapping[int, Way], peers: Collection[int], way: Way) -> Mapping[int, Way]:
+def _changed(
+    ways: Mapping[int, LinkFault], peers: Collection[int], way: LinkFault
+) -> Mapping[int, LinkFault]:
     changed = {**ways, **dict.fromkeys(peers, way)}
     return {peer: way for peer, way in changed.items() if way != WHOLE}
 
 
-def carry(way: Way, arrive: Callable[[], None], lose: Callable[[str], None]) -> None:
+def carry(way: LinkFault, arrive: Callable[[], None], lose: Callable[[str], None]) -> None:
     """Let a message arrive, late where the way is slow; or lose it, and say why. Never blocks."""
     if random.random() * 100 < way.loss:
         lose("cut off" if way.is_cut else "lost on purpose")

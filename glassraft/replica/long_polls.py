@@ -12,10 +12,10 @@ from dataclasses import dataclass
 
 from glassraft.jobqueue.commands.commands import with_chosen
 from glassraft.jobqueue.machine.dispatch.matching import Knows
-from glassraft.jobqueue.machine.machine import Machine
-from glassraft.jobqueue.machine.versions import THIRD
-from glassraft.replica.inputs import Applied, CommandArrived, NothingReady, Result, TakeArrived, Unserved
-from glassraft.replica.pending_jobs import Foreseen
+from glassraft.jobqueue.machine.machine import StateMachine
+from glassraft.jobqueue.machine.versions import V3
+from glassraft.replica.inputs import Applied, CommandArrived, NothingReady, NotServed, Result, TakeArrived
+from glassraft.replica.pending_jobs import PendingJobs
 
 NEVER = float("inf")
 
@@ -35,10 +35,10 @@ class _Waiting:
     """Whether an earlier answer is still to be looked for."""
 
 
-class WaitingTakes:
+class LongPolls:
     """The waiting workers of one leader, and how many jobs those already woken will take."""
 
-    def __init__(self, machine: Machine, now_ms: Callable[[], int]) -> None:
+    def __init__(self, machine: StateMachine, now_ms: Callable[[], int]) -> None:
         """`now_ms`: cluster time."""
         self._machine = machine
         self._now_ms = now_ms
@@ -50,7 +50,7 @@ class WaitingTakes:
         self._chosen: set[int] = set()
         self._looks_on = False
         """Whether there are ready jobs that nobody has looked at yet, for one who waits."""
-        self._foreseen = Foreseen(machine)
+        self._foreseen = PendingJobs(machine)
         self._unmatched: dict[tuple[tuple[str, ...], frozenset[str]], tuple[int, float]] = {}
         """For whom there was nothing, of which queues: the entry applied last, and until when nobody looks again."""
 
@@ -95,7 +95,7 @@ class WaitingTakes:
             available = ready + self._foreseen.count(take.queues)
             chosen: Sequence[int] = ()
             goes_on = False
-            knows = take.knows() if available > 0 and self._machine.version >= THIRD else None
+            knows = take.knows() if available > 0 and self._machine.version >= V3 else None
             if knows is not None:  # of what is there already
                 if ready > 0:
                     chosen, goes_on = self._choose(take, knows, min(take.count, ready), now)
@@ -105,7 +105,7 @@ class WaitingTakes:
             elif available > 0 and take.is_alive():
                 woken.append(self._promise(take, min(take.count, available), chosen, is_sure=ready > 0))
             else:
-                take.command.ticket.settle(NothingReady())
+                take.command.completion.resolve(NothingReady())
         self._waiting = still_waiting
         return woken
 
@@ -153,7 +153,7 @@ class WaitingTakes:
         self._chosen.clear()
         self._foreseen.forget()
         for waiting in refused:
-            waiting.take.command.ticket.settle(Unserved(why))
+            waiting.take.command.completion.resolve(NotServed(why))
 
     def _promised_of(self, queues: Sequence[str], kinds: Sequence[bool] = (False, True)) -> int:
         """What is promised to Takes that read one of these queues; never too little."""
@@ -207,7 +207,7 @@ class _Promised:
     """A woken Take's ticket: once it is settled, what was promised to it is promised no more."""
 
     def __init__(
-        self, takes: WaitingTakes, take: TakeArrived, count: int, chosen: Sequence[int], *, is_sure: bool
+        self, takes: LongPolls, take: TakeArrived, count: int, chosen: Sequence[int], *, is_sure: bool
     ) -> None:
         """`is_sure`: there was a job already."""
         self._takes = takes
@@ -216,10 +216,10 @@ class _Promised:
         self._chosen = chosen
         self._is_sure = is_sure
 
-    def settle(self, result: Result) -> None:
+    def resolve(self, result: Result) -> None:
         """Once, from within the turn."""
         self._takes._kept(self._take, self._count, self._chosen)
         if not self._is_sure and isinstance(result, Applied) and result.outcome.answer == {"jobs": []}:
             self._takes._wait_on(self._take)
         else:
-            self._take.command.ticket.settle(result)
+            self._take.command.completion.resolve(result)

@@ -8,7 +8,7 @@ and nothing more is submitted. Next: disk_space.py, when a node has no room; nod
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
-from glassraft.raft.inputs import Spare, Transfer
+from glassraft.raft.inputs import PauseReplication, TransferLeadership
 from glassraft.replica.inputs import NOBODY
 from glassraft.replica.peer_status import COUNTS_FOR_S
 
@@ -41,7 +41,7 @@ def enough_have_room(
         if voter in short or voter == server.id:
             return voter not in short
         is_known = is_new or replica.standings.of(voter, now) is not None
-        return is_known and server.progress[voter].heard_at > heard_since
+        return is_known and server.progress[voter].last_reply_at > heard_since
 
     voters = server.configuration.voters
     return server.rules.is_majority(list(filter(is_fit, voters)), voters)
@@ -56,16 +56,16 @@ def look_after(replica: "Replica", now: float) -> None:
     can_do_without = enough_have_room(replica, short, now, for_sure=True)
     spared = frozenset(short) - {server.id} if can_do_without else frozenset[int]()
     if spared != server.spared:
-        server.step(Spare(spared), now)
+        server.step(PauseReplication(spared), now)
     if server.id in short and can_do_without:
         hand_over(replica, now)
 
 
 def hand_over(replica: "Replica", now: float) -> None:
     """Let whoever can take the lead over; tried anew now and then."""
-    if replica.server.hand_over is None and now >= replica.hands_over_at:
+    if replica.server.transfer is None and now >= replica.hands_over_at:
         replica.hands_over_at = now + AGAIN_S
-        replica.server.step(Transfer(NOBODY), now)
+        replica.server.step(TransferLeadership(NOBODY), now)
 
 
 def why_no_more(replica: "Replica", now: float) -> str:

@@ -11,7 +11,7 @@ COUNTS_FOR_S: Final = 5.0
 """A node that was not heard for so long may have changed, and its disk is not what jobs wait for."""
 
 
-class Standing(NamedTuple):
+class PeerStatus(NamedTuple):
     """One node's word of itself: the version of the machine that it can apply, and why it has no room, if so."""
 
     version: int
@@ -36,14 +36,14 @@ class Telling:
         self._leader, self._tell_at = leader, now + TOLD_EVERY_S
 
 
-class Standings:
+class PeerStatusTable:
     """A leader's: what the others said last, and when (monotonic seconds)."""
 
     def __init__(self) -> None:
-        self._heard: dict[int, tuple[Standing, float]] = {}
+        self._heard: dict[int, tuple[PeerStatus, float]] = {}
         self._is_short = self._is_unreached = False
 
-    def heard(self, node: int, standing: Standing, now: float) -> None:
+    def heard(self, node: int, standing: PeerStatus, now: float) -> None:
         """This node said so."""
         self._heard[node] = standing, now
         self._is_short = any(each.shortage for each, _ in self._heard.values())
@@ -54,7 +54,7 @@ class Standings:
         self._heard.clear()
         self._is_short = self._is_unreached = False
 
-    def of(self, node: int, now: float) -> Standing | None:
+    def of(self, node: int, now: float) -> PeerStatus | None:
         """What this node said of itself; None where it did not, or too long ago."""
         standing, heard_at = self._heard.get(node, (None, 0.0))
         return standing if now - heard_at <= COUNTS_FOR_S else None

@@ -15,7 +15,7 @@ from collections.abc import Callable, Mapping
 from functools import partial
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.machine.versions import THIRD
+from glassraft.jobqueue.machine.versions import V3
 from glassraft.raft.configuration import Address
 from glassraft.raft.messages import (
     AppendEntries,
@@ -28,14 +28,14 @@ from glassraft.raft.messages import (
     TimeoutNow,
     TimeoutNowReply,
 )
-from glassraft.replica.inputs import Arrival, MessageArrived, MessageLost, Origin
+from glassraft.replica.inputs import Input, MessageArrived, MessageLost, MessageMetadata
 from glassraft.replica.link_faults import Links, carry
-from glassraft.replica.peer_status import Standing
+from glassraft.replica.peer_status import PeerStatus
 from glassraft.rpc.client import Connection, ConnectionFailed
 from glassraft.rpc.client_credentials import OPEN, Access
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.raft_codec import Context, Request, from_reply, to_call
-from glassraft.util.diagnostics import Complaint
+from glassraft.util.diagnostics import RateLimitedWarning
 
 SMALL_BYTES = 32 * 1024
 """An AppendEntries with more than this in its commands goes by the bulk connection."""
@@ -57,7 +57,7 @@ CONNECT_TIMEOUT_S = 1.0
 ASK_AGAIN_S = 5.0
 """So often a peer that refused this node's secret is asked whether it still does: a follower asks nothing else."""
 
-Bring = Callable[[Arrival], None]
+Bring = Callable[[Input], None]
 REPLY_TO: dict[type, type] = {
     RequestVote: RequestVoteReply,
     AppendEntries: AppendEntriesReply,
@@ -96,11 +96,11 @@ class Peer:
         """Whether its program reads commands that follow their lengths: it says now and then what it can apply."""
         self._on_small: deque[tuple[Request, str, float]] = deque()
         self._bulk = Connection(host, port, connect_timeout_s=CONNECT_TIMEOUT_S, access=access)
-        self._for_bulk: queue.SimpleQueue[tuple[Request, Origin] | None] = queue.SimpleQueue()
+        self._for_bulk: queue.SimpleQueue[tuple[Request, MessageMetadata] | None] = queue.SimpleQueue()
         self._bulk_is_busy = False
-        self._no_tls = Complaint(f"n{id} can be called again")
+        self._no_tls = RateLimitedWarning(f"n{id} can be called again")
         self._refusals = {
-            fault: Complaint(f"n{id} takes this node's calls again")
+            fault: RateLimitedWarning(f"n{id} takes this node's calls again")
             for fault in ("unauthorised", "wrong_cluster")
         }
         """What only people can mend, by the fault's name."""
@@ -125,17 +125,17 @@ class Peer:
             if thread.is_alive():
                 thread.join(CONNECT_TIMEOUT_S + 0.5)
 
-    def send(self, message: Request, origin: Origin) -> None:
+    def send(self, message: Request, origin: MessageMetadata) -> None:
         """Called by the driver; never blocks. What cannot be sent comes back as MessageLost."""
         why = self._send_bulk(message, origin) if is_bulk(message) else self._send_small(message, origin)
         if why:
             self.lose(message, origin, why)
 
-    def lose(self, message: Request, origin: Origin, why: str) -> None:
+    def lose(self, message: Request, origin: MessageMetadata, why: str) -> None:
         """It is not sent, for that reason: its sender learns so."""
         self._lost(message, origin.id, why)
 
-    def _send_bulk(self, message: Request, origin: Origin) -> str:
+    def _send_bulk(self, message: Request, origin: MessageMetadata) -> str:
         """Hand it to the bulk connection's thread, or say why not."""
         if self._bulk_is_busy:
             return "an earlier large message is under way"
@@ -143,7 +143,7 @@ class Peer:
         self._for_bulk.put((message, origin))
         return ""
 
-    def _send_small(self, message: Request, origin: Origin) -> str:
+    def _send_small(self, message: Request, origin: MessageMetadata) -> str:
         """Write it, or say why not."""
         now = time.monotonic()
         with self._small_lock:
@@ -166,7 +166,7 @@ class Peer:
         except IndexError:
             return now
 
-    def _to_call(self, message: Request, origin: Origin) -> tuple[str, tuple[object, ...]]:
+    def _to_call(self, message: Request, origin: MessageMetadata) -> tuple[str, tuple[object, ...]]:
         context = Context(
             origin.id,
             origin.clock,
@@ -301,7 +301,7 @@ class Peer:
             self._refuses = False
             for refusal in self._refusals.values():
                 refusal.end()
-        self._reads_lengths = self._reads_lengths or context.machine >= THIRD
+        self._reads_lengths = self._reads_lengths or context.machine >= V3
         arrived, back = MessageArrived(reply, origin_of(context)), self._links.back
         if self.id in back:
             carry(back[self.id], partial(self._bring, arrived), partial(self._lost, reply, context.id))
@@ -316,10 +316,12 @@ def is_bulk(message: Request) -> bool:
     return isinstance(message, InstallSnapshot)
 
 
-def origin_of(context: Context) -> Origin:
+def origin_of(context: Context) -> MessageMetadata:
     """What travelled with a message, as the turn wants it."""
-    standing = Standing(context.machine, context.shortage, context.cannot_call) if context.machine else None
-    return Origin(context.id, context.clock, context.wall_ms, context.applied, context.digest, standing)
+    standing = PeerStatus(context.machine, context.shortage, context.cannot_call) if context.machine else None
+    return MessageMetadata(
+        context.id, context.clock, context.wall_ms, context.applied, context.digest, standing
+    )
 
 
 MakePeer = Callable[[int, Address], Peer]
@@ -355,7 +357,7 @@ class PeerNetwork:
         kind = REPLY_TO[type(arrived.message)]
         self._waiting.setdefault((kind, arrived.message.sender), deque()).append(arrived)
 
-    def send(self, message: Message, origin: Origin) -> None:
+    def send(self, message: Message, origin: MessageMetadata) -> None:
         """A request goes by its peer's connections, a reply by the call that it answers."""
         if isinstance(message, Request):
             peer = self._peers.get(message.receiver)

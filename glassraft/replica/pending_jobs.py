@@ -12,8 +12,8 @@ from functools import cached_property
 from typing import Final
 
 from glassraft.jobqueue.machine.jobs.submit import DEFAULT_QUEUE, PLAIN
-from glassraft.jobqueue.machine.machine import Machine
-from glassraft.jobqueue.machine.versions import THIRD
+from glassraft.jobqueue.machine.machine import StateMachine
+from glassraft.jobqueue.machine.versions import V3
 
 READY_AT_ONCE: Final = PLAIN - {"at_ms"}
 """A job with none but these options waits for nothing."""
@@ -35,10 +35,10 @@ class _Submit:
         return Counter(item.get("queue", DEFAULT_QUEUE) for item in items if item.keys() <= READY_AT_ONCE)
 
 
-class Foreseen:
+class PendingJobs:
     """One leader's."""
 
-    def __init__(self, machine: Machine) -> None:
+    def __init__(self, machine: StateMachine) -> None:
         self._machine = machine
         self._submits: deque[_Submit] = deque()
 
@@ -46,7 +46,7 @@ class Foreseen:
         """A Submit is in the log, at `index`."""
         self._forget_applied()
         # Before the third version a Take in vain used up its number.
-        if len(arguments) <= MOST_BYTES and self._machine.version >= THIRD:
+        if len(arguments) <= MOST_BYTES and self._machine.version >= V3:
             self._submits.append(_Submit(index, arguments))
 
     def count(self, queues: Iterable[str]) -> int:

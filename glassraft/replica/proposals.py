@@ -8,7 +8,7 @@ from typing import Final
 
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine import cluster_settings
-from glassraft.jobqueue.machine.machine import Machine
+from glassraft.jobqueue.machine.machine import StateMachine
 from glassraft.raft.inputs import Propose
 from glassraft.replica.inputs import NOBODY, CommandArrived
 from glassraft.replica.low_disk import why_no_more
@@ -19,27 +19,27 @@ SLEPT_MS: Final = 5_000
 """A leap of time by more than this ends no lease: while machines sleep, nothing runs, and nobody can extend one."""
 
 
-def propose(replica: Replica, arrival: CommandArrived, now: float) -> None:
+def propose(replica: Replica, item: CommandArrived, now: float) -> None:
     """Stamp the command with the cluster's time and put it into the log."""
     stamp_ms = replica.cluster_clock.stamp(now, replica.clock.wall_ms())
     slept_ms = replica.cluster_clock.leapt_ms
     if slept_ms > SLEPT_MS:
         text = commands.envelope("Tick", commands.tick(slept_ms), stamp_ms)
         replica.server.step(Propose(NOBODY, text), now)
-    replica.server.step(Propose(arrival.ticket, entry_of(arrival, stamp_ms, replica.queue.machine)), now)
+    replica.server.step(Propose(item.completion, entry_of(item, stamp_ms, replica.queue.machine)), now)
 
 
-def entry_of(arrival: CommandArrived, stamp_ms: int, machine: Machine) -> str:
+def entry_of(item: CommandArrived, stamp_ms: int, machine: StateMachine) -> str:
     """What the log holds of a command."""
-    op, arguments, _, session, number, low = arrival
+    op, arguments, _, session, number, low = item
     if op == "SetSchedule":
         arguments = with_first_due(arguments, stamp_ms)
-    return commands.envelope(op, arguments, stamp_ms, session, number, low, machine.repertoire.needs(op))
+    return commands.envelope(op, arguments, stamp_ms, session, number, low, machine.capabilities.needs(op))
 
 
 def wake_takes(replica: Replica, now: float) -> bool:
     """A leader proposes the Takes that can be served now, or by what came into its log; whether there were any."""
-    if not replica.server.takes_proposals or replica.stopping:
+    if not replica.server.accepts_proposals or replica.stopping:
         return False
     woken = replica.takes.wake(now)
     for command in woken:
@@ -49,7 +49,7 @@ def wake_takes(replica: Replica, now: float) -> bool:
 
 def wake(replica: Replica, now: float) -> bool:
     """A leader proposes what waits for no client: Takes that can be served now, schedules and a Tick that are due."""
-    if not replica.server.takes_proposals or replica.stopping:
+    if not replica.server.accepts_proposals or replica.stopping:
         return False
     woken = wake_takes(replica, now)
     fired = _fire_schedules(replica, now)
@@ -64,10 +64,12 @@ def wake(replica: Replica, now: float) -> bool:
 def _raise_version(replica: Replica, now: float) -> bool:
     """Propose that commands of a newer version may follow, once every member has said that it can apply them."""
     machine = replica.queue.machine
-    if machine.repertoire.version <= machine.version or replica.raise_index > machine.applied_index:
+    if machine.capabilities.version <= machine.version or replica.raise_index > machine.applied_index:
         return False
     others = [node for node in replica.server.members if node != replica.server.id]
-    version = min([machine.repertoire.version, *([replica.standings.version(others, now)] if others else [])])
+    version = min(
+        [machine.capabilities.version, *([replica.standings.version(others, now)] if others else [])]
+    )
     if version <= machine.version:
         return False
     propose(

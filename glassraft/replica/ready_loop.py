@@ -11,15 +11,23 @@ blocks or knows a thread; who runs it, and when, is driver.py.
 
 from collections.abc import Iterable, Sequence
 
-from glassraft.raft.configuration import addresses_in
-from glassraft.raft.inputs import PartlyApplied, Stopping, TimeIs
+from glassraft.raft.configuration import parse_addresses
+from glassraft.raft.inputs import PartlyApplied, Stopping, TimerTick
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Entry, Message
 from glassraft.raft.ready import Ready
 from glassraft.raft.server import APPLY_BATCH_ENTRIES
 from glassraft.replica import low_disk, unreachable_leader
 from glassraft.replica.handlers import STEPS
-from glassraft.replica.inputs import Applied, Arrival, CommandArrived, Confirmed, HandedOver, Origin, Unserved
-from glassraft.replica.long_polls import WaitingTakes
+from glassraft.replica.inputs import (
+    Applied,
+    CommandArrived,
+    Confirmed,
+    Input,
+    MessageMetadata,
+    NotServed,
+    TransferCompleted,
+)
+from glassraft.replica.long_polls import LongPolls
 from glassraft.replica.proposals import wake, wake_takes
 from glassraft.replica.replica import NEVER, PENDING_S, Pending, Replica
 
@@ -37,7 +45,7 @@ ROUNDS_A_TURN = 20
 """A turn's Ready leads to the next, without end on a node alone whose jobs come due by the thousand."""
 
 
-def turn(replica: Replica, arrivals: Iterable[Arrival]) -> bool:
+def run_once(replica: Replica, inputs: Iterable[Input]) -> bool:
     """Step everything that has arrived, and do what comes of it, until nothing is left to do.
 
     True when it stopped before that, after a large batch of entries to apply, LONG_TURN_S or ROUNDS_A_TURN:
@@ -51,25 +59,25 @@ def turn(replica: Replica, arrivals: Iterable[Arrival]) -> bool:
     if replica.server.role == "leader":
         low_disk.look_after(replica, now)
         unreachable_leader.look_after(replica, now)
-    for arrival in arrivals:
-        if type(arrival) is not CommandArrived:  # commands that come together are noted together
+    for item in inputs:
+        if type(item) is not CommandArrived:  # commands that come together are noted together
             _note_down(replica)
-        STEPS[type(arrival)](replica, arrival, now)
-    replica.server.step(TimeIs(), now)
+        STEPS[type(item)](replica, item, now)
+    replica.server.step(TimerTick(), now)
     if replica.takes.has_news:
         wake_takes(replica, now)
     has_more = True
     for _ in range(ROUNDS_A_TURN):
-        if replica.held and replica.server.hand_over is None:
+        if replica.held and replica.server.transfer is None:
             _go_on_with_held(replica, now)
         ready = replica.server.ready()
         _note_down(replica)
-        all_applied = ready.is_empty or _carry_out(replica, ready, now)
+        all_applied = ready.is_empty or _process_ready(replica, ready, now)
         if replica.server.role != "leader":  # before another leader's entries are applied in place of theirs
             _tell_those_who_wait_for_a_leader(replica)
         if not all_applied or len(ready.committed) >= APPLY_BATCH_ENTRIES:
             break
-        if not ready.leads_on and not wake(replica, now):
+        if not ready.may_trigger_more and not wake(replica, now):
             has_more = False
             break
     if replica.stopping:
@@ -79,7 +87,7 @@ def turn(replica: Replica, arrivals: Iterable[Arrival]) -> bool:
     if replica.server.role == "leader":
         replica.overview.look(replica, now)
     _note_down(replica)  # what its last round proposed: the flush may write the whole state
-    replica.recorder.tallies.turns += 1
+    replica.recorder.counters.turns += 1
     replica.recorder.writer.flush()  # when the messages are gone: no event holds one up
     return has_more
 
@@ -87,11 +95,11 @@ def turn(replica: Replica, arrivals: Iterable[Arrival]) -> bool:
 def _go_on_with_held(replica: Replica, now: float) -> None:
     """The lead is handed over, or stays here: each is served, or told who leads."""
     held, replica.held = replica.held, []
-    for arrival in held:
-        STEPS[type(arrival)](replica, arrival, now)
+    for item in held:
+        STEPS[type(item)](replica, item, now)
 
 
-def _carry_out(replica: Replica, ready: Ready, now: float) -> bool:
+def _process_ready(replica: Replica, ready: Ready, now: float) -> bool:
     """What a Ready asks for, in its order. False where not all that is committed was applied."""
     if ready.members_changed:
         replica.meet_members(ready.entries)
@@ -99,25 +107,25 @@ def _carry_out(replica: Replica, ready: Ready, now: float) -> bool:
     if ready.must_persist:
         began = replica.clock.monotonic()
         _persist(replica, ready)
-        replica.recorder.tallies.saves.add(replica.clock.monotonic() - began)
+        replica.recorder.counters.saves.add(replica.clock.monotonic() - began)
         replica.server.step(replica.disk.persisted(replica.server.log.last), now)
         _note_down(replica)
     for chunk in ready.chunks:  # after an installation: they are of a later snapshot, which takes its place
         replica.snapshots.write(chunk)
     _send(replica, ready.messages_after)
-    for placed in ready.placed:
-        replica.pending[placed.index] = Pending(placed.ticket, now + PENDING_S)
-    for refused in ready.refused:
-        refused.ticket.settle(Unserved(refused.why))
+    for placed in ready.appended:
+        replica.pending[placed.index] = Pending(placed.completion, now + PENDING_S)
+    for refused in ready.rejected:
+        refused.completion.resolve(NotServed(refused.why))
     all_applied = not ready.committed or _apply(replica, ready.committed, now)
     if not all_applied:
         replica.server.step(PartlyApplied(replica.queue.machine.applied_index, ready.reads), now)
     elif ready.reads:
         _commit_queue(replica)
-        for ticket in ready.reads:
-            ticket.settle(Confirmed(replica.queue.machine.applied_index))
+        for completion in ready.reads:
+            completion.resolve(Confirmed(replica.queue.machine.applied_index))
     for done in ready.transferred:
-        done.ticket.settle(HandedOver(done.leader_id, done.term))
+        done.completion.resolve(TransferCompleted(done.leader_id, done.term))
     _look_after_log(replica, ready)
     return all_applied
 
@@ -135,10 +143,10 @@ def _persist(replica: Replica, ready: Ready) -> None:
     machine = replica.queue.machine
     replica.digests.remember(machine.applied_index, machine.digest)
     replica.takes.refuse_all("not_leader")
-    replica.takes = WaitingTakes(machine, replica.now_ms)
+    replica.takes = LongPolls(machine, replica.now_ms)
     replica.watchers.look_again()
     replica.snapshots.remove_left()
-    replica.addresses.update(addresses_in(configuration))
+    replica.addresses.update(parse_addresses(configuration))
     replica.meet_members()
 
 
@@ -154,14 +162,14 @@ def _look_after_log(replica: Replica, ready: Ready) -> None:
     if ready.snapshot_wanted:
         _commit_queue(replica)
         replica.snapshots.make()
-    if ready.check is not None:
-        replica.snapshots.check(ready.check)
+    if ready.verify_snapshot is not None:
+        replica.snapshots.check(ready.verify_snapshot)
 
 
 def _note_down(replica: Replica) -> None:
     """What the server noted becomes events, before anything else does."""
-    if replica.server.notes:
-        replica.recorder.notes(replica.server.take_notes())
+    if replica.server.trace_events:
+        replica.recorder.notes(replica.server.take_trace_events())
 
 
 def _send(replica: Replica, messages: Sequence[Message]) -> None:
@@ -178,7 +186,7 @@ def _send(replica: Replica, messages: Sequence[Message]) -> None:
                 _, applied, digest, _ = replica.digests.difference
         replica.network.send(
             message,
-            Origin(
+            MessageMetadata(
                 id,
                 replica.recorder.writer.clock,
                 replica.clock.wall_ms(),
@@ -203,7 +211,7 @@ def _apply(replica: Replica, entries: Sequence[Entry], now: float) -> bool:
     for entry, outcome in zip(entries, outcomes, strict=True):
         waiting = replica.pending.pop(entry.index, None)
         if waiting is not None:
-            waiting.ticket.settle(Applied(entry.index, outcome))
+            waiting.completion.resolve(Applied(entry.index, outcome))
     finished = replica.watchers.waiting_for(outcomes)
     if finished:
         _commit_queue(replica)
@@ -222,10 +230,10 @@ def _tell_those_who_wait_for_a_leader(replica: Replica) -> None:
 
     Where it handed its lead over, they are told once the next leader is heard, so that they need not look for it.
     """
-    if replica.server.hand_over is None:
+    if replica.server.transfer is None:
         waiting, replica.pending = replica.pending, {}
         for pending in waiting.values():
-            pending.ticket.settle(Unserved("deposed"))
+            pending.completion.resolve(NotServed("deposed"))
         replica.takes.refuse_all("not_leader")
     replica.tick_index = 0  # a Tick of this leadership may be gone with it
     replica.raise_index = 0
@@ -241,7 +249,7 @@ def _tell_everybody_to_go(replica: Replica, now: float) -> None:
     _go_on_with_held(replica, now)
     waiting, replica.pending = replica.pending, {}
     for pending in waiting.values():
-        pending.ticket.settle(Unserved("shutting_down"))
+        pending.completion.resolve(NotServed("shutting_down"))
     replica.takes.refuse_all("shutting_down")
     _note_down(replica)
-    _carry_out(replica, replica.server.ready(), now)
+    _process_ready(replica, replica.server.ready(), now)

@@ -32,8 +32,8 @@ from glassraft.raft.messages import (
     TimeoutNow,
     TimeoutNowReply,
 )
-from glassraft.raft.ready import Note
-from glassraft.replica.inputs import Origin
+from glassraft.raft.ready import TraceEvent
+from glassraft.replica.inputs import MessageMetadata
 
 
 def _request_vote(message: RequestVote) -> dict[str, Any]:
@@ -119,7 +119,7 @@ class Recorder:
         self._term = term
         self._prefix = f"n{node}-{life}-"
         self._sent = 0
-        self.tallies = Tallies()
+        self.counters = Counters()
 
     def next_message_id(self) -> str:
         """An id that no other message of this node ever had or will have."""
@@ -129,7 +129,7 @@ class Recorder:
     def sent(self, message: Message, id: str) -> None:
         """A message goes out now."""
         kind = type(message)
-        self.tallies.sent[kind.__name__] += 1
+        self.counters.sent[kind.__name__] += 1
         fields = FIELDS[kind](message)
         why = (
             message.why
@@ -147,11 +147,11 @@ class Recorder:
             **fields,
         )
 
-    def received(self, message: Message, origin: Origin) -> None:
+    def received(self, message: Message, origin: MessageMetadata) -> None:
         """A message came in; everything recorded from now on is after its sending."""
         self.writer.heard(origin.clock)
         kind = type(message)
-        self.tallies.received[kind.__name__] += 1
+        self.counters.received[kind.__name__] += 1
         fields = FIELDS[kind](message)
         fields["from"] = message.sender
         self.writer.write(
@@ -167,10 +167,10 @@ class Recorder:
 
     def lost(self, message: Message, id: str, why: str) -> None:
         """The network gave up on a message."""
-        self.tallies.lost[type(message).__name__] += 1
+        self.counters.lost[type(message).__name__] += 1
         self.writer.write("lost", self._term(), why, to=message.receiver, kind=type(message).__name__, id=id)
 
-    def notes(self, notes: Iterable[Note]) -> None:
+    def notes(self, notes: Iterable[TraceEvent]) -> None:
         """What the server noted since the last call."""
         for note in notes:
             fields = note.fields
@@ -182,7 +182,7 @@ class Recorder:
 
     def applied(self, entries: Sequence[Entry], outcomes: Sequence[Outcome]) -> None:
         """Entries were applied, and jobs changed their states: one event, since a line a job would cost more."""
-        self.tallies.ended.update(
+        self.counters.ended.update(
             state for outcome in outcomes for _, _, state in outcome.transitions if state in FINISHED
         )
         jobs = ",".join(_encoded_moves(outcomes))
@@ -241,7 +241,7 @@ class Histogram:
 
 
 @dataclass(slots=True)
-class Tallies:
+class Counters:
     """Since the process began: turns, messages by kind, and how long making entries durable took (seconds)."""
 
     turns: int = 0

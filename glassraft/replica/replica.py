@@ -8,17 +8,17 @@ from types import MappingProxyType
 from typing import NamedTuple
 
 from glassraft.jobqueue.commands import commands
-from glassraft.raft.configuration import Address, Configuration, addresses_in, configuration_text
+from glassraft.raft.configuration import Address, Configuration, encode_configuration, parse_addresses
 from glassraft.raft.messages import Entry
 from glassraft.raft.server import Server
 from glassraft.replica.cluster_clock import ClusterClock
 from glassraft.replica.cluster_health import Overview
 from glassraft.replica.digests import Digests
 from glassraft.replica.disk_space import Room
-from glassraft.replica.inputs import CommandArrived, ReadArrived, Settles, TakeArrived
+from glassraft.replica.inputs import CommandArrived, ReadArrived, Resolvable, TakeArrived
 from glassraft.replica.interfaces import Clock, Disk, Network, Queue, Snapshots, Watchers
-from glassraft.replica.long_polls import WaitingTakes
-from glassraft.replica.peer_status import Standing, Standings, Telling
+from glassraft.replica.long_polls import LongPolls
+from glassraft.replica.peer_status import PeerStatus, PeerStatusTable, Telling
 from glassraft.replica.recorder import Recorder
 from glassraft.replica.schedules import Firings
 
@@ -35,7 +35,7 @@ class Pending(NamedTuple):
     leader's entry in the proposal's place is applied when that is on disk, and so after that.
     """
 
-    ticket: Settles
+    completion: Resolvable
     until: float
 
 
@@ -65,13 +65,13 @@ class Replica:
         self.clock = clock
         self.cluster_clock = cluster_clock
         self.watchers = watchers
-        self.server = make_server(opening=self._opening, write_configuration=self._configuration_text)
+        self.server = make_server(noop_command=self._opening, write_configuration=self._configuration_text)
         self.addresses = dict(addresses)
         self._meet = meet
         self.recorder = make_recorder(self)
         self.digests = Digests()
         self.digests.remember(queue.machine.applied_index, queue.machine.digest)
-        self.takes = WaitingTakes(queue.machine, self.now_ms)
+        self.takes = LongPolls(queue.machine, self.now_ms)
         self.pending: dict[int, Pending] = {}
         self.held: list[CommandArrived | TakeArrived | ReadArrived] = []
         """What came while the lead is handed over: whoever leads then serves it, and nobody looks for a leader."""
@@ -80,7 +80,7 @@ class Replica:
         self.firings = Firings()
         self.room = room or Room()
         self.telling = Telling()
-        self.standings = Standings()
+        self.standings = PeerStatusTable()
         self.overview = Overview()
         self.not_called = 0
         """The leader that this node hears and cannot call, as leader_watch.py finds out."""
@@ -103,7 +103,7 @@ class Replica:
         deadline = min(self.server.next_deadline, self.commit_due)
         if self.pending:
             deadline = min(deadline, next(iter(self.pending.values())).until)
-        if not self.server.takes_proposals:
+        if not self.server.accepts_proposals:
             return deadline
         deadline = min(deadline, self.takes.next_deadline)
         machine, now = self.queue.machine, self.clock.monotonic()
@@ -135,21 +135,21 @@ class Replica:
 
     def _configuration_text(self, configuration: Configuration, now: float) -> str:
         stamp_ms = self.cluster_clock.stamp(now, self.clock.wall_ms())
-        return configuration_text(configuration, self.addresses, stamp_ms)
+        return encode_configuration(configuration, self.addresses, stamp_ms)
 
-    def standing(self, leader: int, now: float) -> Standing | None:
+    def standing(self, leader: int, now: float) -> PeerStatus | None:
         """What this leader is to be told of this node with a reply that goes out now; None where it was told lately."""
         if not self.telling.is_due(leader, now):
             return None
         self.telling.told(leader, now)
         machine = self.queue.machine
-        return Standing(machine.repertoire.version, self.room.shortage(now), leader == self.not_called)
+        return PeerStatus(machine.capabilities.version, self.room.shortage(now), leader == self.not_called)
 
     def meet_members(self, entries: Sequence[Entry] = ()) -> None:
         """Speak to whom the server wants to speak to, where the configurations among these entries say."""
         for entry in entries:
             if entry.kind == "configuration":
-                self.addresses.update(addresses_in(entry.command))
+                self.addresses.update(parse_addresses(entry.command))
         server = self.server
         self.cluster_clock.counts(server.configuration.voters)
         wanted = (*server.peers, *server.leavers)

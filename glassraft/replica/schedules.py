@@ -17,7 +17,7 @@ from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.commands import schedule_options
 from glassraft.jobqueue.commands.cron import parse_cron
-from glassraft.jobqueue.machine.machine import Machine
+from glassraft.jobqueue.machine.machine import StateMachine
 from glassraft.jobqueue.machine.schedules import MAX_SCHEDULES, Schedule
 
 FIRED_AT_ONCE: Final = 100
@@ -44,11 +44,11 @@ class Firings:
         self._look_again_at = 0.0
         self._held: tuple[tuple[str, str], ...] = ()
 
-    def next_at_ms(self, machine: Machine) -> int | None:
+    def next_at_ms(self, machine: StateMachine) -> int | None:
         """The cluster time at which there is something to propose; None while nothing is to come."""
         return None if self._proposed_up_to > machine.applied_index else machine.next_firing_ms()
 
-    def due(self, machine: Machine, now: float, now_ms: int, refused: str = "") -> list[str]:
+    def due(self, machine: StateMachine, now: float, now_ms: int, refused: str = "") -> list[str]:
         """The arguments of the FireSchedules to propose now: one for each schedule that is due, the earliest first.
 
         `refused`: why no job may be submitted, which their histories tell then.
@@ -68,7 +68,7 @@ class Firings:
             self._look_again_at = now + LOOK_AGAIN_S
         return fired[:FIRED_AT_ONCE]
 
-    def held(self, machine: Machine, now_ms: int) -> Sequence[tuple[str, str]]:
+    def held(self, machine: StateMachine, now_ms: int) -> Sequence[tuple[str, str]]:
         """Schedules that are due and cannot be fired here, each with the time zone that this node lacks."""
         first_ms = machine.next_firing_ms()
         return self._held if first_ms is not None and first_ms <= now_ms else ()

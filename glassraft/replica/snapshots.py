@@ -15,8 +15,8 @@ from typing import Protocol
 
 from glassraft.raft.inputs import SnapshotDamaged, SnapshotFailed, SnapshotVerified, StateMachineSynced
 from glassraft.raft.messages import SnapshotMeta
-from glassraft.raft.ready import Chunk
-from glassraft.replica.inputs import Arrival, SnapshotTaken, WorkFailed
+from glassraft.raft.ready import SnapshotChunk
+from glassraft.replica.inputs import Input, SnapshotTaken, WorkFailed
 from glassraft.storage import snapshot_file
 from glassraft.storage.identity import DamagedFile, DiskFailed, Identity
 from glassraft.storage.snapshot_file import SnapshotNames
@@ -34,14 +34,14 @@ class _Incoming:
     configuration: str = ""
 
 
-Work = Callable[[], Arrival | None]
+Work = Callable[[], Input | None]
 """A piece of work beside the turns; what it comes to arrives at the node."""
 
 
 class OwnThread:
     """The thread of a node that goes through such work; from it `bring` is called with what arrives."""
 
-    def __init__(self, bring: Callable[[Arrival], None]) -> None:
+    def __init__(self, bring: Callable[[Input], None]) -> None:
         self._bring = bring
         self._work: SimpleQueue[Work | None] = SimpleQueue()
         self._thread = threading.Thread(target=self._go_through, name="snapshots", daemon=True)
@@ -63,11 +63,11 @@ class OwnThread:
     def _go_through(self) -> None:
         while (work := self._work.get()) is not None:
             try:
-                arrival = work()
+                item = work()
             except BaseException as error:
-                arrival = WorkFailed(error)
-            if arrival is not None:
-                self._bring(arrival)
+                item = WorkFailed(error)
+            if item is not None:
+                self._bring(item)
 
 
 class KeptQueue(Protocol):
@@ -103,7 +103,7 @@ class SnapshotKeeper:
     def sync(self, index: int) -> None:
         """Make durable what the queue has committed, up to `index`; brings StateMachineSynced."""
 
-        def sync() -> Arrival:
+        def sync() -> Input:
             self._queue.sync()
             return StateMachineSynced(index)
 
@@ -112,7 +112,7 @@ class SnapshotKeeper:
     def make(self) -> None:
         """Make a snapshot of what the queue has committed; brings SnapshotTaken, or SnapshotFailed."""
 
-        def make() -> Arrival:
+        def make() -> Input:
             try:
                 made = snapshot_file.make(self._queue.path, self._names.made)
             except DiskFailed as error:  # no room for a copy is no reason to end the node
@@ -131,7 +131,7 @@ class SnapshotKeeper:
         """See whether what was received is this snapshot; brings SnapshotVerified, or SnapshotDamaged."""
         incoming = self._the_incoming(snapshot)
 
-        def check() -> Arrival | None:
+        def check() -> Input | None:
             try:
                 incoming.configuration = snapshot_file.check(incoming.path, snapshot, self._identity)
             except DamagedFile:
@@ -151,7 +151,7 @@ class SnapshotKeeper:
         """Bytes of the snapshot that was made."""
         return snapshot_file.read_chunk(self._names.made, offset, size)
 
-    def write(self, chunk: Chunk) -> None:
+    def write(self, chunk: SnapshotChunk) -> None:
         """Write a piece of a snapshot that is being received. Another snapshot's first piece ends the one before."""
         if self._incoming is None or self._incoming.snapshot != chunk.snapshot or chunk.offset == 0:
             self._forget_incoming()

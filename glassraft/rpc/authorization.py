@@ -12,7 +12,7 @@ from dataclasses import dataclass, field
 from typing import Final, Literal, get_args
 
 from glassraft.rpc.client_credentials import NOT_KNOWN, basic
-from glassraft.util.diagnostics import complain
+from glassraft.util.diagnostics import log_warning
 
 Right = Literal["peer", "client", "worker", "watch", "admin", "faults"]
 RIGHTS: Final[tuple[Right, ...]] = get_args(Right)
@@ -94,7 +94,7 @@ class Guard:
         kind = host, frozenset(self._rights.get(what, ()))  # a node and a worker are told apart
         if kind not in self._named and len(self._named) < MOST_NAMED:
             self._named.add(kind)
-            complain(f'{host} calls {what}, which will be refused once access is "required": {why}')
+            log_warning(f'{host} calls {what}, which will be refused once access is "required": {why}')
         return ""
 
     def _missing(self, what: str, token: bytes | None, by_tls: bool) -> str:

@@ -13,7 +13,7 @@ from typing import Any, Final, NamedTuple
 from glassraft.rpc import sockets
 from glassraft.rpc.tls import CertificateRefused, TlsSocket, for_client
 from glassraft.util import host_port
-from glassraft.util.diagnostics import complain
+from glassraft.util.diagnostics import log_warning
 
 NOT_KNOWN: Final = "the name or the secret is wrong"
 """With which a node refuses a secret, and not what is called for."""
@@ -111,7 +111,7 @@ class Access:
         """Once: nobody else would say it until nodes may be called by TLS alone."""
         if address not in self._complained:
             self._complained.add(address)
-            complain(f'{address} is called without TLS, which ends once access is "required": {error}')
+            log_warning(f'{address} is called without TLS, which ends once access is "required": {error}')
 
 
 class Cluster(NamedTuple):

@@ -13,7 +13,7 @@ from glassraft.rpc.call_context import CALLER
 from glassraft.rpc.connection import WatchedConnection
 from glassraft.rpc.fast_http import OUR_REQUEST
 from glassraft.rpc.http_pages import Page
-from glassraft.util.diagnostics import complain, complain_of
+from glassraft.util.diagnostics import log_exception, log_warning
 
 if TYPE_CHECKING:
     from glassraft.rpc.server import RpcServer
@@ -178,8 +178,8 @@ class Handler(SimpleXMLRPCRequestHandler):
         try:
             page = make() if make else nothing
         except Exception as error:  # as of a method
-            complain(f"GET {path} failed:")
-            complain_of(error)
+            log_warning(f"GET {path} failed:")
+            log_exception(error)
             page = Page(500, "this page failed: a bug; the node's error log has more\n")
         body = page.text.encode()
         self.watched.await_bytes(len(body))

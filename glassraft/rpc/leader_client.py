@@ -41,7 +41,7 @@ LEARN_EVERY_S = 10.0
 """So often a client that calls asks who belongs to the cluster."""
 
 
-class LeaderCalls:
+class LeaderClient:
     """Calls to one cluster. Thread-safe: each thread has connections of its own, all know one leader."""
 
     def __init__(

@@ -10,7 +10,7 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from glassraft.errors import BadArgument
-from glassraft.raft.configuration import addresses_in, configuration_text, parse_configuration
+from glassraft.raft.configuration import encode_configuration, parse_addresses, parse_configuration
 from glassraft.raft.messages import (
     AppendEntries,
     AppendEntriesReply,
@@ -122,7 +122,7 @@ def _install_snapshot_params(message: InstallSnapshot, struct: dict[str, Any]) -
     struct["snapshot"] = snapshot.id
     struct["size"] = snapshot.size
     struct["sha256"] = snapshot.sha256
-    struct["configuration"] = configuration_text(snapshot.configuration, {}, 0)
+    struct["configuration"] = encode_configuration(snapshot.configuration, {}, 0)
     struct["configurationIndex"] = snapshot.configuration_index
     last = snapshot.last
     return (
@@ -329,7 +329,7 @@ def _entry(row: Any) -> Entry:
 def _check_configuration(command: str) -> None:
     try:
         parse_configuration(command)
-        addresses_in(command)
+        parse_addresses(command)
     except (ValueError, RecursionError) as error:
         raise BadArgument(f"entries holds {error}") from None
 

@@ -21,7 +21,7 @@ MOST_ON_WINDOWS = 500
 """Its select() takes 512 sockets; other connections keep to their own threads."""
 
 
-class Reception:
+class SelectorLoop:
     """The thread, and the connections that rest."""
 
     def __init__(self, name: str) -> None:

@@ -32,9 +32,9 @@ from glassraft.rpc.handler import Handler
 from glassraft.rpc.http_pages import Pages
 from glassraft.rpc.listeners import further_doors, unhurried
 from glassraft.rpc.methods import ServedMethod, as_fault, find
-from glassraft.rpc.selector_loop import Reception
+from glassraft.rpc.selector_loop import SelectorLoop
 from glassraft.rpc.tls import TlsSocket, begins_tls
-from glassraft.util.diagnostics import complain, complain_of
+from glassraft.util.diagnostics import log_exception, log_warning
 
 __all__ = ["RpcServer", "ServerLimits"]
 
@@ -96,7 +96,7 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
             super().__init__(place, handler, logRequests=False)
         self.port: int = self.server_address[1]
         self._doors = further_doors(self, others)
-        self.reception = Reception(name)
+        self.reception = SelectorLoop(name)
         for function in (self.system_listMethods, self.system_methodHelp, self.system_methodSignature):
             self.register_function(function, function.__name__.replace("_", "."))
         self._acceptor = threading.Thread(
@@ -264,7 +264,7 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         """The library prints a traceback; a client that went, or was cut off, is not worth one."""
         error = sys.exception()
         if error is not None and not isinstance(error, OSError):
-            complain_of(error)
+            log_exception(error)
 
     def service_actions(self) -> None:
         """The library calls this in each round: cut what has passed its deadline."""
@@ -325,6 +325,6 @@ def _reply(value: Any) -> bytes:
 
 def _refusal(method: str, error: Exception) -> bytes:
     if not isinstance(error, Fault | BadArgument):
-        complain(f"{method} failed:")
-        complain_of(error)
+        log_warning(f"{method} failed:")
+        log_exception(error)
     return encode_fault(as_fault(method, error))

@@ -6,7 +6,14 @@ from typing import Any, Literal
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical import as_json
 from glassraft.raft.configuration import Address
-from glassraft.replica.inputs import Applied, ChangeArrived, HandedOver, Ticket, TransferArrived, Unserved
+from glassraft.replica.inputs import (
+    Applied,
+    ChangeArrived,
+    Completion,
+    NotServed,
+    TransferArrived,
+    TransferCompleted,
+)
 from glassraft.replica.link_faults import DIRECTIONS
 from glassraft.replica.replica import PENDING_S
 from glassraft.rpc.faults import Fault
@@ -66,9 +73,9 @@ class Administration:
     def _change(
         self, id: int, change: Literal["add", "remove"], address: Address | None, wait_s: float
     ) -> dict[str, Any]:
-        ticket = Ticket()
-        self._backend.bring(ChangeArrived(change, id, ticket, address))
-        result = ticket.wait(wait_s)
+        completion = Completion()
+        self._backend.enqueue(ChangeArrived(change, id, completion, address))
+        result = completion.wait(wait_s)
         if isinstance(result, Applied):
             configuration = self._backend.replica.server.configuration
             return {
@@ -76,9 +83,9 @@ class Administration:
                 "members": [*configuration.voters],
                 "learners": [*configuration.learners],
             }
-        if isinstance(result, Unserved) and result.why == "address_taken":
+        if isinstance(result, NotServed) and result.why == "address_taken":
             raise BadArgument(f"n{id} cannot be added there: {result.detail}")
-        why = result.why if isinstance(result, Unserved) else "not_caught_up" if change == "add" else ""
+        why = result.why if isinstance(result, NotServed) else "not_caught_up" if change == "add" else ""
         if why in _CHANGE_REFUSALS:
             name, text = _CHANGE_REFUSALS[why]
             raise Fault.named(name, text.format(id=id))
@@ -86,12 +93,12 @@ class Administration:
 
     def transfer_leadership(self, target: int = 0) -> dict[str, Any]:
         """The leader hands its lead over to the node `target`, or with 0 to the one that is furthest."""
-        ticket = Ticket()
-        self._backend.bring(TransferArrived(ticket, target or None))
-        result = ticket.wait(2 * PENDING_S)
-        if isinstance(result, HandedOver):
+        completion = Completion()
+        self._backend.enqueue(TransferArrived(completion, target or None))
+        result = completion.wait(2 * PENDING_S)
+        if isinstance(result, TransferCompleted):
             return {"leader_id": result.leader_id, "term": result.term}
-        why = result.why if isinstance(result, Unserved) else "transfer_failed"
+        why = result.why if isinstance(result, NotServed) else "transfer_failed"
         if why == "not_voter":
             raise BadArgument(f"target is {target}, which is no voter of this cluster")
         if why not in _TRANSFER_REFUSALS:

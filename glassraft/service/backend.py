@@ -13,10 +13,10 @@ from glassraft.events.writer import EventWriter
 from glassraft.jobqueue.canonical import parse
 from glassraft.raft.configuration import Address
 from glassraft.replica.driver import LOOK_TIMEOUT_S, Driver
-from glassraft.replica.inputs import Arrival, Result, Unserved
+from glassraft.replica.inputs import Input, NotServed, Result
 from glassraft.replica.job_waiters import FinishedJobs
 from glassraft.replica.link_faults import Links
-from glassraft.replica.long_polls import WaitingTakes
+from glassraft.replica.long_polls import LongPolls
 from glassraft.replica.replica import NEVER, PENDING_S, Replica
 from glassraft.rpc.faults import Fault
 from glassraft.service.worker_registry import WorkersSeen
@@ -43,7 +43,7 @@ class QueueBackend(Protocol):
     workers: WorkersSeen
     queue: QueueStore
 
-    def bring(self, arrival: Arrival) -> None:
+    def enqueue(self, item: Input) -> None:
         """Hand over what arrived; its ticket tells what comes of it."""
 
     def unserved(self, result: Result | None) -> Fault:
@@ -74,7 +74,7 @@ class QueueBackend(Protocol):
         """Where the log ends, applied or not. For who answers from within a turn."""
 
     @property
-    def takes(self) -> WaitingTakes:
+    def takes(self) -> LongPolls:
         """The workers that wait now. For who answers from within a turn."""
 
 
@@ -92,7 +92,7 @@ class Backend:
         """Whose driver to bring calls to."""
         self.replica = replica
         self.driver = driver
-        self.bring = driver.bring
+        self.enqueue = driver.enqueue
         self.queue = queue
         self.writer = writer
 
@@ -104,12 +104,12 @@ class Backend:
 
     def unserved(self, result: Result | None) -> Fault:
         """Why something was not served here, and who may serve it."""
-        why = result.why if isinstance(result, Unserved) else "no_quorum"
+        why = result.why if isinstance(result, NotServed) else "no_quorum"
         if why == "no_quorum":
             return self.no_quorum("outcome_unknown", "the command may still be committed")
         if why == "full":
             return Fault.named("full", "too many commands wait for a majority of the nodes; try again later")
-        if isinstance(result, Unserved) and why == "no_room":
+        if isinstance(result, NotServed) and why == "no_room":
             return Fault.named("full", result.detail)
         if why == "too_new":
             return Fault.named("not_yet", "not every node runs a program that can do this: update the others")
@@ -188,7 +188,7 @@ class Backend:
         return self.replica.server.log.last_index
 
     @property
-    def takes(self) -> WaitingTakes:
+    def takes(self) -> LongPolls:
         """Those that wait at this node."""
         return self.replica.takes
 
@@ -197,7 +197,7 @@ def leading_term(backend: QueueBackend) -> int:
     """The term in which this is who decides. Raises the Fault that says who may be instead."""
     term = backend.leads_in()
     if term is None:
-        raise backend.unserved(Unserved("not_leader"))
+        raise backend.unserved(NotServed("not_leader"))
     return term
 
 

@@ -10,7 +10,7 @@ import threading
 from typing import Any, Final
 
 from glassraft.errors import BadArgument
-from glassraft.replica.inputs import Ticket
+from glassraft.replica.inputs import Completion
 from glassraft.rpc.faults import Fault
 from glassraft.service.backend import Backend
 from glassraft.service.queue_reads import confirm
@@ -86,7 +86,7 @@ class Backups:
 
     def make_backup(self) -> dict[str, Any]:
         """Begin to make a backup of all that was committed before this call; ReadBackup brings it."""
-        confirm(self._backend, Ticket())
+        confirm(self._backend, Completion())
         with self._lock:
             if self._latest is not None and not self._latest.is_over:
                 raise Fault.named("busy", f"n{self._backend.id} hands out another backup just now")

@@ -10,14 +10,14 @@ from typing import Any
 from glassraft.explanation import Answer
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.dispatch.wait_reasons import Seen, Takers
-from glassraft.replica.inputs import Confirmed, Result, Ticket
+from glassraft.replica.inputs import Completion, Confirmed, Result
 from glassraft.rpc.codec import carriable
 from glassraft.rpc.faults import Fault
 from glassraft.service.backend import QueueBackend, leading_term
 from glassraft.service.queue_reads import confirm
 
 
-class _WhyTicket(Ticket):
+class _WhyTicket(Completion):
     """Of a read that the turn answers itself."""
 
     __slots__ = ("_backend", "_job", "_term", "came")
@@ -29,14 +29,14 @@ class _WhyTicket(Ticket):
         self._job = job
         self.came: Answer | Exception | None = None
 
-    def settle(self, result: Result) -> None:
+    def resolve(self, result: Result) -> None:
         """Called by the turn, which nothing that is raised here may end: the caller is told."""
         if isinstance(result, Confirmed):
             try:
                 self.came = self._look()
             except Exception as error:
                 self.came = error.with_traceback(None)  # it would hold this ticket, which holds it
-        super().settle(result)
+        super().resolve(result)
 
     def _look(self) -> Answer:
         backend, machine = self._backend, self._backend.queue.machine
@@ -61,11 +61,11 @@ class WhyCalls:
     def why(self, job: str) -> dict[str, Any]:
         """Why a job waits: what must hold, in the order in which it is asked; or that it does not wait."""
         number = ids.from_text(job)
-        ticket = _WhyTicket(self._backend, leading_term(self._backend), number)
-        confirm(self._backend, ticket)
-        if not isinstance(ticket.came, Answer):
-            raise ticket.came or RuntimeError("a confirmed read has no answer")
-        return _as_wire(ticket.came)
+        completion = _WhyTicket(self._backend, leading_term(self._backend), number)
+        confirm(self._backend, completion)
+        if not isinstance(completion.came, Answer):
+            raise completion.came or RuntimeError("a confirmed read has no answer")
+        return _as_wire(completion.came)
 
 
 def _as_wire(answer: Answer) -> dict[str, Any]:

@@ -19,7 +19,7 @@ TOTALS = {
 
 def node_metrics(replica: Replica, cluster_id: str) -> Iterator[Metric]:
     """What Raft is doing here. Quick, since no turn runs meanwhile."""
-    server, tallies = replica.server, replica.recorder.tallies
+    server, counters = replica.server, replica.recorder.counters
     machine, space = replica.queue.machine, replica.room.space
     silence_s = max(0.0, replica.clock.monotonic() - replica.leader_heard_at)
     ahead_s = (replica.clock.wall_ms() - replica.now_ms()) / 1_000
@@ -52,17 +52,17 @@ def node_metrics(replica: Replica, cluster_id: str) -> Iterator[Metric]:
     yield metric("glassraft_machine_version", "The version of the machine.", machine.version)
     trouble = "1 for what people should see to; the leader alone knows."
     yield by_label("glassraft_trouble", trouble, "about", troubles)
-    yield metric("glassraft_turns_total", "Turns: batches of arrivals that were handled.", tallies.turns)
+    yield metric("glassraft_turns_total", "Turns: batches of arrivals that were handled.", counters.turns)
     for what, help, counted in (
-        ("sent", "Messages sent to peers.", tallies.sent),
-        ("received", "Messages received from peers.", tallies.received),
-        ("lost", "Messages that the network gave up on.", tallies.lost),
+        ("sent", "Messages sent to peers.", counters.sent),
+        ("received", "Messages received from peers.", counters.received),
+        ("lost", "Messages that the network gave up on.", counters.lost),
     ):
         yield by_label(f"glassraft_messages_{what}_total", help, "kind", from_zero(counted, KINDS))
-    ended = from_zero(tallies.ended, sorted(FINISHED))
+    ended = from_zero(counters.ended, sorted(FINISHED))
     yield by_label("glassraft_jobs_ended_total", "Jobs that came to an end, as applied here.", "state", ended)
     saves = "Time to make a turn's entries and vote durable."
-    yield histogram("glassraft_save_duration_seconds", saves, tallies.saves)
+    yield histogram("glassraft_save_duration_seconds", saves, counters.saves)
 
 
 def from_zero(counted: Mapping[str, int], kinds: Iterable[str]) -> dict[str, float]:

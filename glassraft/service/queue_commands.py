@@ -17,16 +17,16 @@ from glassraft.jobqueue.canonical import as_json
 from glassraft.jobqueue.commands import cluster_settings, commands, schedule_options
 from glassraft.jobqueue.commands.queue_options import in_drawn_order
 from glassraft.jobqueue.fields import WIDEST, Limits, TooLarge
-from glassraft.jobqueue.machine.versions import THIRD
-from glassraft.replica.inputs import CommandArrived, NothingReady, TakeArrived, Unserved
+from glassraft.jobqueue.machine.versions import V3
+from glassraft.replica.inputs import CommandArrived, NothingReady, NotServed, TakeArrived
 from glassraft.replica.replica import PENDING_S
 from glassraft.replica.schedules import time_zone
 from glassraft.rpc.call_context import CALLER
 from glassraft.service.backend import LONGEST_WAIT_S, QueueBackend, from_json
 from glassraft.service.responses import (
-    CommandTicket,
+    CommandFuture,
     MakeAnswer,
-    TakeTicket,
+    TakeCompletion,
     as_told,
     came_of,
     each_submitted,
@@ -47,10 +47,10 @@ class QueueCommands:
     ) -> Future[dict[str, Any]]:
         """Bring a command, whose caller is answered with what `make` makes of it when it is applied."""
         session = commands.check_session(session, number, low)
-        ticket = CommandTicket(self._backend, make)
-        CALLER.get().send_when_done(ticket)
-        self._backend.bring(CommandArrived(op, arguments, ticket, session, number, low))
-        return ticket
+        completion = CommandFuture(self._backend, make)
+        CALLER.get().send_when_done(completion)
+        self._backend.enqueue(CommandArrived(op, arguments, completion, session, number, low))
+        return completion
 
     def _checked(self, check: Callable[..., str], *params: Any, **options: Any) -> str:
         """A command's arguments, as a check has them that must know how large payloads may be.
@@ -61,7 +61,7 @@ class QueueCommands:
         if not self._backend.leads_soon():
             with suppress(TooLarge):
                 check(*params, **options, limits=WIDEST)
-            raise self._backend.unserved(Unserved("not_leader"))
+            raise self._backend.unserved(NotServed("not_leader"))
         most = self._backend.queue.machine.cluster.payload_bytes
         return check(*params, **options, limits=Limits(max_payload_bytes=most))
 
@@ -105,12 +105,12 @@ class QueueCommands:
         arguments = commands.check_take(worker, names, count, lease_ms)
         session = commands.check_session(session, number, low)
         self._heard(worker, about, names)
-        ticket = TakeTicket(self._backend.queue)
+        completion = TakeCompletion(self._backend.queue)
         caller, workers = CALLER.get(), self._backend.workers
         wait_s = min(max(wait_ms, 0) / 1000, LONGEST_WAIT_S)
-        self._backend.bring(
+        self._backend.enqueue(
             TakeArrived(
-                CommandArrived("Take", arguments, ticket, session, number, low),
+                CommandArrived("Take", arguments, completion, session, number, low),
                 tuple(dict.fromkeys(names)),
                 count,
                 time.monotonic() + wait_s,
@@ -118,11 +118,11 @@ class QueueCommands:
                 partial(workers.knows, worker),
             )
         )
-        result = ticket.wait(wait_s + 2 * PENDING_S)
+        result = completion.wait(wait_s + 2 * PENDING_S)
         if isinstance(result, NothingReady):
             return {"jobs": "[]", "quiet": True} if workers.is_quiet(worker) else {"jobs": "[]"}
         came_of(self._backend, result)
-        return {"jobs": as_json(ticket.jobs)}
+        return {"jobs": as_json(completion.jobs)}
 
     def extend(self, worker: str, lease_ms: int, items: str, about: str = "{}") -> Future[dict[str, Any]]:
         """Keep leases alive: a JSON list of [id, token, fraction?, note?]. An answer for each. `about`: as Take's."""
@@ -262,5 +262,5 @@ class QueueCommands:
 
     def _need_third(self) -> None:
         """Refuses what nodes of ef30842 do not know, while there may be some."""
-        if self._backend.queue.machine.version < THIRD:
-            raise self._backend.unserved(Unserved("too_new"))
+        if self._backend.queue.machine.version < V3:
+            raise self._backend.unserved(NotServed("too_new"))

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from typing import Any
 
 from glassraft.jobqueue.canonical import as_json
-from glassraft.jobqueue.machine.versions import THIRD
+from glassraft.jobqueue.machine.versions import V3
 from glassraft.rpc.faults import Fault
 from glassraft.service.backend import QueueBackend, from_json, leading_term
 from glassraft.service.explain_methods import WhyCalls
@@ -97,7 +97,7 @@ class WorkerCalls:
         workers = self._backend.workers
         told = check_tasks(from_json(tasks, "tasks"))
         is_noted = workers.tells_tasks(leading_term(self._backend), worker, told)
-        if not is_noted or self._backend.queue.machine.version < THIRD:
+        if not is_noted or self._backend.queue.machine.version < V3:
             return {"others": False, "at_once": False}
         known = workers.known_in(queue)
         return {"others": known is None or task in known, "at_once": True}

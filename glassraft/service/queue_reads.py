@@ -16,7 +16,7 @@ from glassraft.jobqueue.fields import flag
 from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.jobqueue.states import FINISHED
 from glassraft.replica.cluster_health import no_zone
-from glassraft.replica.inputs import ReadArrived, Ticket, Unserved
+from glassraft.replica.inputs import Completion, NotServed, ReadArrived
 from glassraft.replica.replica import PENDING_S
 from glassraft.replica.schedules import is_known
 from glassraft.rpc.call_context import CALLER
@@ -41,13 +41,13 @@ def _whole(reader: QueueReader, listed: Sequence[dict[str, Any]]) -> tuple[str, 
     return f"[{','.join(whole)}]", ""
 
 
-def confirm(backend: QueueBackend, ticket: Ticket) -> None:
+def confirm(backend: QueueBackend, completion: Completion) -> None:
     """Returns when what is applied here holds all that was committed when the call came. Raises Fault."""
-    backend.bring(ReadArrived(ticket))
-    result = ticket.wait(2 * PENDING_S)
-    if result is None or result == Unserved("no_quorum"):
+    backend.enqueue(ReadArrived(completion))
+    result = completion.wait(2 * PENDING_S)
+    if result is None or result == NotServed("no_quorum"):
         raise backend.no_quorum("no_quorum", "nothing was read")
-    if isinstance(result, Unserved):
+    if isinstance(result, NotServed):
         raise backend.unserved(result)
 
 
@@ -188,7 +188,7 @@ class QueueReads:
     def _read(self, stale: bool) -> None:
         """Returns when what is applied here holds all that was committed when the call came; at once if `stale`."""
         if not stale:
-            confirm(self._backend, Ticket())
+            confirm(self._backend, Completion())
 
     def _age(self, stale: bool) -> dict[str, int]:
         """How old a stale read may be, at least."""

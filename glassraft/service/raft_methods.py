@@ -8,7 +8,7 @@ from concurrent.futures import Future
 from typing import Any
 
 from glassraft.raft.messages import Message
-from glassraft.replica.inputs import MessageArrived, MessageLost, Origin
+from glassraft.replica.inputs import MessageArrived, MessageLost, MessageMetadata
 from glassraft.replica.peers import origin_of
 from glassraft.rpc.call_context import CALLER
 from glassraft.rpc.faults import Fault
@@ -80,23 +80,23 @@ class PeerCalls:
             raise Fault.named("bad_argument", f"n{message.sender} is no peer of n{self._backend.id}")
         answer: Future[dict[str, Any]] = Future()
 
-        def respond(reply: Message, origin: Origin) -> None:
+        def respond(reply: Message, origin: MessageMetadata) -> None:
             assert isinstance(reply, Reply)
             there = links.there
             if reply.receiver in there and there[reply.receiver].is_cut:
-                self._backend.bring(MessageLost(reply, origin.id, "cut off"))
+                self._backend.enqueue(MessageLost(reply, origin.id, "cut off"))
                 answer.set_exception(self._cut_off(reply.receiver))
             else:
                 answer.set_result(to_reply(reply, self._context(origin)))
 
         CALLER.get().send_when_done(answer)
-        self._backend.bring(MessageArrived(message, origin_of(context), respond))
+        self._backend.enqueue(MessageArrived(message, origin_of(context), respond))
         return answer
 
     def _cut_off(self, peer: int) -> Fault:
         return Fault.named("cut_off", f"n{self._backend.id} is cut off from n{peer}")
 
-    def _context(self, origin: Origin) -> Context:
+    def _context(self, origin: MessageMetadata) -> Context:
         own = self._backend.id, self._backend.cluster_id
         context = Context(origin.id, origin.clock, origin.wall_ms, *own, origin.applied, origin.digest)
         said = origin.standing

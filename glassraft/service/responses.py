@@ -10,7 +10,7 @@ from typing import Any
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical import as_json
-from glassraft.replica.inputs import Applied, Result, Ticket
+from glassraft.replica.inputs import Applied, Completion, Result
 from glassraft.rpc.faults import Fault
 from glassraft.service.backend import QueueBackend
 from glassraft.storage.queue_store import QueueStore
@@ -19,7 +19,7 @@ MakeAnswer = Callable[[int, dict[str, Any]], dict[str, Any]]
 """From the command's index and the machine's answer to what the caller gets; may raise a Fault."""
 
 
-class CommandTicket(Future[dict[str, Any]]):
+class CommandFuture(Future[dict[str, Any]]):
     """What a command's method returns: its answer, or the fault, once the turn has told what became of it."""
 
     def __init__(self, backend: QueueBackend, make: MakeAnswer) -> None:
@@ -29,7 +29,7 @@ class CommandTicket(Future[dict[str, Any]]):
         self._backend = backend
         self._make = make
 
-    def settle(self, result: Result) -> None:
+    def resolve(self, result: Result) -> None:
         """Called by the turn, which nothing that is raised here may end: the caller is told."""
         try:
             index, told = came_of(self._backend, result)
@@ -45,7 +45,7 @@ class CommandTicket(Future[dict[str, Any]]):
             self.set_result(answer)
 
 
-class TakeTicket(Ticket):
+class TakeCompletion(Completion):
     """Of a Take, whose own thread waits and answers: what it sends may be large, and the client slow to read it.
 
     The turn reads the jobs that were taken, before anybody else can see them.
@@ -58,13 +58,13 @@ class TakeTicket(Ticket):
         self._queue = queue
         self.jobs: list[dict[str, Any]] = []
 
-    def settle(self, result: Result) -> None:
+    def resolve(self, result: Result) -> None:
         """Called by the turn."""
         if isinstance(result, Applied) and result.outcome.answer:
             tokens = dict(result.outcome.answer["jobs"])
             details = self._queue.own_reader().details([ids.from_text(job) for job in tokens])
             self.jobs = [job for job in details if job["token"] == tokens[job["id"]]]
-        super().settle(result)
+        super().resolve(result)
 
 
 def came_of(backend: QueueBackend, result: Result | None) -> tuple[int, dict[str, Any]]:

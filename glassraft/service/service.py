@@ -31,7 +31,7 @@ from glassraft.service.backups import Backups
 from glassraft.service.http_pages import NodePages
 from glassraft.service.queue_methods import queue_methods
 from glassraft.service.raft_methods import PeerCalls
-from glassraft.service.responses import CommandTicket
+from glassraft.service.responses import CommandFuture
 from glassraft.storage.queue_store import QueueStore
 from glassraft.util.build_id import build
 
@@ -147,7 +147,7 @@ class Service:
             except Exception as error:
                 self._record(name, began, error)
                 raise
-            if isinstance(value, CommandTicket):
+            if isinstance(value, CommandFuture):
                 value.add_done_callback(partial(self._record, name, began))
             else:
                 self._record(name, began)
@@ -160,6 +160,6 @@ class Service:
         ms = round((time.perf_counter() - began) * 1000, 3)
         error = came.exception() if isinstance(came, Future) else came
         outcome = as_fault(name, error).name if isinstance(error, Exception) else "ok"
-        noted: dict[str, Any] = came.noted if isinstance(came, CommandTicket) else {}
+        noted: dict[str, Any] = came.noted if isinstance(came, CommandFuture) else {}
         term = self._backend.replica.server.current_term
         self._backend.writer.write("answer", term, method=name, ms=ms, outcome=outcome, **noted)

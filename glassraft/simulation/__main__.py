@@ -96,7 +96,7 @@ def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
 def tell_one(case: Case, record: Path | None) -> int:
     """Play one seed, telling everything or writing it down; 1 if it fails."""
     seed = case.seed
-    console.tell(f"seed {seed}: {case.settings}")
+    console.print_line(f"seed {seed}: {case.settings}")
     if record is not None and not _is_empty(record):
         return 2
     listener = None if record is not None else lambda at, text: print(f"{at:9.4f}  {text}")

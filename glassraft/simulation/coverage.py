@@ -8,7 +8,7 @@ from collections import Counter
 from collections.abc import Mapping
 from typing import Final
 
-from glassraft.simulation.world.tunable_table import BOUNDS
+from glassraft.simulation.world.tunable_table import TUNABLES
 
 SITUATIONS: Final[Mapping[str, str]] = {
     "clusters_of_1": "clusters of one node at first",
@@ -162,7 +162,7 @@ SITUATIONS: Final[Mapping[str, str]] = {
     "turns": "partitions whose turn was compared with that of another one that had work, too",
     "schedules_cancelled_the_last": "firings that cancelled the last job, or told it to stop",
     "runs_with_small_bounds": "runs in which bounds of production code were small; how often each was reached:",
-    **{path: f"{bound.text} ({bound.name})" for path, bound in BOUNDS.items()},
+    **{path: f"{bound.text} ({bound.name})" for path, bound in TUNABLES.items()},
 }
 """Each situation's name, and what it is."""
 

@@ -14,13 +14,13 @@ from typing import Final
 
 from glassraft._compat import current_path
 from glassraft.jobqueue.machine.versions import VERSION
-from glassraft.raft.configuration import configuration_text
+from glassraft.raft.configuration import encode_configuration
 from glassraft.simulation import settings as all_settings
 from glassraft.simulation.actors.client_call import Answer, Call
 from glassraft.simulation.actors.clients import read_arrival
 from glassraft.simulation.checks.job_model import JobModel, with_ends_of_leases
 from glassraft.simulation.checks.linearizability import Operation, check
-from glassraft.simulation.checks.raft_invariants import Broken
+from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.coverage import Coverage
 from glassraft.simulation.faults import plan as schedules
 from glassraft.simulation.faults.kinds import Drift, Jump
@@ -28,7 +28,7 @@ from glassraft.simulation.faults.plan import Schedule
 from glassraft.simulation.settings import TASKS, MakeNode, Settings
 from glassraft.simulation.world import sqlite_disks, tunables
 from glassraft.simulation.world.clock import FASTEST, SLOWEST, NodeClock
-from glassraft.simulation.world.components import REAL, Parts
+from glassraft.simulation.world.components import REAL, Components
 from glassraft.simulation.world.node import Node
 from glassraft.simulation.world.queue_disk import QueueDisk
 from glassraft.simulation.world.snapshots import MemorySnapshots
@@ -161,7 +161,7 @@ def simulate(
     settings: Settings | None = None,
     *,
     schedule: Schedule | None = None,
-    parts: Parts = REAL,
+    parts: Components = REAL,
     record: Path | None = None,
     listener: Listener | None = None,
 ) -> Result:
@@ -211,8 +211,8 @@ def node_in_memory(
         node.effect(name)
 
     disk = world.parts.make_disk(effect)
-    first = configuration_text(world.first_configuration(id), world.addresses, 0)
-    queue = QueueDisk(effect, world.parts.book, disk, first)
+    first = encode_configuration(world.first_configuration(id), world.addresses, 0)
+    queue = QueueDisk(effect, world.parts.store, disk, first)
     node = Node(world, id, clock, random, disk, queue, lambda node: make_snapshots(node, queue))
     return node
 
@@ -250,7 +250,7 @@ def _play(world: World, schedule: Schedule) -> Failure | None:
             call.abandon()
         world.situations.at_the_end()
         _check_history(world, schedule)
-    except Broken as broken:
+    except PropertyViolation as broken:
         return Failure(broken.property, broken.text, world.time.now, from_outside=True)
     except Exception as error:
         return Failure(
@@ -262,7 +262,7 @@ def _play(world: World, schedule: Schedule) -> Failure | None:
 def _serves_again(world: World) -> None:
     """Once the faults are over, a leader is there soon that has committed an entry of its own term (§5.2)."""
     if not world.run(LEADER_WITHIN_S, lambda: _has_leader(world)):
-        raise Broken("A leader in time", f"none {LEADER_WITHIN_S:g} s after the last fault")
+        raise PropertyViolation("A leader in time", f"none {LEADER_WITHIN_S:g} s after the last fault")
     world.run(CALM_S)
 
 
@@ -280,21 +280,23 @@ def _finish(world: World) -> None:
     for client in world.clients:
         client.stopped = True
     if not world.run(FIRED_WITHIN_S, lambda: _all_fired(world)):
-        raise Broken(
+        raise PropertyViolation(
             "A schedule fires in time",
             f"{world.queue_checks.schedules} are due {FIRED_WITHIN_S:g} s after the faults",
         )
     for party in world.parties:
         party.stopped = True
     if not world.run(FINISHED_WITHIN_S, lambda: _all_finished(world)):
-        raise Broken(
+        raise PropertyViolation(
             "Every job is finished",
             f"{world.queue_checks.unfinished} unfinished {FINISHED_WITHIN_S:g} s after the faults",
         )
     world.finished = True
     _catch_up(world)
     if not _is_read(world):
-        raise Broken("Reads are answered", f"none within {READ_WITHIN_S:g} s after everything healed")
+        raise PropertyViolation(
+            "Reads are answered", f"none within {READ_WITHIN_S:g} s after everything healed"
+        )
     _catch_up(world)  # a Tick may have come meanwhile, and removed a finished job
     for id in world.cluster:
         node = world.nodes[id]
@@ -307,7 +309,9 @@ def _catch_up(world: World) -> None:
     within_s = AGREED_WITHIN_S + AN_ENTRY_S * _most_behind(world)
     if not world.run(within_s, lambda: _all_agree(world)):
         ends = {f"n{id}": world.nodes[id].machine.applied_index for id in world.cluster}
-        raise Broken("All nodes catch up", f"they have applied {ends} {within_s:g} s after everything healed")
+        raise PropertyViolation(
+            "All nodes catch up", f"they have applied {ends} {within_s:g} s after everything healed"
+        )
 
 
 def _all_fired(world: World) -> bool:
@@ -360,7 +364,7 @@ def _check_history(world: World, schedule: Schedule) -> None:
     history = [_shorter(operation, leap_s) for operation in world.history.whole()]
     violation = check(with_ends_of_leases(history, FASTEST), JobModel())
     if violation is not None:
-        raise Broken("Linearizable", str(violation))
+        raise PropertyViolation("Linearizable", str(violation))
 
 
 def _shorter(operation: Operation, leap_s: float) -> Operation:

@@ -15,7 +15,7 @@ from glassraft.simulation.faults.kinds import Fault
 from glassraft.simulation.faults.plan import Schedule, Storm
 from glassraft.simulation.run import Failure, Result, simulate
 from glassraft.simulation.settings import Settings
-from glassraft.simulation.world.components import REAL, Parts
+from glassraft.simulation.world.components import REAL, Components
 from glassraft.simulation.world.world import Listener
 
 MOST_RUNS: Final = 400
@@ -29,7 +29,7 @@ class Case:
     seed: int
     settings: Settings
     schedule: Schedule
-    parts: Parts = field(default=REAL, repr=False)
+    parts: Components = field(default=REAL, repr=False)
 
     def play(self, listener: Listener | None = None) -> Failure | None:
         """What goes wrong in it."""

@@ -23,8 +23,8 @@ from glassraft.raft.messages import (
     TimeoutNow,
     TimeoutNowReply,
 )
-from glassraft.raft.ready import Note
-from glassraft.replica.inputs import Applied, Confirmed, HandedOver, NothingReady, Result
+from glassraft.raft.ready import TraceEvent
+from glassraft.replica.inputs import Applied, Confirmed, NothingReady, Result, TransferCompleted
 from glassraft.simulation.actors.membership_admin import IN_DOUBT
 
 WRITTEN_OUT: Final = 5
@@ -165,13 +165,13 @@ def message_text(message: Message) -> str:
 # Notes
 
 
-def note_text(note: Note) -> str | None:
+def note_text(note: TraceEvent) -> str | None:
     """What a student wants to read of a note; None for what the messages tell anyway."""
     say = NOTES.get(note.event)
     return say(note) if say is not None else None
 
 
-def _role(note: Note) -> str:
+def _role(note: TraceEvent) -> str:
     if note.fields["role"] == "candidate":
         return f"stands in term {note.term}"
     if note.fields["role"] == "leader":
@@ -179,16 +179,16 @@ def _role(note: Note) -> str:
     return f"steps down from {note.fields['was']} in term {note.term}"
 
 
-def _truncate(note: Note) -> str:
+def _truncate(note: TraceEvent) -> str:
     first, last = note.fields["first"], note.fields["last"]
     return f"removes {first}" if first == last else f"removes {first} to {last}"
 
 
-def _transfer(note: Note) -> str | None:
+def _transfer(note: TraceEvent) -> str | None:
     return f"hands over to n{note.fields['target']}" if note.fields["state"] == "begun" else None
 
 
-NOTES: Final[dict[str, Callable[[Note], str | None]]] = {
+NOTES: Final[dict[str, Callable[[TraceEvent], str | None]]] = {
     "role": _role,
     "commit": lambda note: f"commits {note.fields['index']}",
     "truncate": _truncate,
@@ -205,7 +205,7 @@ def answer_text(asked: str, result: Result) -> str:
     """What who asked is told. In doubt is what may have happened, or happen still."""
     if isinstance(result, Confirmed):
         return f"answers {asked}, has applied {result.index}"
-    if isinstance(result, HandedOver):
+    if isinstance(result, TransferCompleted):
         return f"answers {asked}, n{result.leader_id} leads term {result.term}"
     if isinstance(result, NothingReady):
         return f"answers {asked}, no job is ready"

@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from glassraft.errors import StorageError
-from glassraft.raft.configuration import Address, Configuration, addresses_in, configuration_text
+from glassraft.raft.configuration import Address, Configuration, encode_configuration, parse_addresses
 from glassraft.util import host_port
 
 APPLICATION_ID = 0x676C7266  # "glrf", in the header of each file
@@ -61,7 +61,7 @@ class Identity:
     def configuration_text(self) -> str:
         """The configuration that the cluster was made with, as its log's entries spell later ones."""
         addresses = {id: host_port.from_text(address) for id, address in self.members.items()}
-        return configuration_text(Configuration(tuple(sorted(addresses))), addresses, 0)
+        return encode_configuration(Configuration(tuple(sorted(addresses))), addresses, 0)
 
     def has_members(self, members: Mapping[int, str]) -> bool:
         """Whether these are its own, however their addresses are written."""
@@ -150,7 +150,7 @@ def read_newest_members(raft_file: Path) -> tuple[int, dict[int, Address]]:
         check_header(connection, raft_file)
         query = "SELECT idx, configuration FROM membership ORDER BY idx DESC LIMIT 1"
         index, text = the_row(connection, raft_file, query)
-    return index, addresses_in(text)
+    return index, parse_addresses(text)
 
 
 def read_last_position(raft_file: Path) -> tuple[int, int]:

@@ -12,7 +12,7 @@ from pathlib import Path
 from threading import Condition, RLock
 
 from glassraft.jobqueue.machine import schema
-from glassraft.jobqueue.machine.machine import Machine, Outcome
+from glassraft.jobqueue.machine.machine import Outcome, StateMachine
 from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.raft.log import Log
 from glassraft.raft.messages import Entry, LogPosition
@@ -144,7 +144,7 @@ class QueueStore:
                         f"{path} belongs to n{node_id} of the cluster {cluster_id}, and the raft file beside it to "
                         f"n{identity.node_id} of {identity.cluster_id}: put back the file that belongs there"
                     )
-                self.machine = Machine(self.connection)
+                self.machine = StateMachine(self.connection)
         except BaseException:
             self.connection.close()
             raise

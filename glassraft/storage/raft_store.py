@@ -9,11 +9,11 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from glassraft.raft.configuration import Address, Configuration, addresses_in, parse_configuration
+from glassraft.raft.configuration import Address, Configuration, parse_addresses, parse_configuration
 from glassraft.raft.inputs import Persisted
 from glassraft.raft.log import TAIL_BYTES, TAIL_ENTRIES, Log
 from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition
-from glassraft.raft.ready import HardState, Installation
+from glassraft.raft.ready import HardState, SnapshotInstallation
 from glassraft.storage import recovery
 from glassraft.storage.identity import (
     WHAT_TO_DO_WITH_DAMAGE,
@@ -178,7 +178,7 @@ class RaftStore:
         """Where each server is that the log ever named, by the newest configuration that did."""
         addresses: dict[int, Address] = {}
         for _, text in self._membership():
-            addresses.update(addresses_in(text))
+            addresses.update(parse_addresses(text))
         return addresses
 
     def _membership(self) -> list[tuple[int, str]]:
@@ -240,7 +240,7 @@ class RaftStore:
         hard_state: HardState | None,
         truncate_from: int | None,
         entries: Sequence[Entry],
-        installation: Installation,
+        installation: SnapshotInstallation,
         queue_file: str,
         configuration: str,
     ) -> None:

@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from glassraft.jobqueue.machine.restoring import Beginning, go_on
-from glassraft.raft.configuration import addresses_in
+from glassraft.raft.configuration import parse_addresses
 from glassraft.raft.messages import LogPosition
 from glassraft.storage import snapshot_file
 from glassraft.storage.identity import Identity, WrongFile, connect, translated_errors
@@ -95,7 +95,7 @@ def go_on_alone(
         "INSERT INTO left_behind VALUES (?, ?, ?)",
         [
             (old, id, host_port.to_text(*address))
-            for id, address in addresses_in(members).items()
+            for id, address in parse_addresses(members).items()
             if id != identity.node_id
         ],
     )

@@ -14,7 +14,7 @@ from glassraft.errors import GlassraftError, NoQuorum, OutcomeUnknown
 from glassraft.rpc.client import ConnectionFailed, call_once
 from glassraft.rpc.client_credentials import OPEN, Access
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.leader_client import LeaderCalls
+from glassraft.rpc.leader_client import LeaderClient
 
 ADD_WAIT_S = 60.0
 """How long one AddServer may wait for the new server to catch up."""
@@ -49,7 +49,7 @@ def cluster_of(
 
 
 def add_server(
-    calls: LeaderCalls,
+    calls: LeaderClient,
     id: int,
     address: Address,
     timeout_s: float,
@@ -59,12 +59,12 @@ def add_server(
     _ask("already_member", calls, "AddServer", id, *address, timeout_s=timeout_s, wait_s=ADD_WAIT_S, say=say)
 
 
-def remove_server(calls: LeaderCalls, id: int, timeout_s: float) -> None:
+def remove_server(calls: LeaderClient, id: int, timeout_s: float) -> None:
     """Returns when the removal is committed. Raises the Fault that refuses it; OutcomeUnknown where it may be done."""
     _ask("not_member", calls, "RemoveServer", id, timeout_s=timeout_s, wait_s=0.0, say=lambda text: None)
 
 
-def make_leader(calls: LeaderCalls, id: int = 0) -> int:
+def make_leader(calls: LeaderClient, id: int = 0) -> int:
     """Let this server lead, with 0 the follower whose log is furthest (diss. §3.10); returns who leads then.
 
     In rare cases that is another one. Raises the Fault that refuses it.
@@ -122,7 +122,7 @@ def _set_links(
     return "told"
 
 
-def members_of(calls: LeaderCalls) -> tuple[int, dict[int, tuple[str, bool]]]:
+def members_of(calls: LeaderClient) -> tuple[int, dict[int, tuple[str, bool]]]:
     """The leader's id, and of each member its "host:port" and whether it votes, as the leader has them."""
     state = _state_of_leader(calls)
     addresses = state["addresses"]
@@ -130,7 +130,7 @@ def members_of(calls: LeaderCalls) -> tuple[int, dict[int, tuple[str, bool]]]:
     return state["id"], {id: (addresses.get(str(id), "?"), id in state["members"]) for id in members}
 
 
-def settled_members(calls: LeaderCalls, timeout_s: float) -> set[int]:
+def settled_members(calls: LeaderClient, timeout_s: float) -> set[int]:
     """The members' ids, once that is committed. Raises GlassraftError where it is not in time."""
     deadline = time.monotonic() + timeout_s
     while (state := _state_of_leader(calls)).get("members_are_changing"):
@@ -140,7 +140,7 @@ def settled_members(calls: LeaderCalls, timeout_s: float) -> set[int]:
     return {*state["members"], *state["learners"]}
 
 
-def _state_of_leader(calls: LeaderCalls) -> dict[str, Any]:
+def _state_of_leader(calls: LeaderClient) -> dict[str, Any]:
     calls.call("Stats", changes=False)  # only a leader answers this, and so it is found
     assert calls.known.leader is not None
     state: dict[str, Any] = calls.connection(calls.known.leader).call("State", timeout_s=CONTACT_TIMEOUT_S)
@@ -149,7 +149,7 @@ def _state_of_leader(calls: LeaderCalls) -> dict[str, Any]:
 
 def _ask(
     done_already: str,
-    calls: LeaderCalls,
+    calls: LeaderClient,
     method: str,
     *params: Any,
     timeout_s: float,

@@ -17,7 +17,7 @@ from typing import Any, Literal, Self
 from glassraft.auth.provisioning import make_certificates, make_secrets
 from glassraft.config import Config, load
 from glassraft.errors import GlassraftError
-from glassraft.rpc.leader_client import LeaderCalls
+from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import Supervisor, wait_for_leader
 from glassraft.supervisor.admin_client import make_leader
 
@@ -116,7 +116,7 @@ class LocalCluster:
     def hand_over(self, timeout_s: float = LEADER_TIMEOUT_S) -> None:
         """Let another lead, which the leader itself arranges. Raises GlassraftError where it cannot."""
         addresses = [*self.config.addresses().values()]
-        with contextlib.closing(LeaderCalls(addresses, timeout_s=timeout_s)) as calls:
+        with contextlib.closing(LeaderClient(addresses, timeout_s=timeout_s)) as calls:
             make_leader(calls)
 
     def restart(self, node: int) -> None:

@@ -17,13 +17,13 @@ OUTPUT = threading.Lock()
 def say(text: str) -> None:
     """On the output."""
     with OUTPUT:
-        diagnostics.tell(console.in_lines(text))
+        diagnostics.log_info(console.in_lines(text))
 
 
 def complain(text: str) -> None:
     """What went wrong, on the error output."""
     with OUTPUT:
-        diagnostics.complain(console.in_lines(f"cluster: {text}"))
+        diagnostics.log_warning(console.in_lines(f"cluster: {text}"))
 
 
 class Reporter:

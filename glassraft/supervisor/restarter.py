@@ -17,7 +17,7 @@ STEADY_S = 60.0
 """Whoever ran for so long did not fail at its start: the delay begins anew."""
 
 
-class Keeper:
+class Restarter:
     """One process and the timer that starts it again. All methods may be called from any thread."""
 
     def __init__(

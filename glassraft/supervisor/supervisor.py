@@ -18,7 +18,7 @@ from typing import Literal
 from glassraft.config import Config, NodeAddress
 from glassraft.supervisor.child import CAN_PAUSE, Spawner
 from glassraft.supervisor.process import NO_PAUSE, STOP_GRACE_S, Exit, ManagedProcess, Status, SupervisorError
-from glassraft.supervisor.restarter import Keeper
+from glassraft.supervisor.restarter import Restarter
 from glassraft.util.paths import PROGRAMS
 
 Action = Literal["start", "kill", "pause", "resume", "restart", "stop"]
@@ -82,7 +82,7 @@ class Supervisor:
             ManagedProcess, spawner=self._spawner, ready=SERVES, on_exit=on_exit, on_line=on_line
         )
         self._nodes = {node.id: self._make_process(node.name) for node in config.nodes}
-        self.worker = Keeper(
+        self.worker = Restarter(
             ManagedProcess("worker", self._spawner, on_exit=self._worker_exited, on_line=on_line),
             worker_command or self._usual_worker_command(tasks),
         )

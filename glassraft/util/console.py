@@ -76,7 +76,7 @@ def duration(ms: int) -> str:
     return f"{ms} ms"
 
 
-def tell(text: str) -> None:
+def print_line(text: str) -> None:
     """Print what somebody may read. Where nobody does any longer, `| head`, the program goes on all the same."""
     try:
         print(text, flush=True)

@@ -28,7 +28,7 @@ def be_quiet() -> None:
     _quiet = True
 
 
-def tell(text: str) -> None:
+def log_info(text: str) -> None:
     """A line on the output, if somebody still reads it. Else it goes nowhere from now on, and ending fails no more."""
     if _quiet:
         return
@@ -38,18 +38,18 @@ def tell(text: str) -> None:
         let_go(sys.stdout)
 
 
-def complain(text: str) -> None:
+def log_warning(text: str) -> None:
     """A line on the error output, if there is one."""
     with suppress(Exception):
         print(_levelled(text, WARNING, sys.stderr), file=sys.stderr, flush=True)
 
 
-def complain_of(error: BaseException) -> None:
+def log_exception(error: BaseException) -> None:
     """An error with its traceback."""
-    complain("".join(traceback.format_exception(error)).rstrip())
+    log_warning("".join(traceback.format_exception(error)).rstrip())
 
 
-class Complaint:
+class RateLimitedWarning:
     """Of something that goes on, and is met again and again: told now and then, and when it is over."""
 
     def __init__(self, over: str) -> None:
@@ -67,13 +67,13 @@ class Complaint:
         now = time.monotonic()
         if now >= self._again_at.get(text, now):
             self._again_at[text] = now + AGAIN_S
-            complain(text)
+            log_warning(text)
 
     def end(self) -> None:
         """It is not met any more."""
         if self._again_at:
             self._again_at.clear()
-            complain(self._over)
+            log_warning(self._over)
 
 
 def _levelled(text: str, level: int, output: TextIO) -> str:

@@ -37,7 +37,7 @@ class Ending(Enum):
     BESIDE_ANOTHER = "its process had to be ended for another job that ran in it"
 
 
-class Reins(Protocol):
+class ExecutionHandle(Protocol):
     """How a run is influenced from outside: another for each kind of executor. Any thread may call; none waits."""
 
     def tell_to_stop(self) -> None:
@@ -77,7 +77,7 @@ class Attempt:
         """The progress that the queue knows of."""
         self._is_over = False
         self._is_to_stop = False
-        self._reins: Reins | None = None
+        self._reins: ExecutionHandle | None = None
         self._lock = threading.Lock()
 
     @property
@@ -103,7 +103,7 @@ class Attempt:
         """Whether it does nothing but wait for another job."""
         return self._reins is not None and not self._is_over and self._reins.is_waiting()
 
-    def begin(self, reins: Reins, now: float) -> bool:
+    def begin(self, reins: ExecutionHandle, now: float) -> bool:
         """It begins to run; its time limit counts from now. False where it was ended before that."""
         with self._lock:
             if self._is_over or self.ended_because is not None:

@@ -38,7 +38,7 @@ _PROGRAM: Final = (
 )
 
 
-class Keeper:
+class LeaseProcess:
     """The worker's side. Any thread may call."""
 
     def __init__(self, cluster: Cluster, holding: Holding, worker: str, lease_s: float) -> None:

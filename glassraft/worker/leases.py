@@ -7,7 +7,7 @@ from typing import Any, Final
 
 from glassraft.errors import GlassraftError
 from glassraft.worker.attempts import Attempt, Ending, Holding
-from glassraft.worker.lease_process import Keeper
+from glassraft.worker.lease_process import LeaseProcess
 from glassraft.worker.queue_protocol import Queue, Retry
 
 LOOK_EVERY_S: Final = 0.1
@@ -26,7 +26,7 @@ class Leases:
         lease_s: float,
         about: Callable[[], Mapping[str, Any]],
         ended: threading.Event,
-        keeper: Keeper | None = None,
+        keeper: LeaseProcess | None = None,
     ) -> None:
         """`keeper`: where jobs run in threads, which may keep this one from running."""
         self._queue = queue

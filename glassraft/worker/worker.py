@@ -35,10 +35,10 @@ from glassraft.worker.attempts import Attempt, Ending, Holding
 from glassraft.worker.executors.base import Runner, Setup
 from glassraft.worker.executors.external import DaskRunner, ExecutorRunner, check_executor
 from glassraft.worker.executors.processes import ProcessRunner
-from glassraft.worker.executors.recycling import Wear
+from glassraft.worker.executors.recycling import RecyclePolicy
 from glassraft.worker.executors.threads import ThreadRunner
 from glassraft.worker.fetcher import TAKE_WAIT_S, Taking
-from glassraft.worker.lease_process import Keeper
+from glassraft.worker.lease_process import LeaseProcess
 from glassraft.worker.leases import Leases, TimeLimits
 from glassraft.worker.main_module import changed_file, end_if_run_again, is_started_again, known_here_alone
 from glassraft.worker.queue_protocol import LOG, Queue, Queues
@@ -128,14 +128,16 @@ class Worker:
         self._holding = Holding(self.slots, lends=executor in (PROCESSES, THREADS))
         self._reporter = Reporter(queue, self._holding, self._stopping_now, self._ended)
         is_here = executor == THREADS or isinstance(executor, ThreadPoolExecutor)
-        self._keeper = Keeper(cluster, self._holding, self.name, lease_s) if is_here and cluster else None
+        self._keeper = (
+            LeaseProcess(cluster, self._holding, self.name, lease_s) if is_here and cluster else None
+        )
         self._leases = Leases(
             queue, self._holding, self.name, lease_s, self._about, self._ended, self._keeper
         )
         self._limits = TimeLimits(self._holding, self._ended)
         self._taking = Taking(queue, self._holding, self.name, weighted, lease_s, self._about, self._stopping)
         hooks = Hooks(before, after, on_failure, around)
-        wear = Wear(max_jobs_per_process, max_memory)
+        wear = RecyclePolicy(max_jobs_per_process, max_memory)
         wear.check(has_processes=executor == PROCESSES)
         setup = Setup(registry.modules_of(known.values()), hooks, initializer, cluster, wear)
         self._runner = self._runner_for(executor, setup)

@@ -17,7 +17,7 @@ import jobs  # its tasks are what is submitted
 from glassraft.cli import main, options
 from glassraft.cli.job_file import read_jobs
 from glassraft.client.client import JobQueue
-from glassraft.embedded.transport import EmbeddedCalls
+from glassraft.embedded.transport import EmbeddedTransport
 from glassraft.errors import BadArgument, NoQuorum, OutcomeUnknown
 from glassraft.jobqueue.commands.job_options import JOB_OPTIONS
 from glassraft.jobqueue.fields import Limits
@@ -40,7 +40,7 @@ class Calls:
     timeout_s = 5.0
 
     def __init__(self) -> None:
-        self.inner = EmbeddedCalls()
+        self.inner = EmbeddedTransport()
         self.cluster = "one"
         self.befalls: list[tuple[BaseException, bool]] = []
         """Each an exception, and whether the command is done before."""

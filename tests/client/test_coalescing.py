@@ -10,7 +10,7 @@ import pytest
 
 from glassraft import JobQueue
 from glassraft.client import coalescing
-from glassraft.client.coalescing import Gathering
+from glassraft.client.coalescing import RequestCoalescer
 from glassraft.errors import NoQuorum, OutcomeUnknown
 from glassraft.rpc.faults import Fault
 from tests.conftest import MakeCluster
@@ -24,7 +24,7 @@ class Nodes:
     def __init__(self, refuses: Callable[[str], Exception | None] = lambda text: None) -> None:
         self.calls: list[Sequence[str]] = []
         self.may_go_on = threading.Event()
-        self.calling: Gathering[str, str] = Gathering(self.one, self.some)
+        self.calling: RequestCoalescer[str, str] = RequestCoalescer(self.one, self.some)
         self._refuses = refuses
 
     def ask(self, text: str) -> str:

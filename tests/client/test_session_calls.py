@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from glassraft.client import session_calls
-from glassraft.client.session_calls import NumberedCalls
+from glassraft.client.session_calls import SessionClient
 from glassraft.errors import GlassraftError, NoQuorum, OutcomeUnknown
 
 TTL_S = 600
@@ -38,7 +38,7 @@ def test_a_first_command_in_doubt_is_not_sent_again_once_its_session_may_be_forg
     """The nodes would run it a second time: they cannot tell it from the first of another session."""
     outage = Outage(monkeypatch, OutcomeUnknown)
     with pytest.raises(OutcomeUnknown):
-        NumberedCalls(outage, TTL_S).call("Submit", "{}")
+        SessionClient(outage, TTL_S).call("Submit", "{}")
     assert outage.now < TTL_S
 
 
@@ -46,7 +46,7 @@ def test_a_first_command_that_was_never_done_waits_on_under_other_sessions(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     outage = Outage(monkeypatch, NoQuorum)
-    assert NumberedCalls(outage, TTL_S).call("Submit", "{}") == {"job": "7"}
+    assert SessionClient(outage, TTL_S).call("Submit", "{}") == {"job": "7"}
     sessions, numbers, times = zip(*outage.calls, strict=True)
     assert len(set(sessions)) == len(sessions)
     assert set(numbers) == {1}

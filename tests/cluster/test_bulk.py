@@ -7,7 +7,7 @@ from contextlib import closing
 import pytest
 
 from glassraft.client.client import JobQueue
-from glassraft.rpc.leader_client import LeaderCalls
+from glassraft.rpc.leader_client import LeaderClient
 from tests.conftest import MakeCluster
 
 JOBS = 6_000
@@ -67,7 +67,7 @@ def test_a_large_command_reaches_every_node_whatever_it_grows_to(make_cluster: M
     )  # on a busy machine, it takes a node so long to read
     arguments = ['<r n="7"><v>1</v></r>' * 8_700]
     jobs = json.dumps([{"task": "t", "args": arguments}] * 17)
-    calls = LeaderCalls(list(cluster.config.addresses().values()))
+    calls = LeaderClient(list(cluster.config.addresses().values()))
     with closing(calls), JobQueue(str(cluster.config.path)) as queue:
         submitted = json.loads(calls.call("SubmitMany", "", 0, 0, jobs, timeout_s=LONG_S)["jobs"])
         assert queue.get(submitted[16])["args"] == arguments

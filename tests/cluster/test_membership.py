@@ -12,7 +12,7 @@ from glassraft import events
 from glassraft.client.client import JobQueue
 from glassraft.config import NodeAddress
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.leader_client import LeaderCalls
+from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import LeaderWatch, Picture
 from glassraft.supervisor.admin_client import add_server, make_leader, remove_server
 from tests.cluster.conftest import MakeConfig, MakeProgram
@@ -102,7 +102,7 @@ def test_three_grow_to_five_and_shrink_to_three_under_load(make_cluster: MakeClu
     cluster = make_cluster(3)
     cluster.leader()
     load = Load(cluster)
-    with load.running(), contextlib.closing(LeaderCalls(list(cluster.config.addresses().values()))) as calls:
+    with load.running(), contextlib.closing(LeaderClient(list(cluster.config.addresses().values()))) as calls:
         load.goes_on()
         grow(cluster, ports, 4, 5)
         assert members(cluster) == ([1, 2, 3, 4, 5], [])
@@ -137,7 +137,7 @@ def test_an_added_server_is_there_after_a_restart_of_all(make_cluster: MakeClust
 
 def test_a_learner_that_nobody_reaches_does_not_count(make_cluster: MakeCluster, ports: Ports) -> None:
     cluster = make_cluster(1)
-    with contextlib.closing(LeaderCalls(list(cluster.config.addresses().values()))) as calls:
+    with contextlib.closing(LeaderClient(list(cluster.config.addresses().values()))) as calls:
         (port,) = ports.take(1)
         asking = threading.Thread(target=lambda: _add(calls, 2, port), daemon=True)
         asking.start()
@@ -151,7 +151,7 @@ def test_a_learner_that_nobody_reaches_does_not_count(make_cluster: MakeCluster,
             remove_server(calls, 7, 1.0)
 
 
-def _add(calls: LeaderCalls, id: int, port: int) -> None:
+def _add(calls: LeaderClient, id: int, port: int) -> None:
     with contextlib.suppress(Fault):
         add_server(calls, id, ("127.0.0.1", port), 1.0)
 
@@ -187,7 +187,7 @@ def test_members_from_the_command_line_and_after_a_restart(
 def test_whoever_watches_for_a_leader_learns_who_votes(make_cluster: MakeCluster) -> None:
     """Its configuration lists two of three voters: with one gone, two are a majority still."""
     cluster = make_cluster(3)
-    with contextlib.closing(LeaderCalls(list(cluster.config.addresses().values()))) as calls:
+    with contextlib.closing(LeaderClient(list(cluster.config.addresses().values()))) as calls:
         make_leader(calls, 1)
     pictures: list[Picture] = []
     with contextlib.closing(LeaderWatch(cluster.config.with_nodes(2), pictures.append, patience_s=1.0)):
@@ -208,7 +208,7 @@ def kill_a_follower(cluster: Cluster) -> tuple[int, NodeAddress]:
 
 def remove_and_let_join(cluster: Cluster, id: int, contact: NodeAddress) -> None:
     """Returns once it is a member again."""
-    with contextlib.closing(LeaderCalls([(contact.host, contact.port)])) as calls:
+    with contextlib.closing(LeaderClient([(contact.host, contact.port)])) as calls:
         remove_server(calls, id, CHANGE_S)
     back = Hand(cluster.config, "--join", str(contact), id=id)
     try:

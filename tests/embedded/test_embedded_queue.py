@@ -38,7 +38,7 @@ from glassraft import (
 )
 from glassraft.client import async_client
 from glassraft.client.async_bulk import AsyncBatch, AsyncBulk
-from glassraft.embedded.transport import EmbeddedCalls
+from glassraft.embedded.transport import EmbeddedTransport
 from glassraft.storage.identity import DiskFailed
 from glassraft.storage.queue_store import QueueStore
 from glassraft.tasks.current import results_of
@@ -365,7 +365,7 @@ def test_a_disk_that_refuses_is_said_and_nothing_is_served_any_more(
     queue: JobQueue, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     calls = queue._calls
-    assert isinstance(calls, EmbeddedCalls)
+    assert isinstance(calls, EmbeddedTransport)
 
     def refuse() -> None:
         raise DiskFailed("full")
@@ -398,7 +398,7 @@ def test_whom_a_refusing_disk_does_not_concern_is_answered_and_who_waits_is_told
 ) -> None:
     """What was submitted is durable, and said to be, or it would be submitted again; the Takes behind it fail."""
     calls = queue._calls
-    assert isinstance(calls, EmbeddedCalls)
+    assert isinstance(calls, EmbeddedTransport)
     commits = iter([calls.queue.commit])
 
     def commit_once() -> None:

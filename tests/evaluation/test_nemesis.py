@@ -11,7 +11,7 @@ from glassraft.evaluation.nemesis.fault_control import WELL, Control, SkewedCloc
 from glassraft.evaluation.nemesis.faults import TO_A_NODE, TO_A_NODE_BESIDE, TO_THE_CLUSTER
 from glassraft.evaluation.nemesis.report import Happened, Wait, longest_wait_s, table, waits
 from glassraft.evaluation.nemesis.workload import Call, Load
-from glassraft.events.link_faults import CUT, WHOLE, Way
+from glassraft.events.link_faults import CUT, WHOLE, LinkFault
 from glassraft.simulation.checks.linearizability import Operation
 
 # The plan
@@ -37,8 +37,8 @@ def test_whatever_is_planned_can_be_done():
 
 def test_a_link_that_several_things_befall_has_the_worst_of_them():
     assert in_force([]) == WHOLE
-    assert in_force([Way(100, 5), Way(20, 30)]) == Way(120, 30)
-    assert in_force([Way(100, 5), CUT]) == CUT
+    assert in_force([LinkFault(100, 5), LinkFault(20, 30)]) == LinkFault(120, 30)
+    assert in_force([LinkFault(100, 5), CUT]) == CUT
 
 
 # A node's machine

@@ -7,7 +7,7 @@ from hypothesis import given, settings
 from hypothesis import strategies as st
 
 from glassraft.events import Fold, NodeFold, read_node
-from glassraft.events.link_faults import CUT, Way
+from glassraft.events.link_faults import CUT, LinkFault
 from glassraft.events.replay import RECENT_ENTRIES, RECENT_MESSAGES
 from tests.events.conftest import ModelNode
 
@@ -111,7 +111,7 @@ def test_each_way_of_a_link_is_told_by_itself_and_older_files_tell_of_cuts_alone
     fold.apply(event("links", cut=[3]))
     assert fold.ways == {(1, 3): CUT, (3, 1): CUT}
     fold.apply(event("links", cut=[], ways=[[1, 2, 80, 30], [3, 1, 0, 100]]))
-    told = {(1, 2): Way(80, 30), (3, 1): CUT}
+    told = {(1, 2): LinkFault(80, 30), (3, 1): CUT}
     assert (fold.cut, fold.ways) == ([], told)
     fold.apply(event("state"))  # of a version that says nothing of links
     assert fold.ways == told

@@ -3,7 +3,7 @@
 import pathlib
 
 from glassraft.events import Fold, read_all
-from glassraft.explain import Moment
+from glassraft.explain import ClusterState
 from glassraft.simulation.scenario import Scenario
 
 
@@ -20,7 +20,7 @@ class Stage:
             self.scenario.run(line.strip())
         return self
 
-    def moment(self) -> Moment:
+    def moment(self) -> ClusterState:
         """As the window would fold it; who runs and what is held, the simulator knows."""
         world = self.scenario.world
         up = [node for node in world.nodes.values() if node.replica is not None]
@@ -29,11 +29,11 @@ class Stage:
         fold = Fold()
         for event in read_all(self.folder):
             fold.apply(event)
-        return Moment.of(
+        return ClusterState.of(
             fold,
             running={node.id for node in up if not node.paused},
             paused={node.id for node in up if node.paused},
-            held=[carried.arrival.origin.id for carried in world.network.held],
+            held=[carried.item.origin.id for carried in world.network.held],
         )
 
     def broken(self) -> list[str]:

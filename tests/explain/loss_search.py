@@ -11,7 +11,7 @@ from itertools import combinations
 from random import Random
 from typing import Any, Literal
 
-from glassraft.raft.inputs import Event, Persisted, Propose, TimeIs
+from glassraft.raft.inputs import Persisted, Propose, RaftInput, TimerTick
 from glassraft.raft.log import Log
 from glassraft.raft.messages import AppendEntries, Entry, Message, RequestVote, RequestVoteReply
 from glassraft.raft.ready import HardState
@@ -47,7 +47,7 @@ class Search:
 
     def __init__(self, size: int) -> None:
         self.ids = tuple(range(1, size + 1))
-        self._known: dict[tuple[Frozen, Event], tuple[Frozen, tuple[Message, ...]]] = {}
+        self._known: dict[tuple[Frozen, RaftInput], tuple[Frozen, tuple[Message, ...]]] = {}
 
     def finds_a_loss(
         self, servers: Iterable[Frozen], late: Iterable[Message], entry: tuple[int, int], terms: int, cap: int
@@ -123,7 +123,7 @@ class Search:
         leads = servers[id][5] == "leader"
         if leads and (not servers[id][3] or servers[id][3][-1].term != servers[id][1]):
             servers[id], _ = self._step(servers[id], Propose(None, ""))
-        servers[id], sent = self._step(servers[id], TimeIs())
+        servers[id], sent = self._step(servers[id], TimerTick())
         before = servers[id]
         rounds = {"no answers": 1, "answers": 2}.get(talk, 50)
         for _ in range(rounds):
@@ -137,15 +137,15 @@ class Search:
                 break
         return {**servers, id: before} if talk == "no last answers" else servers
 
-    def _step(self, server: Frozen, event: Event) -> tuple[Frozen, tuple[Message, ...]]:
+    def _step(self, server: Frozen, event: RaftInput) -> tuple[Frozen, tuple[Message, ...]]:
         known = self._known.get((server, event))
         if known is None:
             known = self._known[server, event] = self._stepped(server, event)
         return known
 
-    def _stepped(self, state: Frozen, event: Event) -> tuple[Frozen, tuple[Message, ...]]:
+    def _stepped(self, state: Frozen, event: RaftInput) -> tuple[Frozen, tuple[Message, ...]]:
         server = self._thawed(state)
-        if isinstance(event, TimeIs):
+        if isinstance(event, TimerTick):
             server.election_deadline = server.heartbeat_due = 0.0
         else:
             server.election_deadline = server.heartbeat_due = float("inf")
@@ -157,7 +157,7 @@ class Search:
             if ready.must_persist:
                 server.step(Persisted(server.hard_state, server.log.last), 0.0)
             sent += ready.messages_after
-            if not ready.leads_on:
+            if not ready.may_trigger_more:
                 return frozen(server), tuple(_plain(message) for message in sent)
 
     def _thawed(self, state: Frozen) -> Server:

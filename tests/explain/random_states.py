@@ -13,7 +13,7 @@ from pathlib import Path
 from random import Random
 from typing import NamedTuple
 
-from glassraft.explain import Moment, can_vanish, how_to_lose
+from glassraft.explain import ClusterState, can_vanish, how_to_lose
 from glassraft.simulation.scenario import ScenarioError
 from tests.explain.harness import Stage
 from tests.explain.loss_search import Search, frozen_node, late
@@ -80,7 +80,7 @@ def _name(carried) -> str:
     return f"n{message.sender} -> n{message.receiver} {type(message).__name__}"
 
 
-def an_entry(moment: Moment, random: Random) -> tuple[int, int] | None:
+def an_entry(moment: ClusterState, random: Random) -> tuple[int, int] | None:
     """One that nobody knows to be committed; rather one that several have."""
     counted = Counter(
         (index, term)

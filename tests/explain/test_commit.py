@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from glassraft.events import NodeFold
-from glassraft.explain import Answer, Moment, can_vanish, majorities, why_not_committed
+from glassraft.explain import Answer, ClusterState, can_vanish, majorities, why_not_committed
 from glassraft.simulation.scenario import clusters, parse
 from tests.explain.harness import Stage
 
@@ -172,7 +172,7 @@ def test_who_was_not_told_yet(stage: Make) -> None:
     assert [each.holds for each in answer.conditions] == [False, None, None, None, None]
 
 
-def forgotten(base_term: int, last: int, match: int = 0) -> Moment:
+def forgotten(base_term: int, last: int, match: int = 0) -> ClusterState:
     """n1 leads term 3, and n2 follows: their logs begin at 100. n3 fell with entries of term 2, committed up to 40."""
     logs = {"log": [[100, 200, 3]], "first_log_index": 100, "base_term": base_term}
     nodes = [
@@ -184,7 +184,7 @@ def forgotten(base_term: int, last: int, match: int = 0) -> Moment:
     ]
     for node in nodes:
         node.members = [1, 2, 3]
-    return Moment({node.id: node for node in nodes}, running={1, 2})
+    return ClusterState({node.id: node for node in nodes}, running={1, 2})
 
 
 @pytest.mark.parametrize(
@@ -192,7 +192,7 @@ def forgotten(base_term: int, last: int, match: int = 0) -> Moment:
     [forgotten(base_term=2, last=60), forgotten(base_term=3, last=60, match=60)],
     ids=["what went last was of its term", "the leader was told of it"],
 )
-def test_what_went_from_the_others_logs_is_committed(moment: Moment) -> None:
+def test_what_went_from_the_others_logs_is_committed(moment: ClusterState) -> None:
     answer = why_not_committed(moment, 50, 2, 3)
     assert answer.question == "Why does n3 not know that entry 50 is committed?"
     assert can_vanish(moment, 50, 2).verdict == "committed"

@@ -5,7 +5,7 @@ from collections.abc import Callable
 from glassraft.events import Fold, read_all
 from glassraft.explain import (
     Answer,
-    Moment,
+    ClusterState,
     majorities,
     who_could_win,
     why_no_vote,
@@ -114,7 +114,7 @@ def test_a_learner_and_a_removed_node_do_not_stand(stage: Make) -> None:
     assert why_not_leading(removed, 3).conclusion == "n3 is no member: only voters stand for election."
 
 
-def of_last_request(moment: Moment, candidate: int, voter: int) -> Answer:
+def of_last_request(moment: ClusterState, candidate: int, voter: int) -> Answer:
     """What became of the last request of the one for the vote of the other."""
     asked = (candidate, voter, "RequestVote")
     ids = [id for id, each in moment.messages.items() if (each.src, each.dst, each.kind) == asked]
@@ -146,7 +146,7 @@ def test_who_is_asked_next_is_not_asked_yet(stage: Make) -> None:
         fold.apply(event)
         if event["event"] == "send" and event["kind"] == "RequestVote" and event["node"] == 2:
             break
-    said = why_not_leading(Moment.of(fold, {1, 2, 3}), 2).conclusion
+    said = why_not_leading(ClusterState.of(fold, {1, 2, 3}), 2).conclusion
     assert said == "1 more must vote for it. n1: the request is under way; n3: not asked yet."
 
 

@@ -12,7 +12,7 @@ import sys
 import time
 from pathlib import Path
 
-from glassraft.gui.controllers.base import LookingOn
+from glassraft.gui.controllers.base import ReadOnlyControls
 from glassraft.gui.event_sources.base import RecordedSource
 from glassraft.gui.windows.main import Window
 from tests.gui.event_streams import MEMBERS, Script
@@ -61,7 +61,7 @@ class Timed(Window):
     def __init__(self, folder: Path) -> None:
         self.began, self.first_s = time.perf_counter(), 0.0
         source = RecordedSource(folder)
-        super().__init__("long", source.ids, LookingOn("the run is over", folder), source)
+        super().__init__("long", source.ids, ReadOnlyControls("the run is over", folder), source)
 
     def _step(self) -> None:
         super()._step()

@@ -17,7 +17,7 @@ from glassraft.gui.drawing.layout import MINIMUM, Box
 from glassraft.gui.drawing.shapes import Text
 from glassraft.gui.drawing.theme import DARK, LARGE, LIGHT
 from glassraft.gui.lesson_catalog import NO_LESSONS
-from glassraft.gui.pages.context import Sheet
+from glassraft.gui.pages.context import PageContext
 from glassraft.gui.pages.home import FIGURE_2, LearnPage
 from glassraft.gui.pages.teaching_plan import PlanPage, read_plan
 from glassraft.gui.windows import page_base
@@ -218,8 +218,8 @@ def test_a_lesson_without_steps_is_not_opened_and_says_why(opened, tmp_path):
 @pytest.mark.parametrize("width", [MINIMUM[0], 1360, 2560])
 def test_nothing_on_the_page_lies_over_anything_else(width, progress):
     page = LearnPage(read_course(ROOT / "lessons"), (), progress, None, live=(1, 4))
-    sheet = Sheet(LIGHT, lambda text, font: 7.0 * len(text), width, 800, None)
-    picture, height = page.body(sheet)
+    context = PageContext(LIGHT, lambda text, font: 7.0 * len(text), width, 800, None)
+    picture, height = page.body(context)
     boxes = [spot.box for spot in picture.spots]
     for at, box in enumerate(boxes):
         assert isinstance(box, Box)
@@ -239,8 +239,8 @@ def test_nothing_on_the_page_lies_over_anything_else(width, progress):
 
 def test_large_text_ends_within_the_smallest_window(progress):
     width = MINIMUM[0] / 1.5
-    sheet = Sheet(LIGHT, lambda text, font: 8.0 * len(text), width, 400, None)
-    picture, _ = LearnPage(read_course(ROOT / "lessons"), (), progress, None).body(sheet)
+    context = PageContext(LIGHT, lambda text, font: 8.0 * len(text), width, 400, None)
+    picture, _ = LearnPage(read_course(ROOT / "lessons"), (), progress, None).body(context)
     texts = [shape for shape in picture.shapes if isinstance(shape, Text) and shape.anchor == "w"]
     ends = {text.text: text.x + min(text.max_width or width, 8.0 * len(text.text)) for text in texts}
     assert {text: end for text, end in ends.items() if end > width} == {}
@@ -249,8 +249,8 @@ def test_large_text_ends_within_the_smallest_window(progress):
 @pytest.mark.parametrize("say", read_texts(ROOT / "lessons"), ids=lambda say: say.language)
 def test_buttons_with_large_text_lie_within_the_smallest_window(say, progress):
     width = MINIMUM[0] / 1.5
-    sheet = Sheet(LIGHT, lambda text, font: 8.0 * len(text), width, 400, None, say=say)
-    picture, _ = LearnPage(read_course(ROOT / "lessons"), (), progress, None).body(sheet)
+    context = PageContext(LIGHT, lambda text, font: 8.0 * len(text), width, 400, None, say=say)
+    picture, _ = LearnPage(read_course(ROOT / "lessons"), (), progress, None).body(context)
     assert [spot.what for spot in picture.spots if spot.box.x1 > width] == []
 
 
@@ -263,8 +263,8 @@ def test_large_text_is_as_large_as_a_small_screen_has_room_for(opened, monkeypat
 
 
 def test_tab_goes_through_the_header_from_left_to_right(progress):
-    sheet = Sheet(LIGHT, lambda text, font: 7.0 * len(text), 1360, 800, None)
-    header = LearnPage((), (), progress, None, languages=("Deutsch",)).header(sheet)
+    context = PageContext(LIGHT, lambda text, font: 7.0 * len(text), 1360, 800, None)
+    header = LearnPage((), (), progress, None, languages=("Deutsch",)).header(context)
     places = [spot.box.x0 for spot in header.spots]
     assert places == sorted(places)
 
@@ -279,8 +279,8 @@ def test_the_session_plan_says_how_much_of_a_lesson_there_is_time_for():
         6: "first part",
         0: "",
     }
-    sheet = Sheet(LIGHT, lambda text, font: 7.0 * len(text), 1360, 800, None)
-    picture, _ = PlanPage(acts, None).body(sheet)
+    context = PageContext(LIGHT, lambda text, font: 7.0 * len(text), 1360, 800, None)
+    picture, _ = PlanPage(acts, None).body(context)
     assert [shape.text for shape in picture.shapes if isinstance(shape, Text)].count("first part") == 2
 
 
@@ -315,8 +315,8 @@ def test_only_the_game_s_own_parts_count_for_its_best_results(tmp_path, monkeypa
 
     def best():
         page._progress = Progress(tmp_path / "glassraft" / "learning.json")
-        sheet = Sheet(LIGHT, lambda text, font: 7.0 * len(text), 1360, 800, None)
-        shapes = page.body(sheet)[0].shapes
+        context = PageContext(LIGHT, lambda text, font: 7.0 * len(text), 1360, 800, None)
+        shapes = page.body(context)[0].shapes
         return [
             shape.text for shape in shapes if isinstance(shape, Text) and shape.text.startswith("your best, ")
         ]

@@ -10,7 +10,7 @@ import pytest
 from glassraft.events import read_node
 from glassraft.gui.event_sources.live import LiveSource
 from glassraft.gui.state.model import Model
-from glassraft.rpc.leader_client import LeaderCalls
+from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import Supervisor, ask_state
 from glassraft.supervisor.admin_client import make_leader, remove_server
 from tests.conftest import MakeCluster
@@ -79,7 +79,7 @@ def test_who_joined_elsewhere_is_watched_and_who_is_removed_is_marked(
     sources.append(source)
     source.start()
     watch(model, source, lambda: model.ids == (1, 2, 3) and model.runs(3))
-    with closing(LeaderCalls(list(cluster.config.addresses().values()))) as calls:
+    with closing(LeaderClient(list(cluster.config.addresses().values()))) as calls:
         make_leader(calls, 1)
         watch(model, source, lambda: model.leader is not None and model.leader.id == 1)
         remove_server(calls, 3, timeout_s=20)

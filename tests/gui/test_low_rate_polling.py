@@ -21,7 +21,7 @@ from glassraft.gui.event_sources.live import LiveSource
 from glassraft.gui.event_sources.poll_policy import ATTENDS_S, BUSY_BYTES_PER_S, Attention, is_crowded
 from glassraft.gui.scene.playback_controls import GLANCES
 from glassraft.gui.state import event_history as tapes
-from glassraft.gui.state.event_history import Tape
+from glassraft.gui.state.event_history import EventHistory
 from glassraft.gui.state.model import Model
 from glassraft.gui.state.playback import Playback
 from glassraft.simulation.run import simulate
@@ -99,8 +99,8 @@ def busy(tmp_path_factory: pytest.TempPathFactory) -> Path:
 
 def watched(folder: Path, *, glances: bool, every_s: float = 1.0) -> Playback:
     """A model that was given all of the run, so much of it at a time."""
-    tape = Tape()
-    model = Model(IDS, tape)
+    history = EventHistory()
+    model = Model(IDS, history)
     end = 0.0
     for id in IDS:
         for _, together in groupby(lines_of(folder, id), lambda line: json.loads(line)["ts"] // every_s):
@@ -111,7 +111,7 @@ def watched(folder: Path, *, glances: bool, every_s: float = 1.0) -> Playback:
     begin = next(read_node(folder, 1))["ts"] // every_s * every_s
     for step in range(-2, round((end - begin) / every_s) + 3):
         model.advance(begin + step * every_s + 0.18, budget_s=10)
-    return Playback(model, tape, live=True)
+    return Playback(model, history, live=True)
 
 
 def test_all_jobs_are_counted_and_told(busy: Path) -> None:

@@ -8,7 +8,7 @@ import pytest
 
 from glassraft.gui.event_sources.base import Batch, Standing
 from glassraft.gui.state import event_history as tapes
-from glassraft.gui.state.event_history import Tape
+from glassraft.gui.state.event_history import EventHistory
 from glassraft.gui.state.model import Model
 from glassraft.gui.state.playback import Playback
 from glassraft.gui.state.traffic import arrivals_in
@@ -19,8 +19,8 @@ FRAME_S = 0.02
 
 def watch(script: Script, until_s: float, *standings: Standing, live: bool = True) -> Playback:
     """A window's model that has seen the script up to then, frame by frame."""
-    tape = Tape()
-    model = Model(MEMBERS, tape)
+    history = EventHistory()
+    model = Model(MEMBERS, history)
     model.advance(script.zero - 10)
     for node in MEMBERS:
         events = [event for event in script.events if event["node"] == node]
@@ -28,7 +28,7 @@ def watch(script: Script, until_s: float, *standings: Standing, live: bool = Tru
     model.put(standings)
     for frame in range(round((until_s + 1) / FRAME_S) + 1):
         model.advance(script.zero - 1 + frame * FRAME_S, budget_s=10)
-    return Playback(model, tape, live=live)
+    return Playback(model, history, live=live)
 
 
 @pytest.fixture
@@ -77,14 +77,14 @@ def test_what_comes_in_late_is_shown_at_its_own_time(script: Script) -> None:
     script.elect(2, 3)
     script.at = 5.5
     script.timer(1)
-    tape = Tape()
-    model = Model(MEMBERS, tape)
+    history = EventHistory()
+    model = Model(MEMBERS, history)
     model.advance(script.zero - 10)
     for node, at_s in ((1, 5.8), (3, 6.0), (4, 6.0), (5, 6.0), (2, 6.1)):
         events = [event for event in script.events if event["node"] == node]
         model.put([Batch(node, events, script.zero + at_s, caught_up=False)])
         model.advance(script.zero + at_s, budget_s=10)
-    watched = Playback(model, tape, live=True)
+    watched = Playback(model, history, live=True)
     watched.go_to(script.zero + 5.4)
     assert watched.model.leader is not None
     assert watched.model.leader.id == 2
@@ -238,10 +238,10 @@ def test_in_a_finished_run_a_node_is_killed_when_it_was(script: Script) -> None:
 
 def recorded(script: Script) -> Playback:
     """A finished run, read to its end."""
-    tape = Tape()
-    model = Model(script.members, tape)
+    history = EventHistory()
+    model = Model(script.members, history)
     assert model.load(iter(script.events), budget_s=math.inf)
-    return Playback(model, tape, live=False)
+    return Playback(model, history, live=False)
 
 
 def led_by_3(followers: Iterable[int], count: int = 0) -> Script:
@@ -286,8 +286,8 @@ def test_what_a_node_tells_of_that_is_met_later_can_be_seen_again_though_it_came
     script.start(5)
     script.at = 100.0
     script.start(1, 2, 3, 4)
-    tape = Tape()
-    model = Model([1, 2, 3, 4], tape)
+    history = EventHistory()
+    model = Model([1, 2, 3, 4], history)
     end = script.zero + script.at
     for met, wall in (([1, 2, 3, 4], end + 1), ([5], end + 2)):
         model.advance(wall - 0.5)
@@ -295,7 +295,7 @@ def test_what_a_node_tells_of_that_is_met_later_can_be_seen_again_though_it_came
         model.advance(wall, budget_s=10)
         model.advance(wall + 0.5, budget_s=10)
     assert model.zero == script.zero
-    past = Playback(model, tape, live=True)
+    past = Playback(model, history, live=True)
     for _ in model.sentences:
         past.step(-1)
     assert past.model.now == script.zero
@@ -321,8 +321,8 @@ def test_what_is_too_long_ago_is_forgotten(monkeypatch: pytest.MonkeyPatch, scri
 
 
 def test_before_anything_has_happened_there_is_no_past() -> None:
-    tape = Tape()
-    watched = Playback(Model(MEMBERS, tape), tape, live=True)
+    history = EventHistory()
+    watched = Playback(Model(MEMBERS, history), history, live=True)
     for way in (watched.hold, lambda: watched.step(-1), lambda: watched.step(1), lambda: watched.go_to(5.0)):
         way()
         assert watched.is_present
@@ -332,7 +332,7 @@ def test_messages_of_a_scenario_arrive_when_they_were_received(script: Script) -
     arrivals = arrivals_in(script.events)
     slow = {id: at + 0.2 for id, at in arrivals.items()}
     finished = watch(script, script.at + 1.0, live=False)
-    played = Playback(finished.present, finished._tape, live=False, arrivals=slow)
+    played = Playback(finished.present, finished._history, live=False, arrivals=slow)
     sent = next(
         event for event in reversed(script.events) if event["event"] == "send" and event["id"] in slow
     )

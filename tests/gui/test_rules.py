@@ -3,7 +3,7 @@
 from glassraft.gui.drawing.shapes import Circle, Text
 from glassraft.gui.drawing.theme import LIGHT
 from glassraft.gui.narration.source_code import source_of
-from glassraft.gui.scene import Stage
+from glassraft.gui.scene import RenderContext
 from glassraft.gui.scene import rules as page
 from glassraft.gui.scene.rules import RULES
 from glassraft.gui.state.playground_state import Watching
@@ -13,8 +13,10 @@ from glassraft.playground.playground import Playground
 
 def drawn(playground):
     watching = Watching(playground)
-    stage = Stage(watching.model, View(tab="rules"), LIGHT, lambda text, font: 7.0 * len(text), 600, 340)
-    return page.picture(stage)
+    context = RenderContext(
+        watching.model, View(tab="rules"), LIGHT, lambda text, font: 7.0 * len(text), 600, 340
+    )
+    return page.picture(context)
 
 
 def marked(picture):

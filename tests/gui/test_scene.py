@@ -8,10 +8,10 @@ import pytest
 
 from glassraft.events import INVARIANTS
 from glassraft.gui.drawing import layout
-from glassraft.gui.drawing.shapes import Arc, Circle, Line, Picture, Polygon, Rect, Text, fit
+from glassraft.gui.drawing.shapes import Arc, Circle, DisplayList, Line, Polygon, Rect, Text, fit
 from glassraft.gui.drawing.theme import FONTS, LIGHT, THEMES, mix
 from glassraft.gui.event_sources.base import Batch, Standing
-from glassraft.gui.scene import PANELS, Stage, history_tree
+from glassraft.gui.scene import PANELS, RenderContext, history_tree
 from glassraft.gui.scene.context import Offer
 from glassraft.gui.scene.history_tree import mark
 from glassraft.gui.scene.playground_jobs import asked
@@ -40,12 +40,14 @@ def model_of(script: Script, *standings: Standing) -> Model:
     return model
 
 
-def draw(name: str, model: Model, size: tuple[float, float] = layout.WISHED, **view: object) -> Picture:
+def draw(name: str, model: Model, size: tuple[float, float] = layout.WISHED, **view: object) -> DisplayList:
     boxes = layout.panels(*size, len(model.ids))
     box = boxes[name]
     choices = View(**view)  # type: ignore[arg-type]
-    stage = Stage(model, choices, LIGHT, measure, box.width, box.height, 1.0, Offer(submit=True, links=True))
-    return PANELS[name](stage)
+    context = RenderContext(
+        model, choices, LIGHT, measure, box.width, box.height, 1.0, Offer(submit=True, links=True)
+    )
+    return PANELS[name](context)
 
 
 @pytest.fixture(scope="module")
@@ -54,11 +56,11 @@ def told() -> Model:
     return model_of(script, Standing(4, "refusing", script.zero + script.at, "connection refused"))
 
 
-def by_key(picture: Picture) -> dict[str, object]:
+def by_key(picture: DisplayList) -> dict[str, object]:
     return {shape.key: shape for shape in picture.shapes}
 
 
-def texts(picture: Picture) -> list[str]:
+def texts(picture: DisplayList) -> list[str]:
     return [shape.text for shape in picture.shapes if isinstance(shape, Text)]
 
 
@@ -102,8 +104,8 @@ def test_a_candidates_votes_leave_its_term_to_be_read(
     told: Model, height: float, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(told.node(5), "members", [1, 2, 5])  # the fewer, the larger
-    stage = Stage(told, View(), LIGHT, measure, 480, height)
-    shapes = by_key(PANELS["cluster"](stage))
+    context = RenderContext(told, View(), LIGHT, measure, 480, height)
+    shapes = by_key(PANELS["cluster"](context))
     term, pip = shapes["n5 term"], shapes["n5 pip 0"]
     assert isinstance(term, Text)
     assert isinstance(pip, Circle)
@@ -299,10 +301,10 @@ def test_buttons_stay_where_they_are_whatever_the_numbers(size: tuple[float, flo
         model.measures._moves.append((model.now, jobs, 0))
         model.measures._commits.clear()
         model.measures._commits.extend(p50_s)
-        stage = Stage(
+        context = RenderContext(
             model, View(), LIGHT, lambda text, font: 7.6 * len(text), box.width, box.height, offer=offer
         )
-        spots.append(PANELS["header"](stage).spots)
+        spots.append(PANELS["header"](context).spots)
     assert ("key", "s") in [spot.what for spot in spots[0]]
     assert all(each == spots[0] for each in spots)
 
@@ -342,7 +344,9 @@ def test_the_commit_index_is_the_same_wherever_it_stands() -> None:
     pictures = {}
     for name in PANELS:
         box = layout.panels(*layout.WISHED, 5)[name]
-        pictures[name] = texts(PANELS[name](Stage(model, view, LIGHT, measure, box.width, box.height)))
+        pictures[name] = texts(
+            PANELS[name](RenderContext(model, view, LIGHT, measure, box.width, box.height))
+        )
     header, node = pictures["header"], pictures["tabs"]
     assert header[header.index("commit") + 1] == "17"
     assert node[node.index("commit index") + 1] == "15 of 17"
@@ -352,12 +356,12 @@ def test_numbers_do_not_differ_between_two_drawings_of_the_header() -> None:
     script = story()
     model, view = model_of(script), View()
     box = layout.panels(*layout.WISHED, 5)["cluster"]
-    stage = Stage(model, view, LIGHT, measure, box.width, box.height)
-    PANELS["header"](stage)
+    context = RenderContext(model, view, LIGHT, measure, box.width, box.height)
+    PANELS["header"](context)
     model.node(3).commit_index = 18
-    assert "leader · commit 17" in texts(PANELS["cluster"](stage))
-    PANELS["header"](stage)
-    assert "leader · commit 18" in texts(PANELS["cluster"](stage))
+    assert "leader · commit 17" in texts(PANELS["cluster"](context))
+    PANELS["header"](context)
+    assert "leader · commit 18" in texts(PANELS["cluster"](context))
 
 
 def test_a_leader_that_died_before_it_could_tell_all_has_more() -> None:
@@ -565,8 +569,8 @@ def test_the_mark_of_where_one_stands_covers_no_words() -> None:
     ) as played:
         said = set()
         for here in played.steps:
-            stage = Stage(Model(MEMBERS), View(), LIGHT, measure, 1000, 200)
-            shapes = history_tree.picture(stage, here).shapes
+            context = RenderContext(Model(MEMBERS), View(), LIGHT, measure, 1000, 200)
+            shapes = history_tree.picture(context, here).shapes
             [at] = [shape.x for shape in shapes if shape.key == "here"]
             [words] = [shape for shape in shapes if isinstance(shape, Text) and shape.key.endswith(" words")]
             said.add(words.text)
@@ -604,7 +608,7 @@ def test_every_panel_is_drawn_in_both_themes_before_anything_is_known() -> None:
     for theme in THEMES.values():
         for name in PANELS:
             for tab, _ in TABS:
-                PANELS[name](Stage(model, View(tab=tab), theme, measure, 600, 300))
+                PANELS[name](RenderContext(model, View(tab=tab), theme, measure, 600, 300))
 
 
 def test_text_is_elided_to_its_width() -> None:

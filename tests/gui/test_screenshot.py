@@ -12,7 +12,7 @@ import cluster
 import glassraft.gui.windows
 import visualizer
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import Arc, Circle, Line, Picture, Polygon, Rect, Text
+from glassraft.gui.drawing.shapes import Arc, Circle, DisplayList, Line, Polygon, Rect, Text
 from glassraft.gui.drawing.theme import DARK, LIGHT
 from glassraft.gui.export import png, svg, typeface
 from tests.gui.event_files import write_logs
@@ -164,7 +164,7 @@ def test_options_that_make_no_sense_are_refused(options: list[str], monkeypatch:
 
 def test_what_users_wrote_is_text_and_nothing_else() -> None:
     written = '</text><script>alert("1")</script> & \x00\x1b[31m \ud800 ü'
-    picture = Picture((Text("user's", 5, 5, written, LIGHT.ink),))
+    picture = DisplayList((Text("user's", 5, 5, written, LIGHT.ink),))
     whole = svg.svg(written, (100, 100), LIGHT.window, [(Box(0, 0, 100, 100), picture)])
     root = ElementTree.fromstring(whole.encode())
     gap = "\ufffd"
@@ -187,7 +187,7 @@ def test_each_kind_of_shape_is_drawn_where_it_is() -> None:
         "triangle": Polygon("p", 50, 50, ((0, 0), (20, 0), (0, 20)), fill=red),
     }
     for name, shape in shapes.items():
-        _, colours = pixels(png.png((100, 100), "#000000", [(Box(0, 0, 100, 100), Picture((shape,)))]))
+        _, colours = pixels(png.png((100, 100), "#000000", [(Box(0, 0, 100, 100), DisplayList((shape,)))]))
         area[name] = sum(colour[0] / 255 * count for colour, count in colours.items())
     assert area == pytest.approx(
         {

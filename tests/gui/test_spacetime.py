@@ -5,12 +5,12 @@ from typing import Any
 import pytest
 
 from glassraft.events import Event
-from glassraft.gui.drawing.shapes import Line, Picture, Text
+from glassraft.gui.drawing.shapes import DisplayList, Line, Text
 from glassraft.gui.drawing.theme import LIGHT
-from glassraft.gui.scene import PANELS, Stage
+from glassraft.gui.scene import PANELS, RenderContext
 from glassraft.gui.scene.context import Offer
 from glassraft.gui.state.causality import arrows, led_to
-from glassraft.gui.state.event_history import Tape, Thing
+from glassraft.gui.state.event_history import EventHistory, Thing
 from glassraft.gui.state.model import Model
 from glassraft.gui.state.playback import Playback
 from glassraft.gui.state.view_state import View
@@ -85,11 +85,11 @@ def script() -> Script:
     return script
 
 
-def draw(script: Script, **view: Any) -> Picture:
-    tape = Tape()
-    model = Model(script.members, tape)
+def draw(script: Script, **view: Any) -> DisplayList:
+    history = EventHistory()
+    model = Model(script.members, history)
     assert model.load(iter(script.events), budget_s=10)
-    stage = Stage(
+    context = RenderContext(
         model,
         View(tab="messages", **view),
         LIGHT,
@@ -97,9 +97,9 @@ def draw(script: Script, **view: Any) -> Picture:
         600,
         270,
         offer=Offer(live=False),
-        playback=Playback(model, tape, live=False),
+        playback=Playback(model, history, live=False),
     )
-    return PANELS["tabs"](stage)
+    return PANELS["tabs"](context)
 
 
 def test_all_that_led_to_a_commit_lights_up_and_nothing_else(script: Script) -> None:

@@ -22,7 +22,7 @@ import visualizer
 from glassraft.errors import GlassraftError
 from glassraft.explain import why_not_leading
 from glassraft.gui.drawing import layout
-from glassraft.gui.drawing.shapes import Picture, Text
+from glassraft.gui.drawing.shapes import DisplayList, Text
 from glassraft.gui.drawing.theme import DARK, LIGHT, mix
 from glassraft.gui.event_sources.base import RecordedSource
 from glassraft.gui.event_sources.live import LiveSource
@@ -354,7 +354,7 @@ def test_what_the_font_lacks_is_written_in_plainer_characters(
         painter = Painter(canvas, fonts, Sprites(root), 1.0, "white")
         words = {"keys": "← →", "play": "▶", "cut": "All 66 rules", "own": "§5.2 · für"}
         painter.paint(
-            Picture(tuple(Text(key, 9, 9, text, "black", max_width=60) for key, text in words.items()))
+            DisplayList(tuple(Text(key, 9, 9, text, "black", max_width=60) for key, text in words.items()))
         )
         written = [canvas.itemcget(item, "text") for item in canvas.find_all() if canvas.type(item) == "text"]
         assert written == ["<- ->", ">", "All 66...", "§5.2 · für"]

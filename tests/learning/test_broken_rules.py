@@ -7,7 +7,7 @@ import pytest
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.theme import LIGHT
 from glassraft.gui.pages.comparison import DuelPage
-from glassraft.gui.pages.context import Sheet
+from glassraft.gui.pages.context import PageContext
 from glassraft.learning.broken_rules import read_rules
 from glassraft.learning.comparison import Duel
 from glassraft.learning.lesson import LessonError
@@ -63,7 +63,7 @@ def test_both_go_back_together(duel):
 def test_the_page_shows_where_they_part(duel, size):
     opened = []
     page = DuelPage(RULES["votes-twice"], duel, type("Opens", (), {"go": opened.append}))
-    sheet = Sheet(LIGHT, lambda text, font: 7.0 * len(text), *size, None)
+    sheet = PageContext(LIGHT, lambda text, font: 7.0 * len(text), *size, None)
     while duel.step is not None:
         page.choose(("on",))
         assert page.advance(60.0) is False

@@ -7,7 +7,7 @@ import pytest
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.theme import LIGHT
 from glassraft.gui.export import svg
-from glassraft.gui.scene import Stage, lesson
+from glassraft.gui.scene import RenderContext, lesson
 from glassraft.gui.state.model import Model
 from glassraft.gui.state.view_state import View
 from glassraft.gui.windows.live_lesson import STRIP
@@ -30,7 +30,7 @@ def too_long(part, lowest, say):
             way.at, way.has_happened = at, has_happened
             place.told = [choice.comes for choice in place.step.choices[:1]]
             place.guess = 1 if len(place.step.choices) > 1 else None
-            stage = Stage(model, View(), LIGHT, svg.measure, box.width, box.height, guide=way)
+            stage = RenderContext(model, View(), LIGHT, svg.measure, box.width, box.height, guide=way)
             _, bottom = lesson._body(stage, way, lesson.SIZES[-1])
             if bottom > box.height - lesson.BUTTONS:
                 yield f"{bottom - box.height + lesson.BUTTONS:.0f} px too long: {place.step.text}"

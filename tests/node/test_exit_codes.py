@@ -6,7 +6,7 @@ import pytest
 
 import node
 from glassraft.errors import ConfigError, GlassraftError
-from glassraft.raft.assertions import InvariantBroken
+from glassraft.raft.assertions import InvariantViolation
 from glassraft.replica.digests import QueuesDiffer
 from glassraft.rpc.sockets import AddressInUse, AddressMissing
 from glassraft.storage.identity import DamagedFile, DiskFailed, FileInUse, WrongFile
@@ -35,7 +35,7 @@ def test_a_node_that_cannot_start(error: GlassraftError, status: int) -> None:
         (DamagedFile("damaged"), 4, False),
         (sqlite3.OperationalError("disk I/O error"), 4, False),
         (QueuesDiffer("after index 5"), 70, False),
-        (InvariantBroken("two leaders"), 70, True),
+        (InvariantViolation("two leaders"), 70, True),
         (KeyError("a bug"), 70, True),
     ],
 )

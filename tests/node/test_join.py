@@ -28,8 +28,8 @@ def told(monkeypatch: pytest.MonkeyPatch, cluster: str, refusal: str = "") -> li
 
     monkeypatch.setattr(join, "cluster_of", lambda *_: cluster)
     monkeypatch.setattr(join, "add_server", add_server)
-    monkeypatch.setattr(join, "tell", lines.append)
-    monkeypatch.setattr(join.LeaderCalls, "learn_members", lambda calls: None)
+    monkeypatch.setattr(join, "log_info", lines.append)
+    monkeypatch.setattr(join.LeaderClient, "learn_members", lambda calls: None)
     before = set(threading.enumerate())
     join.ask_to_be_added(NodeAddress(3, "127.0.0.1", 17903), "ours", CONTACT, OPEN)
     for thread in set(threading.enumerate()) - before:

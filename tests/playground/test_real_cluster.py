@@ -10,7 +10,7 @@ import pytest
 from glassraft.client.client import JobQueue
 from glassraft.config import Config
 from glassraft.events import Event, Fold, by_time, read_all
-from glassraft.explain import Moment, why_not_committed
+from glassraft.explain import ClusterState, why_not_committed
 from glassraft.playground.playground import Playground
 from glassraft.playground.state_import import lines_of
 from glassraft.supervisor import Leader
@@ -44,7 +44,7 @@ def recorded(tmp_path: Path) -> Iterator[tuple[list[Event], Leader]]:
         yield list(read_all(cluster.config.folders.logs, by_time)), leader
 
 
-def moment_of_the_election(events: list[Event], killed: Leader) -> Moment:
+def moment_of_the_election(events: list[Event], killed: Leader) -> ClusterState:
     """As the first vote is asked for of those that made another one leader after this one was killed."""
     led = (event["term"] for event in events if event["event"] == "role" and event["role"] == "leader")
     elected = next(term for term in led if term > killed.term)
@@ -56,7 +56,7 @@ def moment_of_the_election(events: list[Event], killed: Leader) -> Moment:
         if is_asked and event["msg_term"] == elected:
             break
         fold.apply(event)
-    return Moment.of(fold, {1, 2, 3} - {killed.id})
+    return ClusterState.of(fold, {1, 2, 3} - {killed.id})
 
 
 @pytest.mark.thorough
@@ -70,7 +70,7 @@ def test_the_playground_is_what_the_real_nodes_told(recorded: tuple[list[Event],
     for event in playground.events:
         fold.apply(event)
     held = [each.id for each in playground.here.waiting]
-    played = Moment.of(fold, real.running, held=held)
+    played = ClusterState.of(fold, real.running, held=held)
     for id, node in real.nodes.items():
         for name in (
             "term",

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 import pytest
 
 from glassraft.events import Fold
-from glassraft.explain import Moment, how_to_lose
+from glassraft.explain import ClusterState, how_to_lose
 from glassraft.playground.playground import Playground
 from glassraft.playground.state_import import as_printed, lines_of
 from glassraft.simulation.scenario import Scenario, ScenarioError
@@ -18,9 +18,9 @@ def fold_of(playground: Playground) -> Fold:
     return fold
 
 
-def moment_of(playground: Playground) -> Moment:
+def moment_of(playground: Playground) -> ClusterState:
     running = {id for id, state in playground.here.states.items() if state == "running"}
-    return Moment.of(fold_of(playground), running, held=[each.id for each in playground.here.waiting])
+    return ClusterState.of(fold_of(playground), running, held=[each.id for each in playground.here.waiting])
 
 
 def played(size: int, lines: Sequence[str]) -> Playground:

@@ -10,8 +10,8 @@ from random import Random
 from typing import Any, TypeVar
 
 from glassraft.raft.assertions import Assertions
-from glassraft.raft.configuration import configuration_text
-from glassraft.raft.inputs import Event, TimeIs
+from glassraft.raft.configuration import encode_configuration
+from glassraft.raft.inputs import RaftInput, TimerTick
 from glassraft.raft.messages import (
     AppendEntries,
     AppendEntriesReply,
@@ -21,7 +21,16 @@ from glassraft.raft.messages import (
     RequestVote,
     RequestVoteReply,
 )
-from glassraft.raft.ready import Chunk, HardState, Installation, Note, Placed, Ready, Refused, Transferred
+from glassraft.raft.ready import (
+    HardState,
+    LeadershipTransferred,
+    ProposalAppended,
+    Ready,
+    Rejected,
+    SnapshotChunk,
+    SnapshotInstallation,
+    TraceEvent,
+)
 from glassraft.raft.rules import Rules
 from glassraft.raft.server import Server
 from glassraft.raft.settings import Settings
@@ -96,15 +105,15 @@ class Done:
 
     messages: list[Message] = field(default_factory=list)
     committed: list[Entry] = field(default_factory=list)
-    placed: list[Placed] = field(default_factory=list)
-    refused: list[Refused] = field(default_factory=list)
+    placed: list[ProposalAppended] = field(default_factory=list)
+    refused: list[Rejected] = field(default_factory=list)
     reads: list[Any] = field(default_factory=list)
-    transferred: list[Transferred] = field(default_factory=list)
-    notes: list[Note] = field(default_factory=list)
-    chunks: list[Chunk] = field(default_factory=list)
+    transferred: list[LeadershipTransferred] = field(default_factory=list)
+    notes: list[TraceEvent] = field(default_factory=list)
+    chunks: list[SnapshotChunk] = field(default_factory=list)
     asked: list[str] = field(default_factory=list)
     """What is to be done beside the turns: "sync", "snapshot", "drop" or "check"."""
-    installs: list[Installation] = field(default_factory=list)
+    installs: list[SnapshotInstallation] = field(default_factory=list)
 
     def to(self, receiver: int) -> list[Message]:
         """The messages to one server."""
@@ -149,7 +158,7 @@ class Single:
             assertions=assertions,
             read_chunk=lambda meta, offset, size: snapshot[offset : offset + size],
         )
-        self.server.take_notes()
+        self.server.take_trace_events()
 
     def leads(self) -> bool:
         """Whether it is leader now."""
@@ -161,7 +170,7 @@ class Single:
         log = self.server.log
         return [log.term_at(index) for index in range(1, log.last_index + 1)]
 
-    def step(self, *events: Event) -> Done:
+    def step(self, *events: RaftInput) -> Done:
         """Take in the events together, then do what comes of them."""
         for event in events:
             self.server.step(event, self.now)
@@ -174,15 +183,15 @@ class Single:
             done.messages += ready.messages_now
             self.persist(ready)
             done.messages += ready.messages_after
-            done.placed += ready.placed
-            done.refused += ready.refused
+            done.placed += ready.appended
+            done.refused += ready.rejected
             done.committed += ready.committed
             done.reads += ready.reads
             done.chunks += ready.chunks
             done.installs += [ready.install] if ready.install else []
             self.look_after_log(ready, done)
             done.transferred += ready.transferred
-        done.notes = self.server.take_notes()
+        done.notes = self.server.take_trace_events()
         return done
 
     def look_after_log(self, ready: Ready, done: Done) -> None:
@@ -193,7 +202,7 @@ class Single:
             "sync": ready.sync_wanted,
             "drop": ready.drop_snapshot,
             "snapshot": ready.snapshot_wanted,
-            "check": ready.check is not None,
+            "check": ready.verify_snapshot is not None,
         }
         done.asked += [name for name, is_wanted in wanted.items() if is_wanted]
 
@@ -208,19 +217,19 @@ class Single:
         if ready.install is None:
             self.disk.save(*changes)
         else:
-            configuration = configuration_text(ready.install.snapshot.configuration, {}, 0)
+            configuration = encode_configuration(ready.install.snapshot.configuration, {}, 0)
             self.disk.install(*changes, ready.install, "", configuration)
         self.server.step(self.disk.persisted(self.server.log.last), self.now)
 
     def wait(self, seconds: float) -> Done:
         """Time passes."""
         self.now += seconds
-        return self.step(TimeIs())
+        return self.step(TimerTick())
 
     def time_out(self) -> Done:
         """Time passes until the next timer runs out."""
         self.now = max(self.now, self.server.next_deadline)
-        return self.step(TimeIs())
+        return self.step(TimerTick())
 
     def lead(self) -> Done:
         """Become leader, by everybody's vote."""
@@ -239,6 +248,6 @@ def leader(size: int = 3, **options: Any) -> Single:
         *(ok(peer, server.current_term, server.log.last_index, server.round) for peer in server.peers)
     )
     for progress in server.progress.values():
-        progress.round_under_way = None
+        progress.round_in_flight = None
     single.step()
     return single

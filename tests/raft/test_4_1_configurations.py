@@ -5,8 +5,8 @@ import pytest
 from glassraft.raft.configuration import (
     Configuration,
     ConfigurationHistory,
-    addresses_in,
-    configuration_text,
+    encode_configuration,
+    parse_addresses,
     parse_configuration,
 )
 from glassraft.raft.messages import Entry
@@ -17,7 +17,7 @@ FOUR = THREE.with_learner(4)
 
 
 def configuration_entry(index: int, term: int, configuration: Configuration) -> Entry:
-    return Entry(index, term, "configuration", configuration_text(configuration, {}, 0))
+    return Entry(index, term, "configuration", encode_configuration(configuration, {}, 0))
 
 
 def test_a_configuration_counts_as_soon_as_its_entry_is_appended() -> None:
@@ -75,13 +75,13 @@ def test_history_can_be_compacted_and_reset() -> None:
 
 def test_a_configuration_is_written_alike_everywhere_and_read_back() -> None:
     addresses = {4: ("b", 2), 1: ("127.0.0.1", 7401), 2: ("a", 1), 3: ("c", 3), 9: ("no member", 9)}
-    text = configuration_text(FOUR, addresses, 17)
+    text = encode_configuration(FOUR, addresses, 17)
     assert text == (
         '{"addresses":{"1":["127.0.0.1",7401],"2":["a",1],"3":["c",3],"4":["b",2]},'
         '"learners":[4],"t":17,"voters":[1,2,3]}'
     )
     assert parse_configuration(text) == FOUR
-    assert addresses_in(text) == {id: addresses[id] for id in (1, 2, 3, 4)}
+    assert parse_addresses(text) == {id: addresses[id] for id in (1, 2, 3, 4)}
 
 
 @pytest.mark.parametrize(
@@ -104,4 +104,4 @@ def test_what_is_no_configuration_is_refused(text: str) -> None:
 @pytest.mark.parametrize("rows", ["[]", '{"x":["h",1]}', '{"1":["h","1"]}', '{"1":["h"]}', "null"])
 def test_what_are_no_addresses_is_refused(rows: str) -> None:
     with pytest.raises(ValueError, match=r".+"):
-        addresses_in(f'{{"addresses":{rows}}}')
+        parse_addresses(f'{{"addresses":{rows}}}')

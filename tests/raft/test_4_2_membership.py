@@ -6,7 +6,7 @@ from glassraft.raft import membership
 from glassraft.raft.configuration import Configuration
 from glassraft.raft.inputs import ChangeMembership
 from glassraft.raft.messages import AppendEntriesReply, Entry, RequestVoteReply
-from glassraft.raft.ready import Placed, Refused
+from glassraft.raft.ready import ProposalAppended, Rejected
 from glassraft.raft.settings import Settings
 from tests.raft.cluster import cluster
 from tests.raft.single_server import (
@@ -48,17 +48,17 @@ def test_a_new_server_is_a_learner_until_it_has_all() -> None:
     assert single.server.configuration == Configuration((1, 2, 3), (4,))
     done = answers(single, 4)
     assert single.server.configuration == Configuration((1, 2, 3, 4))
-    assert done.placed == [Placed("add 4", 3, 1)]  # it is answered when this is committed
+    assert done.placed == [ProposalAppended("add 4", 3, 1)]  # it is answered when this is committed
 
 
 def test_a_slow_learner_is_not_made_a_voter_and_who_asked_is_told() -> None:
     single = with_learner()
-    refused: list[Refused] = []
+    refused: list[Rejected] = []
     for _ in range(membership.CATCH_UP_ROUNDS):
         single.wait(single.server.settings.election_longest_s)
         answers(single, 2, 3)
         refused += answers(single, 4).refused
-    assert refused == [Refused("add 4", "not_caught_up")]
+    assert refused == [Rejected("add 4", "not_caught_up")]
     assert single.server.configuration.learners == (4,)
     assert not single.server.waiting_adds
 
@@ -87,20 +87,20 @@ def test_who_adds_a_learner_again_waits_with_the_first() -> None:
     single = with_learner()
     again = single.step(ChangeMembership("again", "add", 4))
     assert not again.refused
-    assert [placed.ticket for placed in answers(single, 4).placed] == ["add 4", "again"]
+    assert [placed.completion for placed in answers(single, 4).placed] == ["add 4", "again"]
 
 
 def test_a_deposed_leader_tells_who_waits_for_a_learner() -> None:
     single = with_learner()
     done = single.step(append_entries(sender=2, term=9))
-    assert done.refused == [Refused("add 4", "deposed")]
+    assert done.refused == [Rejected("add 4", "deposed")]
 
 
 def test_a_learner_that_is_removed_was_not_added() -> None:
     single = with_learner()
     done = single.step(ChangeMembership("remove 4", "remove", 4))
-    assert done.refused == [Refused("add 4", "removed")]
-    assert [placed.ticket for placed in done.placed] == ["remove 4"]
+    assert done.refused == [Rejected("add 4", "removed")]
+    assert [placed.completion for placed in done.placed] == ["remove 4"]
 
 
 def test_a_lone_voter_with_a_learner_commits_alone() -> None:
@@ -180,7 +180,7 @@ def test_what_is_refused_while_a_change_is_under_way(change: str, server: int, w
     single = leader()
     single.step(ADD_4)
     done = single.step(ChangeMembership("other", change, server))  # type: ignore[arg-type]
-    assert done.refused == [Refused("other", why)]
+    assert done.refused == [Rejected("other", why)]
 
 
 def test_a_server_is_called_no_member_only_once_that_is_committed() -> None:
@@ -188,22 +188,22 @@ def test_a_server_is_called_no_member_only_once_that_is_committed() -> None:
     single = leader()
     single.step(ChangeMembership("remove 3", "remove", 3))
     again = ChangeMembership("again", "remove", 3)
-    assert single.step(again).refused == [Refused("again", "change_under_way")]
+    assert single.step(again).refused == [Rejected("again", "change_under_way")]
     answers(single, 2)
-    assert single.step(again).refused == [Refused("again", "not_member")]
+    assert single.step(again).refused == [Rejected("again", "not_member")]
 
 
 def test_a_server_is_called_a_member_only_once_that_is_committed() -> None:
     single = with_learner()
     answers(single, 4)
     again = ChangeMembership("again", "add", 4)
-    assert single.step(again).refused == [Refused("again", "change_under_way")]
+    assert single.step(again).refused == [Rejected("again", "change_under_way")]
     answers(single, 2, 3)
-    assert single.step(again).refused == [Refused("again", "already_member")]
+    assert single.step(again).refused == [Rejected("again", "already_member")]
 
 
 def test_a_follower_changes_nothing() -> None:
-    assert Single().step(ADD_4).refused == [Refused("add 4", "not_leader")]
+    assert Single().step(ADD_4).refused == [Rejected("add 4", "not_leader")]
 
 
 def test_a_leader_changes_nothing_before_its_first_commit() -> None:
@@ -211,7 +211,7 @@ def test_a_leader_changes_nothing_before_its_first_commit() -> None:
     single.time_out()
     single.step(vote(2, term=1))
     assert single.leads()
-    assert single.step(ADD_4).refused == [Refused("add 4", "term_not_committed")]
+    assert single.step(ADD_4).refused == [Rejected("add 4", "term_not_committed")]
     answers(single, 2)
     assert not single.step(ADD_4).refused
 
@@ -227,7 +227,7 @@ def test_a_voter_is_not_removed_while_the_others_that_answer_are_no_majority() -
     single.wait(single.server.settings.election_longest_s - 0.05)
     answers(single, 2)
     wrong = single.step(ChangeMembership("remove 2", "remove", 2))
-    assert wrong.refused == [Refused("remove 2", "no_quorum_left")]
+    assert wrong.refused == [Rejected("remove 2", "no_quorum_left")]
     right = single.step(ChangeMembership("remove 3", "remove", 3))
     assert not right.refused
     assert single.server.configuration == Configuration((1, 2))

@@ -5,14 +5,14 @@ from random import Random
 
 import pytest
 
-from glassraft.raft.inputs import Propose, TimeIs
+from glassraft.raft.inputs import Propose, TimerTick
 from glassraft.raft.messages import AppendEntries, RequestVote, RequestVoteReply
 from glassraft.raft.rules import Rules
 from glassraft.raft.server import Server
 from glassraft.simulation.faults.plan import Storm
 from glassraft.simulation.run import plan_of, simulate
 from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
-from glassraft.simulation.world.components import Parts
+from glassraft.simulation.world.components import Components
 from tests.raft.cluster import cluster, only_leader
 from tests.raft.single_server import Single, append_entries, leader, request_vote, vote
 
@@ -48,7 +48,7 @@ def test_timeouts_are_drawn_anew_from_the_whole_interval() -> None:
     drawn = []
     for _ in range(300):
         started = single.now = single.server.next_deadline
-        single.step(TimeIs())
+        single.step(TimerTick())
         drawn.append(single.server.next_deadline - started)
     assert 0.6 <= min(drawn) < 0.62
     assert 1.18 < max(drawn) <= 1.2
@@ -62,7 +62,7 @@ def test_a_split_vote_ends_because_timeouts_differ() -> None:
 
     settings = replace(plan_of(0).settings, nodes=4, raft=AS_PRINTED)
     nothing_goes_wrong = (Storm(0.0),)
-    failure = simulate(0, settings, schedule=nothing_goes_wrong, parts=Parts(AllAlike())).failure
+    failure = simulate(0, settings, schedule=nothing_goes_wrong, parts=Components(AllAlike())).failure
     assert failure is not None
     assert failure.property == "A leader in time"
     assert simulate(0, settings, schedule=nothing_goes_wrong).failure is None
@@ -129,7 +129,7 @@ def test_a_new_leader_tells_everyone_at_once() -> None:
 
 def test_a_leader_that_opens_with_no_entry_sends_empty_heartbeats_at_once() -> None:
     class NoEmptyEntry(Server):
-        def open_term(self) -> None: ...
+        def append_noop(self) -> None: ...
 
     request = Single(kind=NoEmptyEntry, terms=[1], term=1).lead().the(AppendEntries)
     assert (request.entries, request.prev_log.index) == ((), 1)
@@ -138,7 +138,7 @@ def test_a_leader_that_opens_with_no_entry_sends_empty_heartbeats_at_once() -> N
 def test_heartbeats_go_out_at_their_time_and_not_before() -> None:
     single = leader(settings=SETTINGS)
     single.now = single.server.next_deadline - 0.001
-    assert not single.step(TimeIs()).messages
+    assert not single.step(TimerTick()).messages
     beat = single.time_out()
     assert [type(m) for m in beat.messages] == [AppendEntries, AppendEntries]
     assert single.server.next_deadline == pytest.approx(single.now + 0.1)
@@ -275,8 +275,8 @@ def test_the_next_deadline_is_the_timer_that_counts() -> None:
 
 def test_time_never_goes_back() -> None:
     server: Server = Single().server
-    server.step(TimeIs(), 0.5)
-    server.step(TimeIs(), 0.2)
+    server.step(TimerTick(), 0.5)
+    server.step(TimerTick(), 0.2)
     assert server.now == 0.5
 
 

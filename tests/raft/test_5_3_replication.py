@@ -6,9 +6,9 @@ from random import Random
 import pytest
 
 from glassraft.raft import log
-from glassraft.raft.inputs import Persisted, Propose, TimeIs, Undelivered
+from glassraft.raft.inputs import Persisted, Propose, TimerTick, Undelivered
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, LogPosition
-from glassraft.raft.ready import HardState, Placed, Refused
+from glassraft.raft.ready import HardState, ProposalAppended, Rejected
 from glassraft.raft.server import Server
 from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
 from tests.raft.cluster import cluster
@@ -39,7 +39,7 @@ def sent(done: Done, receiver: int = 2) -> AppendEntries:
 def test_a_command_is_appended_sent_and_placed() -> None:
     single = leader()
     done = single.step(*propose("a", "b"))
-    assert done.placed == [Placed("a", 2, 1), Placed("b", 3, 1)]
+    assert done.placed == [ProposalAppended("a", 2, 1), ProposalAppended("b", 3, 1)]
     for receiver in (2, 3):
         assert [(e.index, e.term, e.command) for e in sent(done, receiver).entries] == [
             (2, 1, "a"),
@@ -50,19 +50,19 @@ def test_a_command_is_appended_sent_and_placed() -> None:
 
 def test_followers_and_candidates_refuse_proposals() -> None:
     single = Single()
-    assert single.step(*propose("a")).refused == [Refused("a", "not_leader")]
+    assert single.step(*propose("a")).refused == [Rejected("a", "not_leader")]
     single.time_out()
-    assert single.step(*propose("a")).refused == [Refused("a", "not_leader")]
+    assert single.step(*propose("a")).refused == [Rejected("a", "not_leader")]
     assert single.terms == []
 
 
 def test_a_leader_that_cannot_commit_refuses_more() -> None:
     single = leader(settings=replace(AS_PRINTED, uncommitted_entries=3))
     done = single.step(*propose("a", "b", "c", "d"))
-    assert [placed.ticket for placed in done.placed] == ["a", "b", "c"]
-    assert done.refused == [Refused("d", "full")]
+    assert [placed.completion for placed in done.placed] == ["a", "b", "c"]
+    assert done.refused == [Rejected("d", "full")]
     single.step(ok(2, 1, 3, single.server.round))
-    assert [placed.ticket for placed in single.step(*propose("e", "f", "g")).placed] == ["e", "f"]
+    assert [placed.completion for placed in single.step(*propose("e", "f", "g")).placed] == ["e", "f"]
 
 
 # Committing
@@ -242,7 +242,7 @@ def test_of_a_term_that_both_have_the_shared_part_is_kept() -> None:
 def test_batches_are_bounded_in_entries() -> None:
     single = Single(terms=[1] * 10, term=1, settings=replace(AS_PRINTED, batch_entries=3))
     single.lead()
-    done = single.step(refusal(2, 2, single.server.progress[2].round_under_way or 0, conflict=(1, 0)))
+    done = single.step(refusal(2, 2, single.server.progress[2].round_in_flight or 0, conflict=(1, 0)))
     assert [e.index for e in sent(done).entries] == [1, 2, 3]
 
 
@@ -278,7 +278,7 @@ def test_the_reply_to_a_heartbeat_does_not_end_what_is_under_way() -> None:
     single.step(*propose("a"))
     beat = sent(single.time_out())
     assert not single.step(ok(2, 1, 1, beat.round)).messages
-    assert single.server.progress[2].round_under_way is not None
+    assert single.server.progress[2].round_in_flight is not None
 
 
 def test_entries_without_an_answer_are_sent_again_after_an_election_timeout() -> None:
@@ -305,7 +305,7 @@ def test_an_undelivered_heartbeat_or_older_round_changes_nothing() -> None:
     single = leader()
     first = sent(single.step(*propose("a")))
     single.step(Undelivered(2, first.round - 1))
-    assert single.server.progress[2].round_under_way == first.round
+    assert single.server.progress[2].round_in_flight == first.round
     assert not single.server.progress[2].waits_for_heartbeat
 
 
@@ -332,7 +332,7 @@ def test_a_slow_follower_is_sent_older_entries_from_the_disk(monkeypatch: pytest
     monkeypatch.setattr(log, "TAIL_ENTRIES", 4)
     single = Single(terms=[1] * 50, term=1, applied=50)
     single.lead()
-    done = single.step(refusal(2, 2, single.server.progress[2].round_under_way or 0, conflict=(11, 0)))
+    done = single.step(refusal(2, 2, single.server.progress[2].round_in_flight or 0, conflict=(11, 0)))
     request = sent(done)
     assert request.prev_log.index == 10
     assert [e.index for e in request.entries] == list(range(11, 47))  # up to where memory begins
@@ -358,11 +358,11 @@ def test_progress_is_what_followers_acknowledged() -> None:
     single.lead()
     progress = single.server.progress[2]
     assert (progress.next_index, progress.match_index) == (3, 0)  # Figure 2: last log index + 1, 0
-    single.step(ok(2, 2, 3, progress.round_under_way or 0))
+    single.step(ok(2, 2, 3, progress.round_in_flight or 0))
     assert (progress.next_index, progress.match_index) == (4, 3)
 
 
 def test_a_quiet_leader_sends_nothing_between_heartbeats() -> None:
     single = leader()
     single.now += 0.01
-    assert not single.step(TimeIs()).messages
+    assert not single.step(TimerTick()).messages

@@ -47,8 +47,8 @@ def old_entry_on_a_majority() -> Single:
     single = Single(terms=[1, 2], term=3)
     single.lead()
     progress = single.server.progress[2]
-    single.step(refusal(2, 4, progress.round_under_way or 0, conflict=(2, 0)))
-    single.step(ok(2, 4, 2, progress.round_under_way or 0))
+    single.step(refusal(2, 4, progress.round_in_flight or 0, conflict=(2, 0)))
+    single.step(ok(2, 4, 2, progress.round_in_flight or 0))
     return single
 
 
@@ -60,7 +60,7 @@ def test_an_older_terms_entry_on_a_majority_is_not_committed() -> None:
 
 def test_it_is_committed_with_an_entry_of_the_leaders_own_term() -> None:
     single = old_entry_on_a_majority()
-    done = single.step(ok(2, 4, 3, single.server.progress[2].round_under_way or 0))
+    done = single.step(ok(2, 4, 3, single.server.progress[2].round_in_flight or 0))
     assert [e.index for e in done.committed] == [1, 2, 3]
 
 

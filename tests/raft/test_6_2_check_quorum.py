@@ -2,7 +2,7 @@
 
 import pytest
 
-from glassraft.raft.inputs import Propose, Read, TimeIs
+from glassraft.raft.inputs import Propose, Read, TimerTick
 from glassraft.raft.settings import DEFAULT_SETTINGS
 from tests.raft.cluster import cluster
 from tests.raft.single_server import Single, leader, ok, refusal
@@ -15,7 +15,7 @@ def leads_after(single: Single, seconds: float) -> bool:
     end = single.now + seconds
     while single.leads() and single.server.next_deadline <= end:
         single.now = single.server.next_deadline
-        single.step(TimeIs())
+        single.step(TimerTick())
     single.now = end
     return single.leads()
 
@@ -64,7 +64,7 @@ def test_who_waits_for_it_is_told() -> None:
     single = leader(3, settings=DEFAULT_SETTINGS)
     single.step(Read("r"))
     single.now += LONGEST_S
-    assert [(refused.ticket, refused.why) for refused in single.step(TimeIs()).refused] == [
+    assert [(refused.completion, refused.why) for refused in single.step(TimerTick()).refused] == [
         ("r", "not_leader")
     ]
     assert single.step(Propose("p", "a")).refused[0].why == "not_leader"

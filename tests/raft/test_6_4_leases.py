@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from glassraft.raft.inputs import Read, TimeIs, Transfer
+from glassraft.raft.inputs import Read, TimerTick, TransferLeadership
 from glassraft.raft.messages import RequestVoteReply, TimeoutNow
 from glassraft.raft.rules import CLOCK_DRIFT
 from glassraft.raft.settings import DEFAULT_SETTINGS, Settings
@@ -52,7 +52,7 @@ def test_a_lease_ends_and_reads_ask_again() -> None:
 def test_a_lease_counts_from_the_sending_not_from_the_answer() -> None:
     single = leader(3, settings=LEASES)
     single.now += 0.1
-    single.step(TimeIs())
+    single.step(TimerTick())
     round = single.server.round
     single.now += LEASE_S - 0.01  # the answer is slow, though no slower than a lease
     single.step(ok(3, 1, 1, round))
@@ -64,7 +64,7 @@ def test_a_lease_counts_from_the_sending_not_from_the_answer() -> None:
 def test_an_answer_that_comes_too_late_gives_no_lease() -> None:
     single = leader(3, settings=LEASES)
     single.now += 0.1
-    single.step(TimeIs())
+    single.step(TimerTick())
     round = single.server.round
     single.now += LEASE_S + 0.001
     single.step(ok(3, 1, 1, round))
@@ -76,7 +76,7 @@ def test_answers_out_of_order_do_not_shorten_it() -> None:
     rounds = []
     for _ in range(3):
         single.now += 0.1
-        single.step(TimeIs())
+        single.step(TimerTick())
         rounds.append(single.server.round)
     single.step(ok(3, 1, 1, rounds[2]), ok(3, 1, 1, rounds[0]), ok(3, 1, 1, rounds[1]))
     single.now += LEASE_S - 0.001
@@ -86,7 +86,7 @@ def test_answers_out_of_order_do_not_shorten_it() -> None:
 def test_a_lease_needs_a_majority() -> None:
     single = leader(5, settings=LEASES)
     single.now += 0.1
-    single.step(TimeIs())
+    single.step(TimerTick())
     single.step(ok(5, 1, 1, single.server.round))
     assert not reads_at_once(single)
     single.step(ok(4, 1, 1, single.server.round - 1))
@@ -96,11 +96,11 @@ def test_a_lease_needs_a_majority() -> None:
 def test_the_oldest_of_a_majority_counts() -> None:
     single = leader(5, settings=LEASES)
     single.now += 0.1
-    single.step(TimeIs())
+    single.step(TimerTick())
     first = {peer: single.server.round - 5 + peer for peer in (2, 3, 4, 5)}  # one round a peer, in order
     single.step(ok(2, 1, 1, first[2]))
     single.now += 0.2
-    single.step(TimeIs())
+    single.step(TimerTick())
     single.step(ok(3, 1, 1, single.server.round - 2))
     single.now += LEASE_S - 0.2 + 0.001
     assert not reads_at_once(single)
@@ -120,18 +120,18 @@ def test_a_new_leader_has_none() -> None:
 
 def test_a_leader_drops_it_before_it_tells_another_to_stand() -> None:
     single = renewed()
-    assert single.step(Transfer("t", 3)).the(TimeoutNow, 3)
+    assert single.step(TransferLeadership("t", 3)).the(TimeoutNow, 3)
     assert not reads_at_once(single)
 
 
 def test_and_has_none_for_the_rest_of_its_term() -> None:
     # TimeoutNow may be on its way for a long time.
     single = renewed()
-    single.step(Transfer("t", 3))
+    single.step(TransferLeadership("t", 3))
     for _ in range(30):
         single.time_out()
         single.step(ok(3, 1, 1, single.server.round))
-    assert single.server.hand_over is None
+    assert single.server.transfer is None
     assert not reads_at_once(single)
 
 

@@ -31,7 +31,7 @@ NOTHING = commands.check_cancel(["a100"])
 class Unanswered:
     """Nobody waits for what comes of a command."""
 
-    def settle(self, result: Result) -> None: ...
+    def resolve(self, result: Result) -> None: ...
 
 
 class SlowSnapshots(MemorySnapshots):

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from glassraft.raft import log
-from glassraft.raft.assertions import InvariantBroken
+from glassraft.raft.assertions import InvariantViolation
 from glassraft.raft.configuration import Configuration
 from glassraft.raft.inputs import (
     Propose,
@@ -109,8 +109,8 @@ def test_a_tail_is_kept_and_entries_go_in_strides_one_a_moment() -> None:
 
 
 def test_where_entries_are_large_fewer_are_kept_and_go_at_a_time(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(log, "LARGE", 1)
-    monkeypatch.setattr(log, "SIZES_COUNT", 1)
+    monkeypatch.setattr(log, "LARGE_ENTRY_BYTES", 1)
+    monkeypatch.setattr(log, "SIZE_AVERAGE_ENTRIES", 1)
     single = leader_of(10, synced=False)
     single.now += 0.01
     done = single.step(StateMachineSynced(11))
@@ -146,7 +146,7 @@ def test_a_compacted_log_still_finds_where_logs_part() -> None:
     base = single.server.log.base
     assert single.server.log.term_at(base.index) == base.term
     assert single.server.log.last_index_of_term(1) == 11
-    assert single.server.log.first_of_run(base.index + 1) == base.index + 1
+    assert single.server.log.first_index_of_term_at(base.index + 1) == base.index + 1
 
 
 def test_entries_that_are_compacted_here_are_taken_for_agreed() -> None:
@@ -530,5 +530,5 @@ def test_the_configuration_is_the_snapshots() -> None:
 
 def test_a_second_leader_of_a_term_is_noticed() -> None:
     single = leader()
-    with pytest.raises(InvariantBroken):
+    with pytest.raises(InvariantViolation):
         single.step(chunk(meta(7, 1), 0, DATA[:4], term=1))

@@ -2,7 +2,7 @@
 
 from glassraft.raft.inputs import Propose, Read
 from glassraft.raft.messages import AppendEntries
-from glassraft.raft.ready import Refused
+from glassraft.raft.ready import Rejected
 from glassraft.raft.server import Server
 from tests.raft.single_server import Single, append_entries, leader, ok, refusal, request_vote, vote
 
@@ -83,7 +83,7 @@ def test_a_new_leader_answers_only_after_committing_in_its_term() -> None:
 
 def test_without_an_entry_of_its_term_a_leader_answers_no_read() -> None:
     class NoEmptyEntry(Server):
-        def open_term(self) -> None: ...
+        def append_noop(self) -> None: ...
 
     single = Single(terms=[1], term=1, kind=NoEmptyEntry)
     single.lead()
@@ -106,9 +106,9 @@ def test_a_read_is_released_together_with_what_must_be_applied_before_it() -> No
 
 def test_followers_and_candidates_refuse_reads() -> None:
     single = Single()
-    assert single.step(Read("r")).refused == [Refused("r", "not_leader")]
+    assert single.step(Read("r")).refused == [Rejected("r", "not_leader")]
     single.time_out()
-    assert single.step(Read("r")).refused == [Refused("r", "not_leader")]
+    assert single.step(Read("r")).refused == [Rejected("r", "not_leader")]
 
 
 def test_a_deposed_leader_refuses_the_reads_that_wait() -> None:
@@ -116,7 +116,7 @@ def test_a_deposed_leader_refuses_the_reads_that_wait() -> None:
         single = leader()
         single.step(Read("r1"), Read("r2"))
         done = single.step(news)
-        assert done.refused == [Refused("r1", "not_leader"), Refused("r2", "not_leader")]
+        assert done.refused == [Rejected("r1", "not_leader"), Rejected("r2", "not_leader")]
         assert done.reads == []
 
 
@@ -124,4 +124,4 @@ def test_the_reply_that_deposes_a_leader_confirms_nothing() -> None:
     single = leader()
     round = single.step(Read("r")).the(AppendEntries).round
     done = single.step(refusal(2, 2, round, why="term_is_stale"))
-    assert (done.reads, done.refused) == ([], [Refused("r", "not_leader")])
+    assert (done.reads, done.refused) == ([], [Rejected("r", "not_leader")])

@@ -4,17 +4,25 @@ from collections.abc import Callable
 
 import pytest
 
-from glassraft.raft.assertions import Assertions, InvariantBroken, NoAssertions
+from glassraft.raft.assertions import Assertions, InvariantViolation, NoAssertions
 from tests.raft.single_server import Single, append_entries, entries, leader
 
 CHECKS: list[tuple[str, Callable[[Assertions], None], Callable[[Assertions], None]]] = [
-    ("term", lambda a: a.term_never_goes_back(3, 3), lambda a: a.term_never_goes_back(3, 2)),
-    ("vote", lambda a: a.one_vote_a_term(2, 2, 1), lambda a: a.one_vote_a_term(2, 3, 1)),
-    ("leader", lambda a: a.one_leader_a_term(False, 1, 2), lambda a: a.one_leader_a_term(True, 1, 2)),
+    ("term", lambda a: a.term_never_decreases(3, 3), lambda a: a.term_never_decreases(3, 2)),
+    ("vote", lambda a: a.one_vote_per_term(2, 2, 1), lambda a: a.one_vote_per_term(2, 3, 1)),
+    ("leader", lambda a: a.one_leader_per_term(False, 1, 2), lambda a: a.one_leader_per_term(True, 1, 2)),
     ("append", lambda a: a.leader_only_appends(False, 2), lambda a: a.leader_only_appends(True, 2)),
     ("stay", lambda a: a.committed_entries_stay(3, 4), lambda a: a.committed_entries_stay(3, 3)),
-    ("commit", lambda a: a.commit_only_rises(3, 3, 3), lambda a: a.commit_only_rises(3, 2, 9)),
-    ("commit end", lambda a: a.commit_only_rises(3, 4, 4), lambda a: a.commit_only_rises(3, 5, 4)),
+    (
+        "commit",
+        lambda a: a.commit_index_never_decreases(3, 3, 3),
+        lambda a: a.commit_index_never_decreases(3, 2, 9),
+    ),
+    (
+        "commit end",
+        lambda a: a.commit_index_never_decreases(3, 4, 4),
+        lambda a: a.commit_index_never_decreases(3, 5, 4),
+    ),
 ]
 NAMES = [name for name, _, _ in CHECKS]
 
@@ -24,7 +32,7 @@ def test_each_invariant(
     name: str, holds: Callable[[Assertions], None], broken: Callable[[Assertions], None]
 ) -> None:
     holds(Assertions())
-    with pytest.raises(InvariantBroken):
+    with pytest.raises(InvariantViolation):
         broken(Assertions())
     broken(NoAssertions())
 
@@ -37,18 +45,18 @@ def test_no_assertion_is_forgotten_where_none_are_wanted() -> None:
 
 
 def test_two_leaders_in_one_term_stop_the_server() -> None:
-    with pytest.raises(InvariantBroken, match="n2 says that it leads term 1"):
+    with pytest.raises(InvariantViolation, match="n2 says that it leads term 1"):
         leader().step(append_entries(2, term=1))
 
 
 def test_a_leader_that_would_overwrite_what_is_committed_stops_the_server() -> None:
     single = Single(term=1)
     single.step(append_entries(entries=entries(1, 1, 1), commit=2))
-    with pytest.raises(InvariantBroken, match="entries from 2 on would be removed, but 2 is committed"):
+    with pytest.raises(InvariantViolation, match="entries from 2 on would be removed, but 2 is committed"):
         single.step(append_entries(3, term=2, prev=(1, 1), entries=entries(2, first=2)))
 
 
 def test_a_second_vote_stops_the_server() -> None:
     single = Single(term=1, voted_for=2)
-    with pytest.raises(InvariantBroken, match="a second vote in term 1: for n3 after n2"):
+    with pytest.raises(InvariantViolation, match="a second vote in term 1: for n3 after n2"):
         single.server.vote_for(3, "test")

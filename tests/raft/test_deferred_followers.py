@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
-from glassraft.raft.inputs import Propose, Spare, TimeIs
+from glassraft.raft.inputs import PauseReplication, Propose, TimerTick
 from glassraft.raft.messages import AppendEntries
-from glassraft.raft.replication import ANSWERS_WITHIN, REST_BYTES
+from glassraft.raft.replication import MAX_DEFERRED_BYTES, REPLY_WAIT_FRACTION
 from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
 from tests.raft.single_server import Done, Single, leader, ok
 
@@ -49,7 +49,7 @@ def test_the_others_get_what_has_gathered_with_one_message() -> None:
 
 def test_much_does_not_wait_until_the_rest_is_over() -> None:
     single = gathering()
-    half = "x" * (REST_BYTES // 2)
+    half = "x" * (MAX_DEFERRED_BYTES // 2)
     for index in (2, 3):
         assert sent(single.step(Propose(half, half))) == {2: [index]}
         single.step(ok(2, 1, index, single.server.round))
@@ -67,7 +67,7 @@ def test_whoever_answers_takes_the_place_of_a_silent_one() -> None:
     single.step(Propose("a", "a"))
     asked_at = single.now
     assert sent(single.time_out()) == {3: [2]}
-    assert single.now - asked_at == pytest.approx(REST_EVERY_S * ANSWERS_WITHIN)
+    assert single.now - asked_at == pytest.approx(REST_EVERY_S * REPLY_WAIT_FRACTION)
     single.step(ok(3, 1, 2, single.server.round))
     assert single.server.commit_index == 2
     assert sent(single.step(Propose("b", "b"))) == {3: [3]}
@@ -100,7 +100,7 @@ def test_the_one_that_answers_sooner_is_asked_first() -> None:
 
 def test_nobody_waits_for_one_that_is_sent_nothing() -> None:
     single = gathering()
-    single.step(Spare(frozenset({2})))
+    single.step(PauseReplication(frozenset({2})))
     assert sent(single.step(Propose("a", "a"))) == {3: [2]}
 
 
@@ -109,4 +109,4 @@ def test_a_heartbeat_takes_along_what_has_gathered() -> None:
     single.step(Propose("a", "a"))
     single.step(ok(2, 1, 2, single.server.round))
     single.server.heartbeat_due = single.now
-    assert sent(single.step(TimeIs())) == {2: [], 3: [2]}
+    assert sent(single.step(TimerTick())) == {2: [], 3: [2]}

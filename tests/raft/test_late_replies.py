@@ -35,7 +35,7 @@ def test_doubled_refusal_backs_up_once() -> None:
     # The follower's log is 1 1 2 2, the leader's 1 1 2 3 3: it goes on after their common term 2.
     single = Single(terms=[1, 1, 2, 3, 3], term=3)
     single.lead()
-    under_way = single.server.progress[2].round_under_way
+    under_way = single.server.progress[2].round_in_flight
     assert under_way is not None
     twice = refusal(2, 4, under_way, conflict=(3, 2))
     done = single.step(twice, twice)

@@ -106,7 +106,7 @@ class LogMachine(RuleBasedStateMachine):
         assert [term for first, last, term in self.log.terms for _ in range(first, last + 1)] == held
         assert self.log.first_index == self.base + 1
         for index, term in enumerate(held, self.base + 1):
-            assert self.log.first_of_run(index) == self.base + held.index(term) + 1
+            assert self.log.first_index_of_term_at(index) == self.base + held.index(term) + 1
             assert self.log.last_index_of_term(term) == len(terms) - terms[::-1].index(term)
 
     @invariant()
@@ -187,11 +187,11 @@ def test_the_tail_in_memory_stays_bounded_in_bytes() -> None:
 
 def test_of_large_entries_fewer_count_as_many_and_a_few_among_others_change_little() -> None:
     large = [Entry(index, 1, "command", "x" * 102_400) for index in range(1, 6)]
-    assert Log(tail=large).fewer(1_000) == 250
+    assert Log(tail=large).scale_for_entry_size(1_000) == 250
     log = Log(tail=[Entry(index, 1, "command", "x" * 100) for index in range(1, 6)])
     for each in large:
         log.append(each._replace(index=each.index + 5))
-    assert log.fewer(1_000) == 1_000
+    assert log.scale_for_entry_size(1_000) == 1_000
 
 
 def test_what_is_not_on_disk_stays_in_memory() -> None:

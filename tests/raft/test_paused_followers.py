@@ -1,6 +1,6 @@
 """Followers without room are sent no entries, which to the cluster is nothing but slow followers (§5.3, §5.5)."""
 
-from glassraft.raft.inputs import Propose, Spare, Transfer
+from glassraft.raft.inputs import PauseReplication, Propose, TransferLeadership
 from glassraft.raft.messages import AppendEntries, InstallSnapshot, TimeoutNow
 from glassraft.raft.settings import DEFAULT_SETTINGS, Settings
 from tests.raft.single_server import Single, leader, ok, refusal
@@ -9,7 +9,7 @@ from tests.raft.single_server import Single, leader, ok, refusal
 def sparing(*spared: int, settings: Settings = DEFAULT_SETTINGS) -> Single:
     """A leader of three, whose first entry is on all of them."""
     single = leader(settings=settings)
-    single.step(ok(3, 1, 1, single.server.round), Spare(frozenset(spared)))
+    single.step(ok(3, 1, 1, single.server.round), PauseReplication(frozenset(spared)))
     return single
 
 
@@ -27,7 +27,7 @@ def test_it_hears_its_leader_and_gets_what_it_lacks_once_it_has_room() -> None:
     heartbeat = single.time_out().the(AppendEntries, 3)
     assert heartbeat.entries == ()
     single.step(ok(3, 1, 1, heartbeat.round))
-    [entry] = single.step(Spare(frozenset())).the(AppendEntries, 3).entries
+    [entry] = single.step(PauseReplication(frozenset())).the(AppendEntries, 3).entries
     assert entry.index == 2
 
 
@@ -41,7 +41,7 @@ def test_it_is_sent_no_snapshot_and_none_is_made_for_it() -> None:
     done = single.step(refusal(3, 1, heartbeat.round, (2, 0)))
     assert not [message for message in done.messages if isinstance(message, InstallSnapshot)]
     assert single.server.making_snapshot_after is None
-    single.step(Spare(frozenset()))
+    single.step(PauseReplication(frozenset()))
     heartbeat = single.time_out().the(AppendEntries, 3)
     single.step(refusal(3, 1, heartbeat.round, (2, 0)))
     assert single.server.making_snapshot_after == 2
@@ -49,8 +49,8 @@ def test_it_is_sent_no_snapshot_and_none_is_made_for_it() -> None:
 
 def test_the_lead_is_not_handed_to_it() -> None:
     """diss. §3.10: it will not have every entry. n2 would come first otherwise."""
-    assert sparing(2).step(Transfer("t")).the(TimeoutNow, 3)
-    [refused] = sparing(2).step(Transfer("t", 2)).refused
+    assert sparing(2).step(TransferLeadership("t")).the(TimeoutNow, 3)
+    [refused] = sparing(2).step(TransferLeadership("t", 2)).refused
     assert refused.why == "target_spared"
 
 

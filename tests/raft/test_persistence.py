@@ -2,7 +2,7 @@
 
 import pytest
 
-from glassraft.raft.inputs import Event, Persisted, Propose, Read, TimeIs
+from glassraft.raft.inputs import Persisted, Propose, RaftInput, Read, TimerTick
 from glassraft.raft.messages import (
     AppendEntries,
     AppendEntriesReply,
@@ -15,7 +15,7 @@ from tests.raft.cluster import cluster
 from tests.raft.single_server import Single, append_entries, entries, leader, ok, request_vote, vote
 
 
-def ready_after(single: Single, *events: Event) -> Ready:
+def ready_after(single: Single, *events: RaftInput) -> Ready:
     """What the server wants done about these events, before anything of it is done."""
     for event in events:
         single.server.step(event, single.now)
@@ -28,7 +28,7 @@ def ready_after(single: Single, *events: Event) -> Ready:
 def test_a_candidates_requests_wait() -> None:
     single = Single(term=3)
     single.now = single.server.next_deadline
-    ready = ready_after(single, TimeIs())
+    ready = ready_after(single, TimerTick())
     assert ready.hard_state == (4, 1)
     assert ready.messages_now == []
     assert [type(m) for m in ready.messages_after] == [RequestVote, RequestVote]
@@ -37,7 +37,7 @@ def test_a_candidates_requests_wait() -> None:
 @pytest.mark.parametrize(
     "request_", [request_vote(term=4), request_vote(term=1), append_entries(term=4, entries=entries(4))]
 )
-def test_every_answer_waits(request_: Event) -> None:
+def test_every_answer_waits(request_: RaftInput) -> None:
     ready = ready_after(Single(term=3), request_)
     assert ready.messages_now == []
     assert isinstance(ready.messages_after[0], RequestVoteReply | AppendEntriesReply)
@@ -84,7 +84,7 @@ def test_nothing_new_is_nothing_to_write() -> None:
 def test_a_servers_own_vote_counts_once_it_is_written() -> None:
     single = Single(1)
     single.now = single.server.next_deadline
-    ready = ready_after(single, TimeIs())
+    ready = ready_after(single, TimerTick())
     assert not single.leads()
     single.persist(ready)
     assert single.leads()
@@ -93,7 +93,7 @@ def test_a_servers_own_vote_counts_once_it_is_written() -> None:
 def test_without_its_own_vote_a_candidate_lacks_one() -> None:
     single = Single(3)
     single.now = single.server.next_deadline
-    ready = ready_after(single, TimeIs())
+    ready = ready_after(single, TimerTick())
     single.server.step(vote(2), single.now)
     assert not single.leads()
     single.persist(ready)
@@ -103,9 +103,9 @@ def test_without_its_own_vote_a_candidate_lacks_one() -> None:
 def test_a_vote_written_for_an_older_term_does_not_count() -> None:
     single = Single(1)
     single.now = single.server.next_deadline
-    ready_after(single, TimeIs())
+    ready_after(single, TimerTick())
     single.now = single.server.next_deadline
-    ready_after(single, TimeIs())
+    ready_after(single, TimerTick())
     single.server.step(Persisted(HardState(1, 1), LogPosition(0, 0)), single.now)
     assert not single.leads()
     single.server.step(Persisted(HardState(2, 1), LogPosition(0, 0)), single.now)
@@ -178,7 +178,7 @@ def test_a_ready_is_handed_over_once() -> None:
     first = ready_after(single, Propose("t", "a"))
     assert not first.is_empty
     second = single.ready()
-    assert (second.entries, second.messages_now, second.placed) == ((), [], [])
+    assert (second.entries, second.messages_now, second.appended) == ((), [], [])
 
 
 # After a restart

@@ -8,7 +8,7 @@ import pytest
 
 from glassraft.raft.inputs import Propose
 from glassraft.raft.messages import Entry, Message
-from glassraft.raft.ready import Note
+from glassraft.raft.ready import TraceEvent
 from glassraft.raft.rules import Rules
 from glassraft.simulation import run
 from glassraft.simulation.world.node import Node
@@ -29,7 +29,7 @@ class Fold:
     leader_id: int | None = None
     progress: dict[int, tuple[int, int]] = field(default_factory=dict)
 
-    def take(self, note: Note, peers: tuple[int, ...]) -> None:
+    def take(self, note: TraceEvent, peers: tuple[int, ...]) -> None:
         fields: dict[str, Any] = note.fields
         if note.event == "term":
             assert fields["was"] == self.term
@@ -74,7 +74,7 @@ class FoldedWorld(World):
         self.folds[node.id] = Fold(*disk.hard_state, log, node.server.last_applied)
         super().node_started(node)
 
-    def node_noted(self, node: Node, note: Note) -> None:
+    def node_noted(self, node: Node, note: TraceEvent) -> None:
         self.folds[node.id].take(note, node.server.peers)
         super().node_noted(node, note)
 
@@ -100,7 +100,7 @@ def test_folding_the_notes_gives_the_state(seed: int, monkeypatch: pytest.Monkey
     assert run.simulate(seed).failure is None
 
 
-def names(notes: list[Note]) -> list[str]:
+def names(notes: list[TraceEvent]) -> list[str]:
     return [note.event for note in notes if note.event != "timer"]
 
 
@@ -152,7 +152,7 @@ def test_reasons_in_answers_are_names_of_rules() -> None:
 
 def test_the_empty_entry_comes_from_outside_with_the_leaders_time() -> None:
     single = Single(1)
-    single.server.opening = lambda now: f"opened at {now:.1f}"
+    single.server.noop_command = lambda now: f"opened at {now:.1f}"
     single.now = 7.0
     single.time_out()
     assert single.disk.contents.entries == [Entry(1, 1, "noop", "opened at 7.0")]

@@ -6,8 +6,8 @@ import sqlite3
 from pathlib import Path
 
 from glassraft.jobqueue.machine import schema
-from glassraft.jobqueue.machine.machine import Machine
-from glassraft.jobqueue.machine.versions import SECOND
+from glassraft.jobqueue.machine.machine import StateMachine
+from glassraft.jobqueue.machine.versions import V2
 
 COMMANDS = Path(__file__).with_name("commands.jsonl.gz")
 """Six hundred at random, each with how the digest of ef30842's own machine began after it."""
@@ -16,8 +16,8 @@ COMMANDS = Path(__file__).with_name("commands.jsonl.gz")
 def test_a_queue_is_the_release_s_after_each_command() -> None:
     connection = sqlite3.connect(":memory:", isolation_level=None)
     schema.create(connection, "")
-    machine = Machine(connection)
-    assert machine.version == SECOND
+    machine = StateMachine(connection)
+    assert machine.version == V2
     with gzip.open(COMMANDS, "rt", encoding="utf-8") as lines:
         for index, line in enumerate(lines, start=1):
             kind, text, digest = json.loads(line)

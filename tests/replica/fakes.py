@@ -16,9 +16,9 @@ from typing import Any
 from glassraft.events.writer import EventWriter
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine import schema
-from glassraft.jobqueue.machine.machine import Machine, Outcome
+from glassraft.jobqueue.machine.machine import Outcome, StateMachine
 from glassraft.jobqueue.queries.reader import QueueReader
-from glassraft.raft.configuration import configuration_text
+from glassraft.raft.configuration import encode_configuration
 from glassraft.raft.inputs import Persisted
 from glassraft.raft.log import Log
 from glassraft.raft.messages import (
@@ -30,13 +30,20 @@ from glassraft.raft.messages import (
     RequestVoteReply,
     SnapshotMeta,
 )
-from glassraft.raft.ready import NEVER_STARTED, Chunk, HardState, Installation
+from glassraft.raft.ready import INITIAL_HARD_STATE, HardState, SnapshotChunk, SnapshotInstallation
 from glassraft.raft.server import Server
 from glassraft.raft.settings import Settings
 from glassraft.replica.cluster_clock import ClusterClock
-from glassraft.replica.inputs import Arrival, CommandArrived, MessageArrived, Origin, Result, TakeArrived
+from glassraft.replica.inputs import (
+    CommandArrived,
+    Input,
+    MessageArrived,
+    MessageMetadata,
+    Result,
+    TakeArrived,
+)
 from glassraft.replica.job_waiters import FinishedJobs
-from glassraft.replica.ready_loop import turn
+from glassraft.replica.ready_loop import run_once
 from glassraft.replica.recorder import Recorder
 from glassraft.replica.replica import Replica
 from glassraft.replica.state import event_state
@@ -116,7 +123,7 @@ class MemoryDisk:
         hard_state: HardState | None,
         truncate_from: int | None,
         entries: Sequence[Entry],
-        installation: Installation,
+        installation: SnapshotInstallation,
         queue_file: str,
         configuration: str,
     ) -> None:
@@ -138,7 +145,7 @@ class MemoryQueue:
         self.effects = effects
         self.connection = sqlite3.connect(":memory:", isolation_level=None, check_same_thread=False)
         schema.create(self.connection)
-        self.machine = Machine(self.connection)
+        self.machine = StateMachine(self.connection)
         self.committed_index = 0
         self._committed = self.connection.serialize()
 
@@ -184,7 +191,7 @@ class RecordingSnapshots:
     def drop(self) -> None:
         self.effects.do("drop snapshot")
 
-    def write(self, chunk: Chunk) -> None:
+    def write(self, chunk: SnapshotChunk) -> None:
         self.effects.do(f"write {chunk.offset}..{chunk.offset + len(chunk.data)}")
 
     def check(self, snapshot: SnapshotMeta) -> None:
@@ -192,7 +199,7 @@ class RecordingSnapshots:
 
     def put_in_place(self, snapshot: SnapshotMeta) -> tuple[str, str]:
         self.effects.do(f"put in place {snapshot.id}")
-        return f"{snapshot.id}.db", configuration_text(snapshot.configuration, {}, 0)
+        return f"{snapshot.id}.db", encode_configuration(snapshot.configuration, {}, 0)
 
     def remove_left(self) -> None:
         self.effects.do("remove left")
@@ -203,11 +210,11 @@ class RecordingNetwork:
 
     def __init__(self, effects: Effects) -> None:
         self.effects = effects
-        self.sent: list[tuple[Message, Origin]] = []
+        self.sent: list[tuple[Message, MessageMetadata]] = []
 
     def expect_reply(self, arrived: MessageArrived) -> None: ...
 
-    def send(self, message: Message, origin: Origin) -> None:
+    def send(self, message: Message, origin: MessageMetadata) -> None:
         self.effects.do(f"send {describe(message)}")
         self.sent.append((message, origin))
 
@@ -230,7 +237,7 @@ class Waiter:
         self.name = name
         self.result: Result | None = None
 
-    def settle(self, result: Result) -> None:
+    def resolve(self, result: Result) -> None:
         assert self.result is None, f"settled twice: {self.result} and {result}"
         if self.effects is not None:
             self.effects.do(self.name)
@@ -243,7 +250,7 @@ class Bench:
 
     size: int = 3
     id: int = 1
-    hard_state: HardState = NEVER_STARTED
+    hard_state: HardState = INITIAL_HARD_STATE
     entries: Sequence[Entry] = ()
     effects: Effects = field(default_factory=Effects)
     clock: FakeClock = field(default_factory=FakeClock)
@@ -290,20 +297,20 @@ class Bench:
     def server(self) -> Server:
         return self.replica.server
 
-    def turn(self, *arrivals: Arrival) -> bool:
+    def turn(self, *inputs: Input) -> bool:
         """One turn. What it did is in `effects`."""
-        return turn(self.replica, arrivals)
+        return run_once(self.replica, inputs)
 
-    def did(self, *arrivals: Arrival) -> list[str]:
+    def did(self, *inputs: Input) -> list[str]:
         """One turn, and what it did."""
         self.effects.clear()
-        self.turn(*arrivals)
+        self.turn(*inputs)
         return list(self.effects)
 
     def arrives(self, message: Message) -> MessageArrived:
         """A message from another node, whose clocks are right."""
         return MessageArrived(
-            message, Origin(f"n{message.sender}-{next(self._ids)}", 1, self.clock.wall_ms())
+            message, MessageMetadata(f"n{message.sender}-{next(self._ids)}", 1, self.clock.wall_ms())
         )
 
     def pass_time(self, seconds: float) -> None:
@@ -332,8 +339,8 @@ class Bench:
 
     def submit(self, **job: Any) -> Waiter:
         """A job is submitted and committed."""
-        arrival, waiter = self.command(**job)
-        self.turn(arrival)
+        item, waiter = self.command(**job)
+        self.turn(item)
         self.acknowledge()
         return waiter
 

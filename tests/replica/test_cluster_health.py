@@ -9,7 +9,7 @@ from glassraft.errors import BadArgument
 from glassraft.jobqueue.commands import schedule_options
 from glassraft.raft.messages import AppendEntriesReply
 from glassraft.replica import schedules
-from glassraft.replica.peer_status import Standing
+from glassraft.replica.peer_status import PeerStatus
 from tests.replica.fakes import Bench
 from tests.replica.test_disk_space import leading, look_again, told
 
@@ -27,7 +27,7 @@ def events(bench: Bench) -> list[tuple[str, bool]]:
 
 def test_what_people_should_see_to_is_told_when_it_begins_and_when_it_is_over() -> None:
     led = leading()
-    led.turn(told(led, 3, Standing(1, "its disk is full")))
+    led.turn(told(led, 3, PeerStatus(1, "its disk is full")))
     look_again(led)
     assert troubles(led).keys() == {"room on n3"}
     assert led.replica.overview.nodes["3"] == {
@@ -35,7 +35,7 @@ def test_what_people_should_see_to_is_told_when_it_begins_and_when_it_is_over() 
         "shortage": "its disk is full",
         "clock_ahead_ms": 0,
     }
-    led.turn(told(led, 3, Standing(1)))
+    led.turn(told(led, 3, PeerStatus(1)))
     look_again(led)
     assert led.replica.overview.troubles == ()
     assert events(led) == [("room on n3", False), ("room on n3", True)]
@@ -78,8 +78,8 @@ def test_a_leader_without_a_schedule_s_time_zone_says_so(monkeypatch: pytest.Mon
     for name in ("nightly", "yearly"):
         wanted = {"cron": "* * * * *", "zone": "Europe/Berlin", "job": {"task": "t"}}
         arguments = schedule_options.check_set_schedule(name, wanted)
-        arrival, _ = led.command()
-        led.turn(arrival._replace(op="SetSchedule", arguments=arguments))
+        item, _ = led.command()
+        led.turn(item._replace(op="SetSchedule", arguments=arguments))
         led.acknowledge()
 
     def unknown(name: str) -> Any:
@@ -100,7 +100,7 @@ def test_a_leader_without_a_schedule_s_time_zone_says_so(monkeypatch: pytest.Mon
 
 def test_who_leads_no_longer_sees_nothing() -> None:
     led = leading()
-    led.turn(told(led, 3, Standing(1, "its disk is full")))
+    led.turn(told(led, 3, PeerStatus(1, "its disk is full")))
     look_again(led)
     assert troubles(led)
     newer = led.server.current_term + 1

@@ -7,8 +7,8 @@ from glassraft.jobqueue.commands.cluster_settings import check_set_cluster
 from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, LogPosition, TimeoutNow
 from glassraft.replica.disk_space import LOOK_EVERY_S, DiskSpace, Room
-from glassraft.replica.inputs import Applied, Arrival, CommandArrived, TimePassed, Unserved
-from glassraft.replica.peer_status import COUNTS_FOR_S, Standing, Standings
+from glassraft.replica.inputs import Applied, CommandArrived, Input, NotServed, TimePassed
+from glassraft.replica.peer_status import COUNTS_FOR_S, PeerStatus, PeerStatusTable
 from tests.replica.fakes import Bench, Waiter, accepted, opening
 
 MIB = 1024**2
@@ -86,22 +86,22 @@ def test_a_disk_is_looked_at_once_a_second_and_a_new_bound_counts_at_once() -> N
 
 
 def test_what_a_node_said_counts_for_a_while() -> None:
-    standings = Standings()
+    standings = PeerStatusTable()
     assert standings.shortages(1.0) == {}
-    standings.heard(3, Standing(1, "full"), 1.0)
-    standings.heard(2, Standing(1), 1.0)
+    standings.heard(3, PeerStatus(1, "full"), 1.0)
+    standings.heard(2, PeerStatus(1), 1.0)
     assert standings.shortages(1.0 + COUNTS_FOR_S) == {3: "full"}
     assert standings.shortages(1.1 + COUNTS_FOR_S) == {}
-    standings.heard(3, Standing(1), 7.0)
+    standings.heard(3, PeerStatus(1), 7.0)
     assert standings.shortages(7.0) == {}
 
 
 def test_a_version_is_known_when_every_node_said_it_lately() -> None:
-    standings = Standings()
+    standings = PeerStatusTable()
     assert standings.version([2, 3], 1.0) == 0
-    standings.heard(2, Standing(3), 1.0)
+    standings.heard(2, PeerStatus(3), 1.0)
     assert standings.version([2, 3], 1.0) == 0
-    standings.heard(3, Standing(2), 2.0)
+    standings.heard(3, PeerStatus(2), 2.0)
     assert standings.version([2, 3], 2.0) == 2
     assert standings.version([2], 2.0) == 3
     assert standings.version([2, 3], 1.1 + COUNTS_FOR_S) == 0
@@ -111,8 +111,8 @@ def test_a_version_is_known_when_every_node_said_it_lately() -> None:
 
 # In the turn
 
-FULL = Standing(1, "its disk is full: make room there")
-ROOM = Standing(1)
+FULL = PeerStatus(1, "its disk is full: make room there")
+ROOM = PeerStatus(1)
 
 
 def full(bench: Bench) -> None:
@@ -120,13 +120,13 @@ def full(bench: Bench) -> None:
     bench.replica.room = Room(lambda: DiskSpace(0, 5, 100), least_free_bytes=10)
 
 
-def told(bench: Bench, node: int, standing: Standing) -> Arrival:
+def told(bench: Bench, node: int, standing: PeerStatus) -> Input:
     """A heartbeat's reply by which this node says so."""
     bench.clock.now = bench.server.heartbeat_due
     bench.turn(TimePassed())
     [request] = bench.network.take(AppendEntries, node)
-    arrival = bench.arrives(accepted(request))
-    return arrival._replace(origin=arrival.origin._replace(standing=standing))
+    item = bench.arrives(accepted(request))
+    return item._replace(origin=item.origin._replace(standing=standing))
 
 
 def look_again(bench: Bench) -> None:
@@ -145,7 +145,7 @@ def leading() -> Bench:
 
 def refusal(waiter: Waiter) -> str:
     result = waiter.result
-    assert isinstance(result, Unserved)
+    assert isinstance(result, NotServed)
     assert result.why == "no_room"
     return result.detail
 
@@ -155,8 +155,8 @@ def test_a_leader_of_nodes_that_are_nearly_full_refuses_submit_and_all_else_goes
     assert isinstance(led.submit().result, Applied)
     led.turn(told(led, 3, FULL))
     full(led)
-    arrival, waiter = led.command()
-    led.turn(arrival)
+    item, waiter = led.command()
+    led.turn(item)
     assert refusal(waiter) == (
         "no room on n1, so nothing more is submitted; its disk has 5 bytes free, less than the 10 bytes "
         "that it keeps: make room there"
@@ -180,20 +180,20 @@ def test_a_leader_of_nodes_that_are_nearly_full_refuses_submit_and_all_else_goes
 
 def test_a_submission_that_was_answered_before_gets_its_answer() -> None:
     led = leading()
-    arrival, waiter = led.command()
-    numbered = arrival._replace(session="5e" * 16, number=1, low=1)
+    item, waiter = led.command()
+    numbered = item._replace(session="5e" * 16, number=1, low=1)
     led.turn(numbered)
     led.acknowledge()
     led.turn(told(led, 3, FULL))
     full(led)
     again = Waiter(led.effects)
-    led.turn(numbered._replace(ticket=again))
+    led.turn(numbered._replace(completion=again))
     led.acknowledge()
     assert isinstance(waiter.result, Applied)
     assert isinstance(again.result, Applied)
     assert again.result.outcome.answer == waiter.result.outcome.answer
     another = Waiter(led.effects)
-    led.turn(numbered._replace(ticket=another, number=2, low=2))
+    led.turn(numbered._replace(completion=another, number=2, low=2))
     assert refusal(another)
 
 
@@ -209,8 +209,8 @@ def test_a_node_without_room_is_sent_no_entries_while_a_majority_has_some() -> N
     led.turn(told(led, 2, ROOM))
     led.network.sent.clear()
     led.turn(told(led, 3, FULL))
-    arrival, waiter = led.command()
-    led.turn(arrival)
+    item, waiter = led.command()
+    led.turn(item)
     assert entries_for(led, 3) == []
     assert isinstance(waiter.result, Applied)
     look_again(led)
@@ -219,7 +219,7 @@ def test_a_node_without_room_is_sent_no_entries_while_a_majority_has_some() -> N
         "no room on n3, so it gets no more entries while the others go on; its disk is full: make room there"
     )
     last = led.server.log.last_index
-    led.turn(told(led, 3, Standing(1)))
+    led.turn(told(led, 3, PeerStatus(1)))
     led.turn(TimePassed())
     assert entries_for(led, 3) == [last]
 
@@ -244,8 +244,8 @@ def test_where_too_few_have_room_nothing_more_is_submitted_and_each_copy_is_need
     for node in (2, 3):
         led.network.sent.clear()
         led.turn(told(led, node, FULL))
-    arrival, waiter = led.command()
-    led.turn(arrival)
+    item, waiter = led.command()
+    led.turn(item)
     assert refusal(waiter) == "no room on n2, so nothing more is submitted; its disk is full: make room there"
     assert not led.server.spared
 
@@ -274,8 +274,8 @@ def test_a_leader_without_room_hands_over_to_one_that_has_some_and_refuses_nothi
     for node, standing in ((2, FULL), (3, ROOM), (4, ROOM), (5, ROOM)):
         led.network.sent.clear()
         led.turn(told(led, node, standing))
-    arrival, waiter = led.command()
-    led.turn(arrival)
+    item, waiter = led.command()
+    led.turn(item)
     assert waiter.result is None
     assert [message.receiver for message in led.network.take(TimeoutNow)] == [3]
 

@@ -11,7 +11,7 @@ import pytest
 from glassraft.raft.messages import AppendEntries
 from glassraft.replica import driver as drivers
 from glassraft.replica.driver import BATCH_ARRIVALS, TURNS_FOR_OTHERS, Driver
-from glassraft.replica.inputs import Applied, Arrival, CommandArrived, Look, TimePassed, Unserved
+from glassraft.replica.inputs import Applied, CommandArrived, Input, Look, NotServed, TimePassed
 from tests.replica.fakes import Bench, MemoryDisk, RealClock, Waiter, accepted
 from tests.support.live_cluster import eventually
 
@@ -25,7 +25,7 @@ class Stub:
         self.clock = RealClock()
         self.deadline = float("inf")
         self.turns: list[list[Any]] = []
-        self.during: Callable[[list[Any]], None] = lambda arrivals: None
+        self.during: Callable[[list[Any]], None] = lambda inputs: None
         self.has_more = False
         self.stopping = False
         self.pending: dict[int, str] = {}
@@ -38,12 +38,12 @@ class Stub:
             self.looked_at_during_a_turn += 1
         return self.deadline
 
-    def turn(self, replica: object, arrivals: list[Any]) -> bool:
+    def turn(self, replica: object, inputs: list[Any]) -> bool:
         assert self.in_a_turn is None, "two turns at once"
         self.in_a_turn = threading.current_thread()
         try:
-            self.turns.append(list(arrivals))
-            self.during(arrivals)
+            self.turns.append(list(inputs))
+            self.during(inputs)
             return self.has_more
         finally:
             self.in_a_turn = None
@@ -51,13 +51,13 @@ class Stub:
     @property
     def stepped(self) -> list[Any]:
         """Everything that was stepped, in order, but for the timer's."""
-        return [arrival for turn in self.turns for arrival in turn if not isinstance(arrival, TimePassed)]
+        return [item for turn in self.turns for item in turn if not isinstance(item, TimePassed)]
 
 
 @pytest.fixture
 def stub(monkeypatch: pytest.MonkeyPatch) -> Stub:
     made = Stub()
-    monkeypatch.setattr(drivers, "turn", made.turn)
+    monkeypatch.setattr(drivers, "run_once", made.turn)
     return made
 
 
@@ -69,12 +69,12 @@ def driver(stub: Stub) -> Iterator[Driver]:
     made.failures = failures  # type: ignore[attr-defined]
     made.start()
     yield made
-    stub.during = lambda arrivals: None
+    stub.during = lambda inputs: None
     stub.has_more = False
     made.stop()
 
 
-def item(name: object) -> Arrival:
+def item(name: object) -> Input:
     """Something that arrives; the stub's turn does not care what."""
     return name  # type: ignore[return-value]
 
@@ -99,9 +99,9 @@ def in_threads(*targets: Callable[[], None]) -> None:
 
 def test_an_idle_node_steps_on_the_thread_that_brings(stub: Stub, driver: Driver) -> None:
     threads: list[threading.Thread] = []
-    stub.during = lambda arrivals: threads.append(threading.current_thread())
+    stub.during = lambda inputs: threads.append(threading.current_thread())
     threads.clear()
-    driver.bring(item("x"))
+    driver.enqueue(item("x"))
     assert threads == [threading.current_thread()]
     assert stub.stepped == ["x"]
 
@@ -110,7 +110,7 @@ def test_everything_is_stepped_once_and_in_order_for_each_thread(stub: Stub, dri
     names, each = range(8), 400
 
     def bring(name: int) -> Callable[[], None]:
-        return lambda: [driver.bring(item((name, n))) for n in range(each)] and None
+        return lambda: [driver.enqueue(item((name, n))) for n in range(each)] and None
 
     in_threads(*(bring(name) for name in names))
     eventually(lambda: len(stub.stepped) == len(names) * each)
@@ -123,36 +123,36 @@ def test_everything_is_stepped_once_and_in_order_for_each_thread(stub: Stub, dri
 def test_what_gathers_during_a_turn_is_stepped_together_in_the_next(stub: Stub, driver: Driver) -> None:
     in_first, may_go_on = threading.Event(), threading.Event()
 
-    def hold_the_first(arrivals: list[Any]) -> None:
-        if "first" in arrivals:
+    def hold_the_first(inputs: list[Any]) -> None:
+        if "first" in inputs:
             in_first.set()
             assert may_go_on.wait(ENOUGH_S)
 
     stub.during = hold_the_first
-    first = threading.Thread(target=driver.bring, args=(item("first"),))
+    first = threading.Thread(target=driver.enqueue, args=(item("first"),))
     first.start()
     assert in_first.wait(ENOUGH_S)
     for n in range(5):
-        driver.bring(item(n))  # returns at once: another thread drives
+        driver.enqueue(item(n))  # returns at once: another thread drives
     may_go_on.set()
     first.join(ENOUGH_S)
     assert [turn for turn in stub.turns if turn != [TimePassed()]] == [["first"], [0, 1, 2, 3, 4]]
 
 
 def test_what_is_brought_from_within_a_turn_is_stepped_by_the_next(stub: Stub, driver: Driver) -> None:
-    stub.during = lambda arrivals: driver.bring(item("inner")) if arrivals == ["outer"] else None
-    driver.bring(item("outer"))
+    stub.during = lambda inputs: driver.enqueue(item("inner")) if inputs == ["outer"] else None
+    driver.enqueue(item("outer"))
     assert stub.stepped == ["outer", "inner"]
 
 
 def test_one_turn_steps_no_more_than_so_many(stub: Stub, driver: Driver) -> None:
-    def bring_many(arrivals: list[Any]) -> None:
-        if arrivals == ["go"]:
+    def bring_many(inputs: list[Any]) -> None:
+        if inputs == ["go"]:
             for n in range(BATCH_ARRIVALS + 10):
-                driver.bring(item(n))
+                driver.enqueue(item(n))
 
     stub.during = bring_many
-    driver.bring(item("go"))
+    driver.enqueue(item("go"))
     sizes = [len(turn) for turn in stub.turns if turn != [TimePassed()]]
     assert max(sizes) == BATCH_ARRIVALS
     assert len(stub.stepped) == BATCH_ARRIVALS + 11
@@ -164,19 +164,19 @@ def test_a_thread_that_drives_for_others_is_relieved(stub: Stub, driver: Driver)
     by_me = by_others = 0
     enough = threading.Event()
 
-    def bring_another(arrivals: list[Any]) -> None:
+    def bring_another(inputs: list[Any]) -> None:
         nonlocal by_me, by_others
         if threading.current_thread() is mine:
             by_me += 1
         else:
             by_others += 1
         if by_others < 50:
-            driver.bring(item("next"))
+            driver.enqueue(item("next"))
         else:
             enough.set()
 
     stub.during = bring_another
-    driver.bring(item("first"))
+    driver.enqueue(item("first"))
     assert by_me <= TURNS_FOR_OTHERS
     assert enough.wait(ENOUGH_S), "nobody took over"
 
@@ -186,7 +186,7 @@ def test_a_thread_is_relieved_of_a_long_backlog_too(stub: Stub, driver: Driver) 
     counted = Counter[str]()
     finished = threading.Event()
 
-    def backlog(arrivals: list[Any]) -> None:
+    def backlog(inputs: list[Any]) -> None:
         counted["me" if threading.current_thread() is threading.main_thread() else "others"] += 1
         stub.has_more = counted.total() < 40
         if not stub.has_more:
@@ -194,7 +194,7 @@ def test_a_thread_is_relieved_of_a_long_backlog_too(stub: Stub, driver: Driver) 
 
     stub.has_more = True
     stub.during = backlog
-    driver.bring(item("first"))
+    driver.enqueue(item("first"))
     assert finished.wait(ENOUGH_S)
     assert counted["me"] <= TURNS_FOR_OTHERS
 
@@ -204,7 +204,7 @@ def test_a_thread_is_relieved_of_a_long_backlog_too(stub: Stub, driver: Driver) 
 
 def test_a_command_alone_never_waits(stub: Stub, driver: Driver) -> None:
     for name in ("a", "b"):
-        driver.bring(command(name))
+        driver.enqueue(command(name))
         assert stub.stepped[-1].op == name
 
 
@@ -212,37 +212,37 @@ def test_commands_that_come_while_others_are_under_way_share_the_next_turn(
     stub: Stub, driver: Driver
 ) -> None:
     stub.pending = {1: "under way"}
-    in_threads(*[lambda: driver.bring(command("x"))] * 3)
+    in_threads(*[lambda: driver.enqueue(command("x"))] * 3)
     assert stub.stepped == []
-    driver.bring(item("answer"))
+    driver.enqueue(item("answer"))
     assert [len(turn) for turn in stub.turns if "answer" in turn] == [4]
 
 
 def test_a_command_is_not_left_when_what_was_under_way_ends_meanwhile(stub: Stub, driver: Driver) -> None:
     """Nothing else may come for long that would take it along."""
 
-    def end(arrivals: list[Any]) -> None:
-        if "answer" in arrivals:
-            driver.bring(command("x"))
+    def end(inputs: list[Any]) -> None:
+        if "answer" in inputs:
+            driver.enqueue(command("x"))
             stub.pending = {}
 
     stub.pending = {1: "under way"}
     stub.during = end
-    driver.bring(item("answer"))
-    assert [type(arrival) for arrival in stub.stepped] == [str, CommandArrived]
+    driver.enqueue(item("answer"))
+    assert [type(item) for item in stub.stepped] == [str, CommandArrived]
 
 
 def test_commands_that_come_together_share_a_sync_and_a_message() -> None:
     bench = Bench()
     bench.become_leader()
     driver = Driver(bench.replica, print)
-    driver.bring(bench.command()[0])
+    driver.enqueue(bench.command()[0])
     [request] = bench.network.take(AppendEntries, 2)
     bench.effects.clear()
     for _ in range(3):
-        driver.bring(bench.command()[0])
+        driver.enqueue(bench.command()[0])
     assert bench.effects == []
-    driver.bring(bench.arrives(accepted(request)))
+    driver.enqueue(bench.arrives(accepted(request)))
     assert [effect for effect in bench.effects if effect.startswith("save")] == ["save None [3, 4, 5]"]
     [request] = bench.network.take(AppendEntries, 2)
     assert [entry.index for entry in request.entries] == [3, 4, 5]
@@ -254,10 +254,10 @@ def test_a_command_waits_no_longer_than_until_the_next_heartbeat() -> None:
     bench.become_leader()
     driver = Driver(bench.replica, print)
     for _ in range(2):
-        driver.bring(bench.command()[0])
+        driver.enqueue(bench.command()[0])
     assert bench.server.log.last_index == 2
     assert bench.replica.next_deadline <= bench.clock.monotonic() + bench.settings.heartbeat_s
-    driver.bring(TimePassed())
+    driver.enqueue(TimePassed())
     assert bench.server.log.last_index == 3
 
 
@@ -265,21 +265,19 @@ def test_a_command_waits_no_longer_than_until_the_next_heartbeat() -> None:
 
 
 def test_the_timer_brings_the_time_when_a_deadline_comes(stub: Stub, driver: Driver) -> None:
-    stub.during = lambda arrivals: setattr(
-        stub, "deadline", float("inf") if arrivals == [TimePassed()] else soon
-    )
+    stub.during = lambda inputs: setattr(stub, "deadline", float("inf") if inputs == [TimePassed()] else soon)
     soon = time.monotonic() + 0.05
-    driver.bring(item("a deadline is made"))
+    driver.enqueue(item("a deadline is made"))
     eventually(lambda: stub.turns[-1] == [TimePassed()])
     assert soon <= time.monotonic() < soon + 5
 
 
 def test_an_earlier_deadline_wakes_the_timer(stub: Stub, driver: Driver) -> None:
     def make(deadline: float) -> None:
-        stub.during = lambda arrivals: setattr(
-            stub, "deadline", float("inf") if arrivals == [TimePassed()] else deadline
+        stub.during = lambda inputs: setattr(
+            stub, "deadline", float("inf") if inputs == [TimePassed()] else deadline
         )
-        driver.bring(item("x"))
+        driver.enqueue(item("x"))
 
     make(time.monotonic() + 3600)
     time.sleep(0.01)  # the timer may be asleep by now or not: either way it must hear of the next
@@ -291,14 +289,14 @@ def test_nobody_looks_at_the_replica_while_a_turn_runs(stub: Stub, driver: Drive
     """Its deadlines are made of what a turn changes; the timer must not read them then."""
     stub.deadline = time.monotonic() - 1
 
-    def slow(arrivals: list[Any]) -> None:
+    def slow(inputs: list[Any]) -> None:
         time.sleep(0.05)
 
     stub.during = slow
     for _ in range(5):
-        driver.bring(item("x"))
+        driver.enqueue(item("x"))
     stub.deadline = float("inf")
-    driver.bring(item("x"))
+    driver.enqueue(item("x"))
     assert stub.looked_at_during_a_turn == 0
 
 
@@ -306,26 +304,26 @@ def test_the_timer_does_not_spin_while_another_thread_drives(stub: Stub, driver:
     in_turn, may_go_on = threading.Event(), threading.Event()
     stub.deadline = time.monotonic() + 0.01
 
-    def hold(arrivals: list[Any]) -> None:
-        if "hold" in arrivals:
+    def hold(inputs: list[Any]) -> None:
+        if "hold" in inputs:
             in_turn.set()
             assert may_go_on.wait(ENOUGH_S)
             stub.deadline = float("inf")
 
     stub.during = hold
-    driver.bring(item("makes the deadline known"))
-    holding = threading.Thread(target=driver.bring, args=(item("hold"),))
+    driver.enqueue(item("makes the deadline known"))
+    holding = threading.Thread(target=driver.enqueue, args=(item("hold"),))
     holding.start()
     assert in_turn.wait(ENOUGH_S)
     time.sleep(0.3)  # the deadline has long come
     may_go_on.set()
     holding.join(ENOUGH_S)
     held = next(place for place, turn in enumerate(stub.turns) if item("hold") in turn)
-    assert sum(arrival == TimePassed() for turn in stub.turns[held:] for arrival in turn) <= 4
+    assert sum(item == TimePassed() for turn in stub.turns[held:] for item in turn) <= 4
 
 
 def test_an_idle_timer_sleeps(stub: Stub, driver: Driver) -> None:
-    driver.bring(item("x"))
+    driver.enqueue(item("x"))
     turns = len(stub.turns)
     time.sleep(0.1)
     assert len(stub.turns) == turns
@@ -335,9 +333,7 @@ def test_an_idle_timer_sleeps(stub: Stub, driver: Driver) -> None:
 
 
 def test_look_shows_the_replica_between_two_turns(stub: Stub, driver: Driver) -> None:
-    stub.during = lambda arrivals: (
-        [arrival.see(stub) for arrival in arrivals if isinstance(arrival, Look)] and None
-    )
+    stub.during = lambda inputs: [item.see(stub) for item in inputs if isinstance(item, Look)] and None
     seen: list[object] = []
     driver.look(seen.append)
     assert seen == [stub]
@@ -345,16 +341,14 @@ def test_look_shows_the_replica_between_two_turns(stub: Stub, driver: Driver) ->
 
 def test_an_error_of_who_looks_is_his_own(stub: Stub, driver: Driver) -> None:
     """It must not reach the turn, which would end the node."""
-    stub.during = lambda arrivals: (
-        [arrival.see(stub) for arrival in arrivals if isinstance(arrival, Look)] and None
-    )
+    stub.during = lambda inputs: [item.see(stub) for item in inputs if isinstance(item, Look)] and None
 
     def break_down(replica: object) -> None:
         raise RuntimeError("cannot see")
 
     with pytest.raises(RuntimeError, match="cannot see"):
         driver.look(break_down)
-    driver.bring(item("still alive"))
+    driver.enqueue(item("still alive"))
     assert "still alive" in stub.stepped
     assert not driver.failures  # type: ignore[attr-defined]
 
@@ -363,15 +357,15 @@ def test_an_error_of_who_looks_is_his_own(stub: Stub, driver: Driver) -> None:
 
 
 def test_a_failure_is_told_once_and_stops_all(stub: Stub, driver: Driver) -> None:
-    def fail(arrivals: list[Any]) -> None:
-        if "bad" in arrivals:
+    def fail(inputs: list[Any]) -> None:
+        if "bad" in inputs:
             raise ValueError("broken")
 
     stub.during = fail
-    in_threads(*[lambda: driver.bring(item("bad"))] * 4)
+    in_threads(*[lambda: driver.enqueue(item("bad"))] * 4)
     assert [str(error) for error in driver.failures] == ["broken"]  # type: ignore[attr-defined]
     turns = len(stub.turns)
-    in_threads(*[lambda: driver.bring(item("later"))] * 4)
+    in_threads(*[lambda: driver.enqueue(item("later"))] * 4)
     assert len(stub.turns) == turns
     eventually(lambda: not driver._timer.is_alive())
     assert not driver._inbox
@@ -383,7 +377,7 @@ def test_stop_ends_the_timer_and_no_turn_follows(stub: Stub) -> None:
     driver.stop()
     assert not driver._timer.is_alive()
     turns = len(stub.turns)
-    driver.bring(item("late"))
+    driver.enqueue(item("late"))
     assert len(stub.turns) == turns
 
 
@@ -410,10 +404,10 @@ def test_real_commands_from_many_threads_are_all_answered(lone: tuple[Bench, Dri
 
     def submit() -> None:
         for _ in range(50):
-            arrival, waiter = bench.command()
+            item, waiter = bench.command()
             waiter.effects = None
             waiters.append(waiter)
-            driver.bring(arrival)
+            driver.enqueue(item)
 
     in_threads(*[submit] * 6)
     eventually(lambda: all(waiter.result is not None for waiter in waiters))
@@ -441,9 +435,9 @@ def test_stop_tells_everybody_though_others_keep_bringing() -> None:
 
     def submit() -> None:
         while not stopping.is_set():
-            arrival, waiter = bench.command()
+            item, waiter = bench.command()
             waiter.effects = None
-            driver.bring(arrival)
+            driver.enqueue(item)
             waiters.append(waiter)
             # Told by somebody else, it might be 10,000 by then, more than the log remembers.
             if len(waiters) > 100:
@@ -454,16 +448,16 @@ def test_stop_tells_everybody_though_others_keep_bringing() -> None:
         driver.stop()
 
     in_threads(*[submit] * 4, stop)
-    assert {type(waiter.result) for waiter in waiters} <= {Applied, Unserved}
+    assert {type(waiter.result) for waiter in waiters} <= {Applied, NotServed}
 
 
 def test_a_deadline_is_not_missed_between_two_threads(lone: tuple[Bench, Driver]) -> None:
     """Jobs that come due are made ready though a thousand other things happen meanwhile."""
     bench, driver = lone
     for n in range(30):
-        arrival, waiter = bench.command(delay_ms=20 + n)
+        item, waiter = bench.command(delay_ms=20 + n)
         waiter.effects = None
-        driver.bring(arrival)
+        driver.enqueue(item)
     counts: dict[str, int] = {}
 
     def look() -> bool:
@@ -480,11 +474,11 @@ def test_who_looks_does_not_drive(stub: Stub, driver: Driver) -> None:
     """A disk that stalls would keep him for longer than he has."""
     threads: list[threading.Thread] = []
 
-    def during(arrivals: list[Any]) -> None:
-        for arrival in arrivals:
-            if isinstance(arrival, Look):
+    def during(inputs: list[Any]) -> None:
+        for item in inputs:
+            if isinstance(item, Look):
                 threads.append(threading.current_thread())
-                arrival.see(stub)  # type: ignore[arg-type]
+                item.see(stub)  # type: ignore[arg-type]
 
     stub.during = during
     driver.look(lambda replica: None)
@@ -495,14 +489,14 @@ def test_who_looks_does_not_drive(stub: Stub, driver: Driver) -> None:
 def test_a_turn_that_stalls_is_told_without_another(stub: Stub, driver: Driver) -> None:
     stalled, goes_on = threading.Event(), threading.Event()
 
-    def during(arrivals: list[Any]) -> None:
-        if "stall" in arrivals:
+    def during(inputs: list[Any]) -> None:
+        if "stall" in inputs:
             stalled.set()
             goes_on.wait(ENOUGH_S)
 
     stub.during = during
     assert driver.stuck_s() == 0.0
-    stalling = threading.Thread(target=lambda: driver.bring(item("stall")))
+    stalling = threading.Thread(target=lambda: driver.enqueue(item("stall")))
     stalling.start()
     assert stalled.wait(ENOUGH_S)
     eventually(lambda: driver.stuck_s() > 0.05)
@@ -516,5 +510,5 @@ def test_a_turn_that_stalls_is_told_without_another(stub: Stub, driver: Driver) 
 def test_a_deadline_that_nobody_keeps_is_told_as_well(stub: Stub) -> None:
     idle = Driver(stub, lambda error: None)  # type: ignore[arg-type]  # its timer is not started
     stub.deadline = stub.clock.monotonic() - 3.0
-    idle.bring(item("x"))
+    idle.enqueue(item("x"))
     assert idle.stuck_s() == pytest.approx(3.0, abs=0.5)

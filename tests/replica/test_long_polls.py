@@ -9,7 +9,7 @@ from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine.dispatch.matching import Knows
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, LogPosition, RequestVoteReply
 from glassraft.raft.ready import HardState
-from glassraft.replica.inputs import Applied, NothingReady, TakeArrived, TimePassed, Unserved
+from glassraft.replica.inputs import Applied, NothingReady, NotServed, TakeArrived, TimePassed
 from tests.replica.fakes import Bench, Waiter, opening, submission
 
 SESSION = "0123456789abcdef0123456789abcdef"
@@ -111,8 +111,8 @@ def test_the_one_who_waits_longest_is_served_first(lone: Bench) -> None:
 def test_no_more_are_woken_than_there_are_jobs(led: Bench) -> None:
     takes = [led.take(f"w{n}") for n in range(5)]
     led.turn(*(take for take, _ in takes))
-    arrival, _ = led.command()
-    led.turn(arrival, led.command()[0])
+    item, _ = led.command()
+    led.turn(item, led.command()[0])
     led.acknowledge()
     assert proposed(led) == ["Submit", "Submit", "Take", "Take"]
     assert waiting(*(waiter for _, waiter in takes)) == [False, False, True, True, True]
@@ -254,10 +254,10 @@ def test_waiting_takes_are_told_when_the_leader_is_deposed(led: Bench) -> None:
     take, waiter = led.take()
     led.turn(take)
     led.turn(led.arrives(AppendEntries(2, 1, 2, LogPosition(1, 1), (), 0, 1)))
-    assert waiter.result == Unserved("not_leader")
+    assert waiter.result == NotServed("not_leader")
     again, of_again = led.take()
     led.turn(again)
-    assert of_again.result == Unserved("not_leader")
+    assert of_again.result == NotServed("not_leader")
 
 
 def test_a_promise_of_an_earlier_leadership_binds_nobody(led: Bench) -> None:
@@ -267,7 +267,7 @@ def test_a_promise_of_an_earlier_leadership_binds_nobody(led: Bench) -> None:
     led.turn(first)
     term = led.server.current_term
     led.turn(led.arrives(AppendEntries(2, 1, term + 1, LogPosition(1, 2), (opening(3, term + 1),), 2, 1)))
-    assert of_first.result == Unserved("deposed")
+    assert of_first.result == NotServed("deposed")
     led.become_leader()
     second, of_second = led.take("w2")
     led.turn(second)
@@ -401,9 +401,9 @@ def test_a_new_leader_ticks_though_its_old_tick_was_lost(led: Bench) -> None:
 
 def submit_scheduled(bench: Bench, count: int) -> None:
     """So many jobs that come due in a second, in one command."""
-    arrival, _ = bench.command()
+    item, _ = bench.command()
     job: dict[str, Any] = {"task": "nothing", "delay_ms": 1_000}
-    bench.turn(arrival._replace(arguments=commands.check_submit([job] * count)))
+    bench.turn(item._replace(arguments=commands.check_submit([job] * count)))
     bench.acknowledge()
 
 

@@ -14,7 +14,7 @@ import pytest
 
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Entry, LogPosition, RequestVote
 from glassraft.replica import peers
-from glassraft.replica.inputs import Arrival, MessageArrived, MessageLost, Origin
+from glassraft.replica.inputs import Input, MessageArrived, MessageLost, MessageMetadata
 from glassraft.replica.link_faults import Links
 from glassraft.replica.peers import SMALL_BYTES, Peer, PeerNetwork
 from glassraft.rpc.client_credentials import Access
@@ -30,20 +30,20 @@ CLUSTER = "c0ffee"
 PATIENCE_S = 20.0
 
 
-class Arrivals(list[Arrival]):
+class Arrivals(list[Input]):
     """What a peer brought."""
 
     @property
     def lost(self) -> list[tuple[str, str]]:
-        return [(arrival.id, arrival.why) for arrival in self if isinstance(arrival, MessageLost)]
+        return [(item.id, item.why) for item in self if isinstance(item, MessageLost)]
 
     @property
     def rounds(self) -> list[int]:
         """Of the replies."""
         return [
-            arrival.message.round
-            for arrival in self
-            if isinstance(arrival, MessageArrived) and isinstance(arrival.message, AppendEntriesReply)
+            item.message.round
+            for item in self
+            if isinstance(item, MessageArrived) and isinstance(item.message, AppendEntriesReply)
         ]
 
 
@@ -157,8 +157,8 @@ def append(round: int, command: str = "x", count: int = 1) -> AppendEntries:
     return AppendEntries(1, 2, 1, LogPosition(0, 0), entries, 0, round)
 
 
-def origin(round: int) -> Origin:
-    return Origin(f"n1-{round}", round, 1)
+def origin(round: int) -> MessageMetadata:
+    return MessageMetadata(f"n1-{round}", round, 1)
 
 
 def send(peer: Peer, round: int, command: str = "x", count: int = 1) -> None:

@@ -26,7 +26,7 @@ def done_before(bench: Bench) -> CommandArrived:
     bench.acknowledge()
     bench.turn(bench.take("w1", wait_s=0)[0])
     bench.acknowledge()
-    return submit._replace(ticket=Waiter())
+    return submit._replace(completion=Waiter())
 
 
 def test_both_are_committed_together(led: Bench) -> None:

@@ -22,10 +22,10 @@ from glassraft.replica.inputs import (
     Applied,
     Confirmed,
     MessageLost,
+    NotServed,
     ReadArrived,
     ShutDown,
     TimePassed,
-    Unserved,
 )
 from glassraft.replica.ready_loop import APPLIED_AT_ONCE, LONG_TURN_S, QUEUE_COMMIT_S
 from glassraft.replica.replica import PENDING_S
@@ -85,8 +85,8 @@ def test_many_requests_together_cost_one_save() -> None:
 def test_a_leaders_entries_go_out_while_its_own_disk_writes_them() -> None:
     bench = Bench()
     bench.become_leader()
-    arrival, _ = bench.command()
-    assert bench.did(arrival) == ["send AppendEntries n2 [2]", "send AppendEntries n3 [2]", "save None [2]"]
+    item, _ = bench.command()
+    assert bench.did(item) == ["send AppendEntries n2 [2]", "send AppendEntries n3 [2]", "save None [2]"]
 
 
 def test_a_new_leader_opens_its_term_with_its_vote_on_disk() -> None:
@@ -101,16 +101,16 @@ def test_a_new_leader_opens_its_term_with_its_vote_on_disk() -> None:
 def test_a_lone_nodes_own_disk_is_its_majority() -> None:
     bench = Bench(size=1)
     bench.become_leader()
-    arrival, waiter = bench.command()
-    assert bench.did(arrival) == ["save None [2]", "apply 2..2", "answer"]
+    item, waiter = bench.command()
+    assert bench.did(item) == ["save None [2]", "apply 2..2", "answer"]
     assert isinstance(waiter.result, Applied)
 
 
 def test_an_answer_comes_after_commit_and_apply() -> None:
     bench = Bench()
     bench.become_leader()
-    arrival, waiter = bench.command()
-    bench.turn(arrival)
+    item, waiter = bench.command()
+    bench.turn(item)
     assert waiter.result is None
     [request] = bench.network.take(AppendEntries, 2)
     effects = bench.did(bench.arrives(accepted(request)))
@@ -123,7 +123,7 @@ def test_an_answer_comes_after_commit_and_apply() -> None:
 def test_a_leader_that_hears_a_majority_applies_only_what_its_own_disk_has() -> None:
     bench = Bench()
     bench.become_leader()
-    arrival, _ = bench.command()
+    item, _ = bench.command()
 
     def disk_fails(effect: str) -> None:
         if effect.startswith("save"):
@@ -131,7 +131,7 @@ def test_a_leader_that_hears_a_majority_applies_only_what_its_own_disk_has() -> 
 
     bench.effects.before = disk_fails
     with pytest.raises(StorageError, match="full"):
-        bench.turn(arrival)
+        bench.turn(item)
     assert bench.queue.machine.applied_index == 1
 
 
@@ -160,64 +160,64 @@ def newer_leader(bench: Bench, *entries: object, prev: LogPosition) -> AppendEnt
 
 def test_a_follower_refuses_a_command() -> None:
     bench = Bench()
-    arrival, waiter = bench.command()
-    bench.turn(arrival)
-    assert waiter.result == Unserved("not_leader")
+    item, waiter = bench.command()
+    bench.turn(item)
+    assert waiter.result == NotServed("not_leader")
 
 
 def test_whoever_waits_is_told_that_the_leader_is_deposed(led: Bench) -> None:
-    arrival, waiter = led.command()
-    led.turn(arrival)
+    item, waiter = led.command()
+    led.turn(item)
     led.turn(led.arrives(newer_leader(led, prev=LogPosition(1, 1))))
-    assert waiter.result == Unserved("deposed")
+    assert waiter.result == NotServed("deposed")
 
 
 def test_whoever_waits_does_not_get_what_another_leaders_entry_came_to(led: Bench) -> None:
     """Its entry takes the place of theirs, and is committed by the same message."""
-    arrival, waiter = led.command()
-    led.turn(arrival)
+    item, waiter = led.command()
+    led.turn(item)
     other = Entry(2, 2, "noop", commands.opening(0))
     request = newer_leader(led, other, prev=LogPosition(1, 1))._replace(leader_commit=2)
     led.turn(led.arrives(request))
     assert led.replica.queue.machine.applied_index == 2
-    assert waiter.result == Unserved("deposed")
+    assert waiter.result == NotServed("deposed")
 
 
 def test_whoever_waits_is_told_when_a_leader_steps_down_because_nobody_answers_it() -> None:
     bench = Bench(settings=replace(SETTINGS, check_quorum=True))
     bench.become_leader()
-    arrival, waiter = bench.command()
-    bench.turn(arrival)
+    item, waiter = bench.command()
+    bench.turn(item)
     bench.pass_time(SETTINGS.election_longest_s)
     bench.turn(TimePassed())
     assert bench.server.role == "follower"
-    assert waiter.result == Unserved("deposed")
+    assert waiter.result == NotServed("deposed")
 
 
 def test_a_command_that_arrives_together_with_its_leaders_end_is_told(led: Bench) -> None:
     first, of_before = led.command()
     second, of_after = led.command()
     led.turn(first, led.arrives(newer_leader(led, prev=LogPosition(1, 1))), second)
-    assert of_before.result == Unserved("deposed")
-    assert of_after.result == Unserved("not_leader")
+    assert of_before.result == NotServed("deposed")
+    assert of_after.result == NotServed("not_leader")
 
 
 def test_without_a_majority_a_command_is_given_up_after_a_while(led: Bench) -> None:
-    arrival, waiter = led.command()
-    led.turn(arrival)
+    item, waiter = led.command()
+    led.turn(item)
     led.pass_time(PENDING_S - 0.01)
     led.turn(TimePassed())
     assert waiter.result is None
     led.pass_time(0.02)
     led.turn(TimePassed())
-    assert waiter.result == Unserved("no_quorum")
+    assert waiter.result == NotServed("no_quorum")
     led.acknowledge()
     assert led.queue.machine.applied_index == 2, "it may still be committed, and is told nobody"
 
 
 def test_the_timer_comes_when_a_command_is_to_be_given_up(led: Bench) -> None:
-    arrival, _ = led.command()
-    led.turn(arrival)
+    item, _ = led.command()
+    led.turn(item)
     led.server.heartbeat_due = led.replica.commit_due = led.clock.now + 1000
     assert led.replica.next_deadline == pytest.approx(led.clock.now + PENDING_S)
 
@@ -226,10 +226,10 @@ def test_too_many_uncommitted_commands_are_refused(led: Bench) -> None:
     most = led.server.settings.uncommitted_entries
     waiters = []
     for _ in range(most + 3):
-        arrival, waiter = led.command()
-        led.turn(arrival)
+        item, waiter = led.command()
+        led.turn(item)
         waiters.append(waiter)
-    assert [waiter.result for waiter in waiters[most:]] == [Unserved("full")] * 3
+    assert [waiter.result for waiter in waiters[most:]] == [NotServed("full")] * 3
     assert all(waiter.result is None for waiter in waiters[:most])
 
 
@@ -239,7 +239,7 @@ def test_whoever_waits_is_told_that_the_node_stops(led: Bench) -> None:
     of_read = Waiter()
     led.turn(command, take, ReadArrived(of_read))
     led.turn(ShutDown())
-    assert [waiter.result for waiter in (of_command, of_take, of_read)] == [Unserved("shutting_down")] * 3
+    assert [waiter.result for waiter in (of_command, of_take, of_read)] == [NotServed("shutting_down")] * 3
 
 
 def test_what_arrives_together_with_the_stop_is_told_too(led: Bench) -> None:
@@ -247,7 +247,7 @@ def test_what_arrives_together_with_the_stop_is_told_too(led: Bench) -> None:
     take, of_take = led.take()
     of_read = Waiter()
     led.turn(command, take, ReadArrived(of_read), ShutDown())
-    assert [waiter.result for waiter in (of_command, of_take, of_read)] == [Unserved("shutting_down")] * 3
+    assert [waiter.result for waiter in (of_command, of_take, of_read)] == [NotServed("shutting_down")] * 3
 
 
 def test_what_arrives_after_the_stop_is_told_at_once(led: Bench) -> None:
@@ -256,7 +256,7 @@ def test_what_arrives_after_the_stop_is_told_at_once(led: Bench) -> None:
     take, of_take = led.take()
     of_read = Waiter()
     led.turn(command, take, ReadArrived(of_read))
-    assert [waiter.result for waiter in (of_command, of_take, of_read)] == [Unserved("shutting_down")] * 3
+    assert [waiter.result for waiter in (of_command, of_take, of_read)] == [NotServed("shutting_down")] * 3
     assert led.server.log.last_index == 1
 
 
@@ -280,9 +280,9 @@ def test_a_read_waits_for_a_majority_to_confirm_the_leader(led: Bench) -> None:
 
 
 def test_a_read_sees_what_was_committed_when_it_came(led: Bench) -> None:
-    arrival, _ = led.command()
+    item, _ = led.command()
     waiter = Waiter(led.effects, "read")
-    led.turn(arrival)
+    led.turn(item)
     [request] = led.network.take(AppendEntries, 2)
     led.effects.clear()
     led.turn(ReadArrived(waiter), led.arrives(accepted(request)))
@@ -313,7 +313,7 @@ def test_a_read_is_refused_by_a_follower_and_by_a_leader_that_is_deposed(led: Be
     waiter, later = Waiter(), Waiter()
     led.turn(ReadArrived(waiter))
     led.turn(led.arrives(newer_leader(led, prev=LogPosition(1, 1))), ReadArrived(later))
-    assert [waiter.result, later.result] == [Unserved("not_leader")] * 2
+    assert [waiter.result, later.result] == [NotServed("not_leader")] * 2
 
 
 def test_a_read_without_a_majority_is_given_up_and_forgotten(led: Bench) -> None:
@@ -322,7 +322,7 @@ def test_a_read_without_a_majority_is_given_up_and_forgotten(led: Bench) -> None
     led.turn(ReadArrived(waiter))
     led.pass_time(PENDING_S + 0.01)
     led.turn(TimePassed())
-    assert waiter.result == Unserved("no_quorum")
+    assert waiter.result == NotServed("no_quorum")
     assert led.server.waiting_reads == []
 
 
@@ -330,8 +330,8 @@ def test_a_read_without_a_majority_is_given_up_and_forgotten(led: Bench) -> None
 
 
 def test_a_lost_append_goes_out_again_with_the_next_heartbeat(led: Bench) -> None:
-    arrival, _ = led.command()
-    led.turn(arrival)
+    item, _ = led.command()
+    led.turn(item)
     [lost] = led.network.take(AppendEntries, 3)
     assert led.did(MessageLost(lost, "n1-1", "connection broke")) == []
     led.pass_time(SETTINGS_HEARTBEAT_S)
@@ -491,7 +491,7 @@ def test_a_turn_that_gets_long_leaves_entries_and_the_reads_after_them_for_the_n
     """A node that applied for seconds would not be heard, and take for fresh what its leader said before."""
     submitted = [led.command(str(number)) for number in range(10)]
     read = Waiter()
-    led.turn(*(arrival for arrival, _ in submitted), ReadArrived(read))
+    led.turn(*(item for item, _ in submitted), ReadArrived(read))
     slow(led, LONG_TURN_S / 3)
     answered = []
     has_more = led.turn(*(led.arrives(accepted(request)) for request in led.network.take(AppendEntries, 2)))
@@ -506,7 +506,7 @@ def test_a_turn_that_gets_long_leaves_entries_and_the_reads_after_them_for_the_n
 
 def test_a_turn_that_is_short_applies_all(led: Bench) -> None:
     submitted = [led.command(str(number)) for number in range(10)]
-    led.turn(*(arrival for arrival, _ in submitted))
+    led.turn(*(item for item, _ in submitted))
     slow(led, LONG_TURN_S / 100)
     led.acknowledge(2)
     assert all(isinstance(waiter.result, Applied) for _, waiter in submitted)

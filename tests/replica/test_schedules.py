@@ -151,10 +151,10 @@ def test_those_that_cannot_be_fired_do_not_keep_the_others_waiting(
 
 
 def set_schedule(bench: Bench, **options: Any) -> None:
-    arrival, _ = bench.command()
+    item, _ = bench.command()
     wanted = {"every_ms": 2_000, "overlap": "allow", "job": {"task": "t"}, **options}
     arguments = schedule_options.check_set_schedule("s", wanted)
-    bench.turn(arrival._replace(op="SetSchedule", arguments=arguments))
+    bench.turn(item._replace(op="SetSchedule", arguments=arguments))
 
 
 def test_a_leader_alone_fires_when_it_is_due() -> None:

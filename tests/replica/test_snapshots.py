@@ -9,7 +9,7 @@ from queue import SimpleQueue
 
 import pytest
 
-from glassraft.jobqueue.machine.machine import Machine
+from glassraft.jobqueue.machine.machine import StateMachine
 from glassraft.raft.configuration import Configuration
 from glassraft.raft.inputs import SnapshotDamaged, SnapshotFailed, SnapshotVerified, StateMachineSynced
 from glassraft.raft.messages import (
@@ -20,10 +20,10 @@ from glassraft.raft.messages import (
     SnapshotMeta,
 )
 from glassraft.raft.progress import SnapshotTransfer
-from glassraft.raft.ready import Chunk
+from glassraft.raft.ready import SnapshotChunk
 from glassraft.raft.settings import Settings
 from glassraft.replica.cluster_health import LOOK_EVERY_S
-from glassraft.replica.inputs import Arrival, SnapshotTaken, WorkFailed
+from glassraft.replica.inputs import Input, SnapshotTaken, WorkFailed
 from glassraft.replica.snapshots import OwnThread, SnapshotKeeper
 from glassraft.storage import node_files, snapshot_file
 from glassraft.storage.identity import DamagedFile, DiskFailed, Identity
@@ -121,8 +121,8 @@ def test_what_fails_beside_the_turns_ends_the_node() -> None:
         bench.turn(WorkFailed(DiskFailed("no")))
 
 
-def _at(machine: Machine, index: int) -> Machine:
-    machine._book.index = index
+def _at(machine: StateMachine, index: int) -> StateMachine:
+    machine._store.index = index
     return machine
 
 
@@ -137,14 +137,14 @@ class Kept:
         node_files.create(self.raft_file, folder / "node-1.queue.db", IDENTITY)
         self.files: NodeFiles = node_files.open_files(self.raft_file, IDENTITY)
         self.names = SnapshotNames(self.raft_file)
-        self.brought: SimpleQueue[Arrival] = SimpleQueue()
+        self.brought: SimpleQueue[Input] = SimpleQueue()
         self.thread = OwnThread(self.brought.put)
         self.keeper = SnapshotKeeper(self.names, IDENTITY, self.files.queue, self.thread.later)
         self.thread.start()
         self.files.queue.apply([submission(index, 1) for index in range(1, 10)])
         self.files.queue.commit()
 
-    def next(self) -> Arrival:
+    def next(self) -> Input:
         return self.brought.get(timeout=20)
 
     def make(self) -> SnapshotMeta:
@@ -157,7 +157,7 @@ class Kept:
         """Its own snapshot comes back in chunks."""
         for offset in range(0, snapshot.size, 10_000):
             data = self.keeper.read(snapshot, offset, 10_000)
-            self.keeper.write(Chunk(snapshot, offset, data))
+            self.keeper.write(SnapshotChunk(snapshot, offset, data))
 
 
 @pytest.fixture
@@ -195,7 +195,7 @@ def test_a_snapshot_that_is_not_what_it_should_be_is_unsound(kept: Kept) -> None
     kept.receive(snapshot)
     other = replace(snapshot, sha256="0" * 64)
     for offset in range(0, snapshot.size, 10_000):
-        kept.keeper.write(Chunk(other, offset, kept.keeper.read(snapshot, offset, 10_000)))
+        kept.keeper.write(SnapshotChunk(other, offset, kept.keeper.read(snapshot, offset, 10_000)))
     kept.keeper.check(other)
     assert kept.next() == SnapshotDamaged(other)
 
@@ -268,9 +268,9 @@ def test_a_node_whose_queue_is_damaged_ends_and_sends_no_snapshot_of_it(kept: Ke
         data[offset : offset + 64] = b"\xff" * 64
     path.write_bytes(data)
     kept.keeper.make()
-    arrival = kept.next()
-    assert isinstance(arrival, WorkFailed)
-    assert isinstance(arrival.error, DamagedFile)
+    item = kept.next()
+    assert isinstance(item, WorkFailed)
+    assert isinstance(item.error, DamagedFile)
     assert not kept.names.made.exists()
 
 

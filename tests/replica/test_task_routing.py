@@ -8,7 +8,7 @@ from glassraft import BadArgument
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.commands.cluster_settings import check_set_cluster
 from glassraft.jobqueue.machine.dispatch.matching import Knows
-from glassraft.jobqueue.machine.versions import SECOND
+from glassraft.jobqueue.machine.versions import V2
 from glassraft.replica.inputs import Applied, NothingReady, TimePassed
 from glassraft.service.worker_registry import FORGET_S, MOST_TASKS, WorkersSeen, check_tasks
 from tests.replica.fakes import Bench, Waiter
@@ -114,7 +114,7 @@ def test_no_take_names_jobs_before_all_nodes_can_apply_that(
     lone: Bench, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     job = submitted(lone.submit(task="b"))
-    monkeypatch.setattr(lone.queue.machine._book, "machine_version", SECOND)
+    monkeypatch.setattr(lone.queue.machine._store, "machine_version", V2)
     take, waiter = lone.take("w1", knows=knows("a"))
     lone.turn(take)
     assert jobs(waiter) == [job]

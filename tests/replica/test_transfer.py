@@ -8,12 +8,12 @@ from glassraft.errors import BadArgument
 from glassraft.raft.messages import AppendEntries, LogPosition, TimeoutNow, TimeoutNowReply
 from glassraft.replica.inputs import (
     Applied,
-    HandedOver,
+    NotServed,
     ReadArrived,
     ShutDown,
     TimePassed,
     TransferArrived,
-    Unserved,
+    TransferCompleted,
 )
 from glassraft.rpc.faults import Fault
 from tests.replica.fakes import Bench, Waiter, opening
@@ -36,8 +36,8 @@ def of_new_leader(bench: Bench, leader: int = 3, term: int = 0) -> AppendEntries
 def test_what_comes_meanwhile_is_held_until_it_is_known_who_leads(led: Bench) -> None:
     """diss. §3.10: the leader takes no commands. Who asks need not look for the next one either."""
     hand_over(led)
-    arrival, waiter = led.command()
-    led.turn(arrival)
+    item, waiter = led.command()
+    led.turn(item)
     led.turn(led.arrives(TimeoutNowReply(3, 1, 2)))  # n3 stands: n1 leads no longer
     take, taken = led.take()
     read = Waiter()
@@ -45,13 +45,13 @@ def test_what_comes_meanwhile_is_held_until_it_is_known_who_leads(led: Bench) ->
     assert (waiter.result, taken.result, read.result) == (None, None, None)
     led.turn(led.arrives(of_new_leader(led, term=2)))
     assert led.server.leader_id == 3
-    assert [each.result for each in (waiter, taken, read)] == [Unserved("not_leader")] * 3
+    assert [each.result for each in (waiter, taken, read)] == [NotServed("not_leader")] * 3
 
 
 def test_where_nobody_takes_the_lead_over_the_leader_serves_what_it_held(led: Bench) -> None:
     hand_over(led)
-    arrival, waiter = led.command()
-    led.turn(arrival)
+    item, waiter = led.command()
+    led.turn(item)
     led.pass_time(1.3)
     led.turn(TimePassed())
     led.acknowledge()
@@ -62,8 +62,8 @@ def test_a_command_under_way_is_answered_by_who_handed_over() -> None:
     """The next leader has the entry, and commits it: so nothing of it is in doubt."""
     five = Bench(5)
     five.become_leader()
-    arrival, waiter = five.command()
-    five.turn(arrival)
+    item, waiter = five.command()
+    five.turn(item)
     hand_over(five, 3)
     five.acknowledge(3)  # n1 and n3 of five: no majority yet
     five.turn(five.arrives(TimeoutNowReply(3, 1, 2)))
@@ -75,19 +75,19 @@ def test_a_command_under_way_is_answered_by_who_handed_over() -> None:
 
 def test_a_node_that_stops_lets_go_what_it_held(led: Bench) -> None:
     hand_over(led)
-    arrival, waiter = led.command()
-    led.turn(arrival)
+    item, waiter = led.command()
+    led.turn(item)
     led.turn(ShutDown())
-    assert waiter.result == Unserved("shutting_down")
+    assert waiter.result == NotServed("shutting_down")
 
 
 def test_a_follower_that_stops_names_the_leader_and_does_not_stand() -> None:
     bench = Bench()
     bench.turn(bench.arrives(AppendEntries(2, 1, 1, LogPosition(0, 0), (opening(1, 1),), 1, 1)))
     bench.turn(ShutDown())
-    arrival, waiter = bench.command()
-    bench.turn(arrival, bench.arrives(TimeoutNow(2, 1, 1)))
-    assert waiter.result == Unserved("not_leader")
+    item, waiter = bench.command()
+    bench.turn(item, bench.arrives(TimeoutNow(2, 1, 1)))
+    assert waiter.result == NotServed("not_leader")
     assert (bench.server.role, bench.server.current_term) == ("follower", 1)
 
 
@@ -95,20 +95,20 @@ def test_whoever_asked_is_told_who_leads(led: Bench) -> None:
     waiter = hand_over(led)
     assert [message.receiver for message in led.network.take(TimeoutNow)] == [3]
     led.turn(led.arrives(of_new_leader(led)))
-    assert waiter.result == HandedOver(3, 2)
+    assert waiter.result == TransferCompleted(3, 2)
 
 
 def test_whoever_asked_is_told_when_it_is_given_up(led: Bench) -> None:
     waiter = hand_over(led)
     led.pass_time(1.3)
     led.turn(TimePassed())
-    assert waiter.result == Unserved("transfer_failed")
+    assert waiter.result == NotServed("transfer_failed")
 
 
 def test_whoever_asked_is_told_that_the_node_stops(led: Bench) -> None:
     waiter = hand_over(led)
     led.turn(ShutDown())
-    assert waiter.result == Unserved("shutting_down")
+    assert waiter.result == NotServed("shutting_down")
 
 
 def test_a_tick_that_is_due_waits_and_makes_no_haste(led: Bench) -> None:
@@ -123,14 +123,14 @@ def test_a_tick_that_is_due_waits_and_makes_no_haste(led: Bench) -> None:
 
 
 def test_a_waiting_take_is_served_after_a_transfer_that_failed(led: Bench) -> None:
-    arrival, waiter = led.take()
-    led.turn(arrival)
+    item, waiter = led.take()
+    led.turn(item)
     led.submit()
     led.acknowledge()
     assert waiter.result is not None
-    arrival, waiter = led.take("another")
+    item, waiter = led.take("another")
     hand_over(led)
-    led.turn(arrival)
+    led.turn(item)
     led.pass_time(1.3)
     led.turn(TimePassed())
     led.submit()
@@ -152,8 +152,8 @@ def test_the_method_says_who_leads_then(desk: Desk) -> None:
     answers: list[object] = []
     asking = threading.Thread(target=lambda: answers.append(desk.call("TransferLeadership", 3)))
     asking.start()
-    eventually(lambda: desk.bench.server.hand_over)
-    desk.driver.bring(desk.bench.arrives(of_new_leader(desk.bench)))
+    eventually(lambda: desk.bench.server.transfer)
+    desk.driver.enqueue(desk.bench.arrives(of_new_leader(desk.bench)))
     asking.join(20)
     assert answers == [{"leader_id": 3, "term": 2}]
 
@@ -179,7 +179,7 @@ def test_a_follower_names_the_leader_to_ask() -> None:
 
 def test_a_client_is_told_whom_to_ask(desk: Desk) -> None:
     hand_over(desk.bench)
-    desk.driver.bring(desk.bench.arrives(of_new_leader(desk.bench)))
+    desk.driver.enqueue(desk.bench.arrives(of_new_leader(desk.bench)))
     with pytest.raises(Fault, match="ask n3") as caught:
         desk.call("Submit", "", 0, 0, '{"task": "nothing"}')
     assert (caught.value.name, caught.value.detail["leader_id"]) == ("not_leader", 3)

@@ -11,7 +11,7 @@ import pytest
 from glassraft.raft.messages import AppendEntries, TimeoutNow
 from glassraft.replica.inputs import TimePassed
 from glassraft.replica.link_faults import Links
-from glassraft.replica.peer_status import COUNTS_FOR_S, Standing, Standings
+from glassraft.replica.peer_status import COUNTS_FOR_S, PeerStatus, PeerStatusTable
 from glassraft.rpc.server import RpcServer
 from glassraft.service import leader_watch
 from glassraft.service.leader_watch import LeaderWatch
@@ -19,10 +19,10 @@ from tests.replica.fakes import Bench
 from tests.replica.test_disk_space import ROOM, told
 from tests.support.live_cluster import eventually
 
-CANNOT = Standing(1, cannot_call=True)
+CANNOT = PeerStatus(1, cannot_call=True)
 
 
-def asked_to_stand(bench: Bench, *said: tuple[int, Standing]) -> int:
+def asked_to_stand(bench: Bench, *said: tuple[int, PeerStatus]) -> int:
     """How many are asked to take the lead over, once these nodes said so in turn."""
     for node, standing in said:
         bench.network.sent.clear()
@@ -37,7 +37,7 @@ def test_a_leader_that_nobody_can_call_hands_over(led: Bench) -> None:
 
 
 def test_what_they_said_holds_for_a_while() -> None:
-    standings = Standings()
+    standings = PeerStatusTable()
     standings.heard(2, CANNOT, 1.0)
     assert standings.cannot_call(1.0 + COUNTS_FOR_S) == {2}
     assert standings.cannot_call(1.1 + COUNTS_FOR_S) == set()

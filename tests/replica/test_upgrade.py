@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.machine.machine import OPERATIONS, Repertoire, UnknownCommand
+from glassraft.jobqueue.machine.machine import OPERATIONS, Capabilities, UnknownCommand
 from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.raft.settings import Settings
-from glassraft.replica.inputs import Applied, CommandArrived, Result, Unserved
+from glassraft.replica.inputs import Applied, CommandArrived, NotServed, Result
 from glassraft.simulation.queue_model import model
 from glassraft.simulation.run import node_in_memory
 from glassraft.simulation.scenario.world import settings_by_hand
@@ -20,12 +20,12 @@ from glassraft.simulation.world.queue_disk import QueueDisk
 from glassraft.simulation.world.world import World
 
 
-def greet(book: Any, arguments: dict[str, Any]) -> dict[str, Any]:
-    return {"greeted": ids.to_text(ids.number(book.index, 0))}
+def greet(store: Any, arguments: dict[str, Any]) -> dict[str, Any]:
+    return {"greeted": ids.to_text(ids.number(store.index, 0))}
 
 
 LATER = VERSION + 1
-NEXT = Repertoire(LATER, {**OPERATIONS, "Greet": greet}, {"Greet": LATER})
+NEXT = Capabilities(LATER, {**OPERATIONS, "Greet": greet}, {"Greet": LATER})
 """What the next program can apply: it has learnt an operation."""
 
 
@@ -59,7 +59,7 @@ def greeted(world: World) -> Result | None:
     results: list[Result] = []
 
     class Waiting:
-        def settle(self, result: Result) -> None:
+        def resolve(self, result: Result) -> None:
             results.append(result)
 
     leader(world).arrive(CommandArrived("Greet", "{}", Waiting()))
@@ -67,9 +67,9 @@ def greeted(world: World) -> Result | None:
     return results[0] if results else None
 
 
-def restart_with(world: World, node: Node, repertoire: Repertoire) -> None:
+def restart_with(world: World, node: Node, capabilities: Capabilities) -> None:
     assert isinstance(node.queue, QueueDisk)
-    node.queue.repertoire = repertoire
+    node.queue.capabilities = capabilities
     node.stop(power=False)
     world.run(0.3)
     node.start()
@@ -80,8 +80,8 @@ def restart_with(world: World, node: Node, repertoire: Repertoire) -> None:
 def test_a_rolling_upgrade_stops_nobody(world: World) -> None:
     for node in world.nodes.values():
         assert versions(world) == {VERSION}
-        if leader(world).machine.repertoire is NEXT:
-            assert greeted(world) == Unserved("too_new")
+        if leader(world).machine.capabilities is NEXT:
+            assert greeted(world) == NotServed("too_new")
         before = acknowledged(world)
         restart_with(world, node, NEXT)
         assert acknowledged(world) > before + 10
@@ -114,4 +114,4 @@ def test_an_older_program_does_not_start_on_files_that_need_the_newer_one(world:
         restart_with(world, node, NEXT)
     assert versions(world) == {LATER}
     with pytest.raises(UnknownCommand, match="update this node's program"):
-        restart_with(world, world.nodes[1], Repertoire(VERSION, OPERATIONS, {}))
+        restart_with(world, world.nodes[1], Capabilities(VERSION, OPERATIONS, {}))

@@ -16,7 +16,7 @@ from glassraft.errors import ConfigError, NoCluster, NoQuorum, OutcomeUnknown
 from glassraft.rpc import leader_client
 from glassraft.rpc.client_credentials import Access
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.leader_client import LeaderCalls
+from glassraft.rpc.leader_client import LeaderClient
 from glassraft.rpc.server import RpcServer
 from tests.support.forks import in_a_fork
 from tests.support.live_cluster import eventually
@@ -88,9 +88,9 @@ def nodes() -> Iterator[Nodes]:
 
 
 @pytest.fixture
-def calls(nodes: Nodes) -> Iterator[LeaderCalls]:
+def calls(nodes: Nodes) -> Iterator[LeaderClient]:
     """A client with room for an election, whose tries are short."""
-    client = LeaderCalls(nodes.addresses, timeout_s=20.0, try_timeout_s=2.0)
+    client = LeaderClient(nodes.addresses, timeout_s=20.0, try_timeout_s=2.0)
     yield client
     client.close()
 
@@ -101,8 +101,8 @@ def patient(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(leader_client, "LEAST_TRY_S", 10.0)
 
 
-def hasty(nodes: Nodes, timeout_s: float = 0.3, try_timeout_s: float = 10.0) -> LeaderCalls:
-    return LeaderCalls(nodes.addresses, timeout_s=timeout_s, try_timeout_s=try_timeout_s)
+def hasty(nodes: Nodes, timeout_s: float = 0.3, try_timeout_s: float = 10.0) -> LeaderClient:
+    return LeaderClient(nodes.addresses, timeout_s=timeout_s, try_timeout_s=try_timeout_s)
 
 
 class SlowLine(socket.socket):
@@ -139,7 +139,7 @@ def slow_line(monkeypatch: pytest.MonkeyPatch) -> Access:
 def test_a_long_call_and_its_answer_have_their_time_on_a_slow_line(served: Any, slow_line: Access) -> None:
     """A node is silent that says and takes nothing, and not one to which four megabytes are still on their way."""
     with contextlib.closing(
-        LeaderCalls([("127.0.0.1", served.port)], timeout_s=60.0, try_timeout_s=2.5, access=slow_line)
+        LeaderClient([("127.0.0.1", served.port)], timeout_s=60.0, try_timeout_s=2.5, access=slow_line)
     ) as calls:
         assert calls.call("Echo", "x" * 4_000_000) == "x" * 4_000_000
         assert SlowLine.passed_s > 8.0
@@ -148,7 +148,7 @@ def test_a_long_call_and_its_answer_have_their_time_on_a_slow_line(served: Any, 
 
 
 @pytest.mark.parametrize("leader", [0, 1, 2])
-def test_the_leader_is_found_and_remembered(nodes: Nodes, calls: LeaderCalls, leader: int) -> None:
+def test_the_leader_is_found_and_remembered(nodes: Nodes, calls: LeaderClient, leader: int) -> None:
     nodes.lead(leader)
     assert calls.call("Act") == f"from {leader}"
     assert len(nodes.asked) <= 2
@@ -157,14 +157,14 @@ def test_the_leader_is_found_and_remembered(nodes: Nodes, calls: LeaderCalls, le
     assert nodes.asked == [leader] * 3
 
 
-def test_a_new_leader_is_followed(nodes: Nodes, calls: LeaderCalls) -> None:
+def test_a_new_leader_is_followed(nodes: Nodes, calls: LeaderClient) -> None:
     nodes.lead(0)
     assert calls.call("Act") == "from 0"
     nodes.lead(2)
     assert calls.call("Act") == "from 2"
 
 
-def test_a_killed_leader_is_left_for_the_next(nodes: Nodes, calls: LeaderCalls) -> None:
+def test_a_killed_leader_is_left_for_the_next(nodes: Nodes, calls: LeaderClient) -> None:
     nodes.lead(0)
     assert calls.call("Act") == "from 0"
     nodes.kill(0)
@@ -173,7 +173,7 @@ def test_a_killed_leader_is_left_for_the_next(nodes: Nodes, calls: LeaderCalls) 
 
 
 def test_a_call_that_looks_for_a_leader_ends_when_its_client_is_closed(
-    nodes: Nodes, calls: LeaderCalls
+    nodes: Nodes, calls: LeaderClient
 ) -> None:
     """Else it would open new connections, and go on for all of its time."""
     with ThreadPoolExecutor() as other:
@@ -188,7 +188,7 @@ def test_a_call_that_looks_for_a_leader_ends_when_its_client_is_closed(
     assert calls.call("Act") == "from 1", "a later call opens new connections"
 
 
-def test_an_election_is_waited_out(nodes: Nodes, calls: LeaderCalls) -> None:
+def test_an_election_is_waited_out(nodes: Nodes, calls: LeaderClient) -> None:
     """All know the dead leader only, until one of them is elected."""
     nodes.lead(0)
     assert calls.call("Act") == "from 0"
@@ -206,7 +206,7 @@ def test_an_election_is_waited_out(nodes: Nodes, calls: LeaderCalls) -> None:
 
 
 @pytest.mark.parametrize("name", ["no_quorum", "busy", "outcome_unknown", "timeout", "shutting_down"])
-def test_what_may_pass_is_tried_again(nodes: Nodes, calls: LeaderCalls, name: str) -> None:
+def test_what_may_pass_is_tried_again(nodes: Nodes, calls: LeaderClient, name: str) -> None:
     nodes.lead(1)
     refused = [fault(name), fault(name)]
     nodes.behaviours[1] = lambda: refused.pop()() if refused else "after all"
@@ -216,7 +216,7 @@ def test_what_may_pass_is_tried_again(nodes: Nodes, calls: LeaderCalls, name: st
 @pytest.mark.parametrize(
     "name", ["bad_argument", "not_found", "stale_token", "full", "internal", "too_large"]
 )
-def test_what_is_refused_is_not_tried_again(nodes: Nodes, calls: LeaderCalls, name: str) -> None:
+def test_what_is_refused_is_not_tried_again(nodes: Nodes, calls: LeaderClient, name: str) -> None:
     nodes.lead(1)
     nodes.behaviours[1] = fault(name)
     with pytest.raises(Fault) as caught:
@@ -229,7 +229,7 @@ def test_what_is_refused_is_not_tried_again(nodes: Nodes, calls: LeaderCalls, na
     "name",
     ["session_expired", "stale_number", "not_member", "already_member", "change_under_way", "not_caught_up"],
 )
-def test_a_refusal_says_nothing_of_an_earlier_try(nodes: Nodes, calls: LeaderCalls, name: str) -> None:
+def test_a_refusal_says_nothing_of_an_earlier_try(nodes: Nodes, calls: LeaderClient, name: str) -> None:
     nodes.lead(1)
     answers = [fault(name), fault("outcome_unknown")]
     nodes.behaviours[1] = lambda: answers.pop()()
@@ -283,7 +283,7 @@ def test_no_cluster_is_told_soon_with_its_addresses(nodes: Nodes) -> None:
     """Long before the timeout, where no node ever answered: most likely nothing runs."""
     for place in range(3):
         nodes.kill(place)
-    client = LeaderCalls(nodes.addresses, timeout_s=100.0)
+    client = LeaderClient(nodes.addresses, timeout_s=100.0)
     began = time.monotonic()
     with pytest.raises(NoCluster) as caught:
         client.call("Act")
@@ -297,7 +297,7 @@ def test_no_cluster_is_told_soon_with_its_addresses(nodes: Nodes) -> None:
 def test_why_nobody_answers_is_said_where_nodes_are_not_just_down(nodes: Nodes) -> None:
     """Where their certificates have expired, for example, it is no help to be asked whether the cluster runs."""
     nodes.kill(0)
-    client = LeaderCalls(nodes.addresses, timeout_s=0.3, access=Access(speaks_tls=True))
+    client = LeaderClient(nodes.addresses, timeout_s=0.3, access=Access(speaks_tls=True))
     with contextlib.closing(client), pytest.raises(NoCluster) as caught:
         client.call("Act")
     addresses = ", ".join(f"127.0.0.1:{port}" for _, port in nodes.addresses)
@@ -307,7 +307,7 @@ def test_why_nobody_answers_is_said_where_nodes_are_not_just_down(nodes: Nodes) 
     assert "is the cluster running?" not in said
 
 
-def test_what_nodes_of_an_earlier_release_cannot_do(nodes: Nodes, calls: LeaderCalls) -> None:
+def test_what_nodes_of_an_earlier_release_cannot_do(nodes: Nodes, calls: LeaderClient) -> None:
     with pytest.raises(Fault) as caught:
         calls.call("MakeBackup", changes=False)
     assert caught.value.name == "unknown_method"
@@ -316,7 +316,7 @@ def test_what_nodes_of_an_earlier_release_cannot_do(nodes: Nodes, calls: LeaderC
     )
 
 
-def test_a_cluster_that_answered_before_is_waited_for(nodes: Nodes, calls: LeaderCalls) -> None:
+def test_a_cluster_that_answered_before_is_waited_for(nodes: Nodes, calls: LeaderClient) -> None:
     nodes.lead(1)
     assert calls.call("Act") == "from 1"
     for place in range(3):
@@ -335,7 +335,7 @@ def test_a_silent_leader_is_left_for_the_next(nodes: Nodes) -> None:
         nodes.kill(0)
         nodes.addresses[0] = ("127.0.0.1", paused.getsockname()[1])
         nodes.lead(1)
-        client = LeaderCalls(nodes.addresses, timeout_s=20.0, try_timeout_s=0.1)
+        client = LeaderClient(nodes.addresses, timeout_s=20.0, try_timeout_s=0.1)
         client.known.leader = 0
         assert client.call("Act") == "from 1"
         client.known.leader = None
@@ -353,7 +353,7 @@ def test_a_silent_leader_is_left_once_another_leads(nodes: Nodes, monkeypatch: p
         nodes.addresses[0] = ("127.0.0.1", paused.getsockname()[1])
         nodes.lead(1)
         nodes.says = [{}, {"term": 2, "role": "follower"}, {"term": 2, "role": "follower"}]
-        client = LeaderCalls(nodes.addresses, timeout_s=20.0, try_timeout_s=15.0)
+        client = LeaderClient(nodes.addresses, timeout_s=20.0, try_timeout_s=15.0)
         client.known.leader = 0
         elected = threading.Timer(0.3, lambda: nodes.says.__setitem__(1, {"term": 3, "role": "leader"}))
         began = time.monotonic()
@@ -370,7 +370,7 @@ def test_a_slow_leader_is_not_left_for_one_that_was_deposed(
     nodes.lead(0)
     nodes.says = [{}, {"term": 2, "role": "leader"}, {"term": 3, "role": "follower"}]
     nodes.behaviours[0] = lambda: time.sleep(0.5) or "late"
-    client = LeaderCalls(nodes.addresses, timeout_s=20.0)
+    client = LeaderClient(nodes.addresses, timeout_s=20.0)
     client.known.leader = 0
     assert client.call("Act") == "late"
     assert nodes.asked == [0]
@@ -410,14 +410,14 @@ def test_a_method_that_waits_is_given_its_time(nodes: Nodes) -> None:
     assert nodes.asked.count(1) == 1
 
 
-def test_without_time_nothing_is_sent(nodes: Nodes, calls: LeaderCalls) -> None:
+def test_without_time_nothing_is_sent(nodes: Nodes, calls: LeaderClient) -> None:
     nodes.lead(1)
     with pytest.raises(NoQuorum, match="no leader: 3 of 3 nodes answer"):
         calls.call("Act", timeout_s=0.0)
     assert nodes.asked == []
 
 
-def test_threads_share_the_leader_and_no_connection(nodes: Nodes, calls: LeaderCalls) -> None:
+def test_threads_share_the_leader_and_no_connection(nodes: Nodes, calls: LeaderClient) -> None:
     nodes.lead(2)
     assert calls.call("Act") == "from 2"
     nodes.asked.clear()
@@ -433,7 +433,7 @@ def test_threads_share_the_leader_and_no_connection(nodes: Nodes, calls: LeaderC
 
 def test_a_client_needs_nodes() -> None:
     with pytest.raises(ConfigError, match="at least one node"):
-        LeaderCalls([])
+        LeaderClient([])
 
 
 def test_a_client_of_old_nodes_learns_of_new_ones(nodes: Nodes) -> None:
@@ -442,7 +442,7 @@ def test_a_client_of_old_nodes_learns_of_new_ones(nodes: Nodes) -> None:
         raise Fault.named("not_leader", "n does not lead, and no leader is known yet", detail)
 
     nodes.behaviours = [refuse, refuse, lambda: "from 2"]
-    client = LeaderCalls(nodes.addresses[:1], timeout_s=20.0)
+    client = LeaderClient(nodes.addresses[:1], timeout_s=20.0)
     assert client.call("Act") == "from 2"
     assert client.known.nodes == nodes.addresses
     nodes.kill(0)
@@ -455,7 +455,7 @@ def test_a_client_whose_calls_all_succeed_learns_of_new_nodes_too(
 ) -> None:
     """Else it would be lost once all three are replaced while one leads."""
     monkeypatch.setattr(leader_client, "LEARN_EVERY_S", 0.0)
-    client = LeaderCalls(nodes.addresses[:1], timeout_s=20.0)
+    client = LeaderClient(nodes.addresses[:1], timeout_s=20.0)
     nodes.lead(0)
     assert client.call("Act") == "from 0"
     nodes.kill(0)
@@ -470,7 +470,7 @@ def test_a_process_forked_off_while_nodes_are_learned_learns_them_too(nodes: Nod
         raise Fault.named("not_leader", "n does not lead", {"nodes": [list(nodes.addresses[1])]})
 
     nodes.behaviours[:2] = [refuse, lambda: "from 1"]
-    client = LeaderCalls(nodes.addresses[:1], timeout_s=20.0)
+    client = LeaderClient(nodes.addresses[:1], timeout_s=20.0)
     with client.known._lock:  # as another thread would
         assert in_a_fork(lambda: str(client.call("Act"))) == "from 1"
     client.close()
@@ -482,7 +482,7 @@ def test_what_is_no_address_is_not_remembered(nodes: Nodes) -> None:
         raise Fault.named("not_leader", "n does not lead", {"nodes": [["h", "1"], "x", None, ["h"]]})
 
     nodes.behaviours[0] = refuse
-    client = LeaderCalls(nodes.addresses[:1], timeout_s=0.3)
+    client = LeaderClient(nodes.addresses[:1], timeout_s=0.3)
     with pytest.raises(NoQuorum):
         client.call("Act")
     assert client.known.nodes == nodes.addresses[:1]

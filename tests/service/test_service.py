@@ -10,9 +10,9 @@ import pytest
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.fields import TooLarge
-from glassraft.jobqueue.machine.versions import SECOND
+from glassraft.jobqueue.machine.versions import V2
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, LogPosition
-from glassraft.replica.inputs import MessageLost, Origin, TimePassed, Unserved
+from glassraft.replica.inputs import MessageLost, MessageMetadata, NotServed, TimePassed
 from glassraft.replica.link_faults import Links
 from glassraft.replica.peers import PeerNetwork
 from glassraft.rpc.faults import Fault
@@ -91,7 +91,7 @@ def test_what_older_nodes_would_do_otherwise_waits_until_all_are_updated(
     lone: Desk, monkeypatch: pytest.MonkeyPatch, method: str, asked: dict[str, Any]
 ) -> None:
     """Nodes of ef30842 pass over a filter's batch: they would purge all."""
-    monkeypatch.setattr(lone.bench.queue.machine._book, "machine_version", SECOND)
+    monkeypatch.setattr(lone.bench.queue.machine._store, "machine_version", V2)
     with named("not_yet"):
         lone.call(method, SESSION, 1, 1, json.dumps(asked))
     monkeypatch.undo()
@@ -332,7 +332,7 @@ def test_a_follower_reads_stale_and_says_how_old(follower: Desk) -> None:
     ],
 )
 def test_what_became_of_a_command_is_told_by_its_fault(follower: Desk, why: str, fault: str) -> None:
-    assert follower.service._backend.unserved(Unserved(why)).name == fault
+    assert follower.service._backend.unserved(NotServed(why)).name == fault
 
 
 def test_a_read_without_a_majority_is_told_and_nothing_is_in_doubt(led: Desk) -> None:
@@ -349,7 +349,7 @@ def test_a_read_without_a_majority_is_told_and_nothing_is_in_doubt(led: Desk) ->
     reader.start()
     eventually(lambda: led.bench.server.waiting_reads)
     led.bench.pass_time(10)
-    led.driver.bring(TimePassed())
+    led.driver.enqueue(TimePassed())
     reader.join(20)
     assert [fault.name for fault in faults] == ["no_quorum"]
     assert "2 of 3 nodes are needed" in str(faults[0])
@@ -467,8 +467,8 @@ def test_over_a_link_that_is_cut_one_way_the_other_way_passes(follower: Desk) ->
     to = follower.call("SetLinks", "[2]", True, "to")
     assert to == {"cut": "[]", "ways": "[[1,2,0,100]]"}
     brought: list[Any] = []
-    follower.service._backend.bring = brought.append  # type: ignore[method-assign]
-    reply, origin = AppendEntriesReply(1, 2, 1, True, 1), Origin("n1-7", 1, 1)
+    follower.service._backend.enqueue = brought.append  # type: ignore[method-assign]
+    reply, origin = AppendEntriesReply(1, 2, 1, True, 1), MessageMetadata("n1-7", 1, 1)
     calls = follower.service.peer_calls
     _, params = to_call(AppendEntries(2, 1, 1, LogPosition(1, 1), (), 1, 2), context())
     answer = calls.append_entries(*params)  # it is taken, and its answer kept back

@@ -2,7 +2,7 @@
 
 import pytest
 
-from glassraft.raft.inputs import TimeIs
+from glassraft.raft.inputs import TimerTick
 from glassraft.simulation import __main__ as command
 from glassraft.simulation.exhaustive.cluster import Bounds
 from glassraft.simulation.exhaustive.history import FIGURE_3
@@ -17,7 +17,7 @@ SMALL = Bounds(nodes=3, terms=2, entries=0, crashes=0)
 
 def test_a_server_is_what_it_was_after_it_was_frozen() -> None:
     server = thaw(Frozen(1), KIND)
-    server.step(TimeIs(), server.next_deadline)
+    server.step(TimerTick(), server.next_deadline)
     frozen = freeze(server, server.hard_state)
     assert (frozen.role, frozen.term, frozen.voted_for) == ("candidate", 1, 1)
     assert freeze(thaw(frozen, KIND), frozen.saved) == frozen

@@ -14,13 +14,13 @@ import pytest
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine.jobs import bulk
-from glassraft.jobqueue.machine.machine import Machine, Outcome
-from glassraft.jobqueue.machine.store import Book
+from glassraft.jobqueue.machine.machine import Outcome, StateMachine
+from glassraft.jobqueue.machine.store import Store
 from glassraft.raft.messages import Entry
 from glassraft.simulation.actors.client_call import Answer
 from glassraft.simulation.checks.client_history import HISTORY_KEPT, History
 from glassraft.simulation.checks.queue_invariants import AS_PROMISED, QueueChecks
-from glassraft.simulation.checks.raft_invariants import Broken
+from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.coverage import Coverage
 from glassraft.simulation.mutants.raft import ZOO
 from glassraft.simulation.world import tunables
@@ -32,16 +32,16 @@ RETENTION = {"retention_ms": 600_000}
 class WatchedQueue(QueueDriver):
     """A queue that the checks watch, as they watch the first node of a cluster."""
 
-    def __init__(self, book: type[Book] = Book) -> None:
+    def __init__(self, store: type[Store] = Store) -> None:
         super().__init__()
-        self.book = book
+        self.store = store
         self.checks = QueueChecks()
         self.dark_ms = 0
         """What the clocks went on in a blackout, and the world did not."""
         self.restart()
 
     def restart(self) -> None:
-        self.machine = Machine(self.connection, self.book)
+        self.machine = StateMachine(self.connection, self.store)
 
     def apply(self, kind: str, command: str) -> Outcome:
         outcome = super().apply(kind, command)
@@ -263,8 +263,8 @@ def test_what_is_promised_passes(story: Story) -> None:
 
 @pytest.mark.parametrize("story", STORIES, ids=lambda story: story.rule)
 def test_a_broken_promise_is_seen(story: Story) -> None:
-    queue = WatchedQueue(ZOO[story.rule].parts.book)
-    with pytest.raises(Broken, match=AS_PROMISED):
+    queue = WatchedQueue(ZOO[story.rule].parts.store)
+    with pytest.raises(PropertyViolation, match=AS_PROMISED):
         story.play(queue)
 
 
@@ -284,7 +284,7 @@ def test_a_lost_job_is_seen_at_the_end() -> None:
     queue.checks.told_submitted((1,), job)
     queue.checks.at_the_end(queue.node())
     queue.connection.execute("DELETE FROM jobs WHERE id = (SELECT min(id) FROM jobs)")
-    with pytest.raises(Broken, match="What was acknowledged is there"):
+    with pytest.raises(PropertyViolation, match="What was acknowledged is there"):
         queue.checks.at_the_end(queue.node())
 
 
@@ -297,7 +297,7 @@ def test_one_that_was_purged_is_not_missed_and_must_not_come_back() -> None:
     queue.checks.at_the_end(queue.node())
     queue.connection.execute(f"INSERT INTO jobs VALUES ({','.join('?' * len(rows[0]))})", rows[0])
     queue.connection.execute("INSERT INTO arguments VALUES (?, '[1]', '{}')", (rows[0][0],))
-    with pytest.raises(Broken, match="What was acknowledged is there"):
+    with pytest.raises(PropertyViolation, match="What was acknowledged is there"):
         queue.checks.at_the_end(queue.node())
 
 
@@ -310,12 +310,12 @@ def test_a_chain_of_which_a_part_is_missing_is_seen() -> None:
         return Outcome(outcome.answer, outcome.refusal, outcome.transitions[:-1])
 
     queue.machine.apply = loses_one  # type: ignore[method-assign]
-    with pytest.raises(Broken, match=AS_PROMISED):
+    with pytest.raises(PropertyViolation, match=AS_PROMISED):
         queue.submit_many([{"task": "t"}, {"task": "t", "after": [0]}])
 
 
 def test_a_lease_that_ends_soon_after_a_blackout_is_seen() -> None:
-    queue = WatchedQueue(ZOO["leases-age-without-a-leader"].parts.book)
+    queue = WatchedQueue(ZOO["leases-age-without-a-leader"].parts.store)
     queue.submit()
     queue.take_one(lease_ms=5_000)
     queue.checks.all_is_dark(0.0, 0.05)
@@ -324,7 +324,7 @@ def test_a_lease_that_ends_soon_after_a_blackout_is_seen() -> None:
     )
     queue.dark_ms = 600_000
     queue.new_leader(600_000)
-    with pytest.raises(Broken, match="No lease is lost to an outage"):
+    with pytest.raises(PropertyViolation, match="No lease is lost to an outage"):
         queue.tick(1)
 
 
@@ -382,7 +382,7 @@ def test_all_jobs_of_a_filter_and_no_others_are_cancelled() -> None:
 @pytest.mark.parametrize("means_it", [False, True], ids=["passes over some", "takes others"])
 def test_a_filter_that_means_fewer_or_more_is_seen(monkeypatch: pytest.MonkeyPatch, means_it: bool) -> None:
     monkeypatch.setattr(bulk, "_is_meant", lambda *_: means_it)
-    with pytest.raises(Broken, match=AS_PROMISED):
+    with pytest.raises(PropertyViolation, match=AS_PROMISED):
         cancel_those_of_a_queue_that_are_tagged(WatchedQueue())
 
 

@@ -20,7 +20,7 @@ from glassraft.simulation.faults.kinds import AddServer, Crash, MajorityDown, Re
 from glassraft.simulation.faults.plan import Storm
 from glassraft.simulation.run import plan_of, simulate
 from glassraft.simulation.scenario import Scenario
-from glassraft.simulation.world.components import Parts
+from glassraft.simulation.world.components import Components
 from tests.support.scripts import ROOT
 
 CHUNKS = 8
@@ -144,7 +144,7 @@ class PreviousEntryUnchecked(Rules):
     "rules", [NoLogCheckOnVotes(), PreviousEntryUnchecked()], ids=lambda r: type(r).__name__
 )
 def test_a_broken_rule_is_seen_from_outside(rules: Rules) -> None:
-    parts = Parts(rules=rules, assertions=NoAssertions())
+    parts = Components(rules=rules, assertions=NoAssertions())
     failures = (simulate(seed, parts=parts).failure for seed in range(200))
     assert next(failure for failure in failures if failure is not None).from_outside
 

@@ -17,7 +17,7 @@ from glassraft.replica import ready_loop
 from glassraft.simulation.checks import schedules as promised
 from glassraft.simulation.run import plan_of, simulate
 from glassraft.simulation.world import tunables
-from glassraft.simulation.world.tunable_table import BOUNDS, KEPT
+from glassraft.simulation.world.tunable_table import KEPT, TUNABLES
 from tests.support.scripts import ROOT
 
 REPLICATED = tuple(f"glassraft.{package}." for package in ("raft", "replica", "jobqueue", "storage"))
@@ -57,7 +57,7 @@ def test_each_number_of_a_simulated_node_is_a_bound_or_said_to_be_none() -> None
     }
     kept = set(" ".join(KEPT.values()).split())
     drawn = {path for path in found if not {path, path.rpartition(".")[0]} & kept}
-    assert drawn == set(BOUNDS), (
+    assert drawn == set(TUNABLES), (
         "bound_table.py has to say of each number how a run reaches it, or why none does"
     )
     assert kept <= found | {path.rpartition(".")[0] for path in found}
@@ -65,7 +65,7 @@ def test_each_number_of_a_simulated_node_is_a_bound_or_said_to_be_none() -> None
 
 def test_bounds_are_read_when_they_are_needed() -> None:
     """Of a default, or of another constant made of one, nobody would see the drawn value."""
-    names = {bound.name for bound in BOUNDS.values()}
+    names = {bound.name for bound in TUNABLES.values()}
     for module, source in modules():
         early: list[ast.expr | None] = [value for _, value in defined(source)]
         for node in ast.walk(source):
@@ -94,13 +94,13 @@ def test_bounds_of_the_same_name_are_changed_apart() -> None:
 @pytest.mark.thorough
 def test_everything_is_as_usual_after_a_run() -> None:
     def constants() -> dict[str, object]:
-        holders = [(module, bound.name) for module, _ in modules() for bound in BOUNDS.values()]
+        holders = [(module, bound.name) for module, _ in modules() for bound in TUNABLES.values()]
         return {f"{module.__name__}.{name}": vars(module).get(name) for module, name in holders}
 
-    before, slice_of_log, whole_turn = constants(), log.Log.slice, ready_loop.turn
+    before, slice_of_log, whole_turn = constants(), log.Log.slice, ready_loop.run_once
     simulate(next(seed for seed in range(100) if plan_of(seed).settings.bounds))
     assert constants() == before
-    assert (log.Log.slice, ready_loop.turn) == (slice_of_log, whole_turn)
+    assert (log.Log.slice, ready_loop.run_once) == (slice_of_log, whole_turn)
 
 
 def test_a_run_with_small_bounds_comes_to_them_and_is_the_same_again() -> None:
@@ -116,13 +116,13 @@ def test_small_bounds_are_drawn_for_some_runs_and_each_of_them_for_some() -> Non
     small = [values for values in drawn if values]
     one_by_one = [values for values in small if values.get("raft.server.APPLY_BATCH_ENTRIES") == 1]
     assert 200 < len(one_by_one) < len(small) < 400
-    assert set().union(*small) == set(BOUNDS)
+    assert set().union(*small) == set(TUNABLES)
 
 
-@pytest.mark.parametrize("path", BOUNDS)
+@pytest.mark.parametrize("path", TUNABLES)
 def test_each_bound_is_what_it_says(path: str) -> None:
     """Its small values are smaller, or for a period at least others, and the function is there to be watched."""
-    bound = BOUNDS[path]
+    bound = TUNABLES[path]
     usual = getattr(sys.modules[bound.module], bound.name)
     assert all(type(value) is type(usual) and value != usual for value in bound.small)
     assert (bound.before is None) != (bound.after is None)

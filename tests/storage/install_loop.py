@@ -17,7 +17,7 @@ from random import Random
 
 from glassraft.raft.configuration import Configuration
 from glassraft.raft.messages import SnapshotMeta
-from glassraft.raft.ready import Chunk, HardState, Installation
+from glassraft.raft.ready import HardState, SnapshotChunk, SnapshotInstallation
 from glassraft.replica.snapshots import SnapshotKeeper
 from glassraft.storage import node_files, snapshot_file
 from glassraft.storage.queue_store import QueueStore
@@ -66,7 +66,7 @@ def main(folder: Path, seed: str, step: str) -> None:
         watching.execute("SELECT count(*) FROM jobs").fetchone()
         print("begins", made.last.index, flush=True)
         for offset in range(0, made.size, 40_000):
-            keeper.write(Chunk(snapshot, offset, snapshot_file.read_chunk(copy, offset, 40_000)))
+            keeper.write(SnapshotChunk(snapshot, offset, snapshot_file.read_chunk(copy, offset, 40_000)))
         killer.reached("written")
         incoming = keeper._the_incoming(snapshot)
         incoming.configuration = snapshot_file.check(incoming.path, snapshot, files.raft.identity)
@@ -74,7 +74,9 @@ def main(folder: Path, seed: str, step: str) -> None:
         file, configuration = keeper.put_in_place(snapshot)
         killer.reached("placed")
         term += 1
-        files.raft.install(HardState(term, 1), None, [], Installation(snapshot, False), file, configuration)
+        files.raft.install(
+            HardState(term, 1), None, [], SnapshotInstallation(snapshot, False), file, configuration
+        )
         print("has", made.last.index, flush=True)
         killer.reached("installed")
         files.queue.go_on_from(file)

@@ -9,7 +9,7 @@ from hypothesis import strategies as st
 
 from glassraft.raft.configuration import Configuration
 from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition, SnapshotMeta
-from glassraft.raft.ready import HardState, Installation
+from glassraft.raft.ready import HardState, SnapshotInstallation
 from glassraft.storage.identity import DamagedFile, WrongFile
 from glassraft.storage.raft_store import RaftStore
 from glassraft.storage.snapshot_file import SnapshotNames
@@ -19,9 +19,9 @@ from tests.storage.samples import IDENTITY, save, submissions
 CONFIGURATION = IDENTITY.configuration_text()
 
 
-def installation(index: int, term: int, *, keeps_log: bool) -> Installation:
+def installation(index: int, term: int, *, keeps_log: bool) -> SnapshotInstallation:
     snapshot = SnapshotMeta(LogPosition(term, index), "s", 1, "", Configuration((1, 2, 3)), 0)
-    return Installation(snapshot, keeps_log)
+    return SnapshotInstallation(snapshot, keeps_log)
 
 
 def test_a_compacted_log_begins_after_its_base(made: Place) -> None:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from glassraft.raft.configuration import Configuration, configuration_text
+from glassraft.raft.configuration import Configuration, encode_configuration
 from glassraft.raft.messages import Entry
 from glassraft.storage.identity import Identity, WrongFile, read_identity, read_newest_members
 from tests.storage.conftest import Place
@@ -17,7 +17,7 @@ OTHER = but(members={1: "127.0.0.1:7401"})
 
 def change(index: int, term: int = 1) -> Entry:
     """n4 becomes a learner."""
-    return Entry(index, term, "configuration", configuration_text(FOUR, WITH_FOURTH, 17))
+    return Entry(index, term, "configuration", encode_configuration(FOUR, WITH_FOURTH, 17))
 
 
 def test_a_new_cluster_has_the_configuration_that_it_is_made_of(made: Place) -> None:

@@ -11,7 +11,7 @@ from glassraft.supervisor import admin_client
 
 
 class Leader:
-    """Stands in for LeaderCalls and the leader's connection: one State after the other, the last one for ever."""
+    """Stands in for LeaderClient and the leader's connection: one State after the other, the last one for ever."""
 
     def __init__(self, *states: dict[str, Any]) -> None:
         self.known = KnownNodes([("127.0.0.1", 1)])
@@ -47,7 +47,7 @@ def test_a_leader_of_an_earlier_release_does_not_say_whether_they_change() -> No
 
 
 class Answers:
-    """Stands in for LeaderCalls: raises one after the other, the last one for ever; None is an answer."""
+    """Stands in for LeaderClient: raises one after the other, the last one for ever; None is an answer."""
 
     def __init__(self, *ends: GlassraftError | None) -> None:
         self._ends = list(ends)

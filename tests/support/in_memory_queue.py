@@ -11,7 +11,7 @@ from glassraft.errors import GlassraftError
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine import schema
-from glassraft.jobqueue.machine.machine import Machine
+from glassraft.jobqueue.machine.machine import StateMachine
 from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.rpc.faults import Fault
 
@@ -30,7 +30,7 @@ class MachineQueue:
         connection = sqlite3.connect(":memory:", isolation_level=None, check_same_thread=False)
         schema.create(connection)
         self.connection = connection
-        self.machine = Machine(connection)
+        self.machine = StateMachine(connection)
         self.reader = QueueReader(connection)
         self.lock = threading.Lock()
         self.outage = threading.Event()

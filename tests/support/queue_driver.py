@@ -10,7 +10,7 @@ from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.commands import commands, schedule_options
 from glassraft.jobqueue.commands.cluster_settings import check_set_cluster
 from glassraft.jobqueue.machine import schema
-from glassraft.jobqueue.machine.machine import Machine, Outcome
+from glassraft.jobqueue.machine.machine import Outcome, StateMachine
 from glassraft.jobqueue.queries.reader import QueueReader
 
 START_MS = 1_700_000_000_000
@@ -29,7 +29,7 @@ class QueueDriver:
 
     def __init__(self) -> None:
         self.connection = empty_queue()
-        self.machine = Machine(self.connection)
+        self.machine = StateMachine(self.connection)
         self.reader = QueueReader(self.connection)
         self.now_ms = START_MS
         self.numbers: dict[str, int] = {}
@@ -49,7 +49,7 @@ class QueueDriver:
 
     def restart(self) -> None:
         """The node starts again on the same file."""
-        self.machine = Machine(self.connection)
+        self.machine = StateMachine(self.connection)
 
     def pass_time(self, ms: int) -> None:
         """Time goes by; nobody has told the machine yet."""
@@ -171,7 +171,7 @@ class QueueDriver:
     def events(self, job: str) -> list[str]:
         return [row["event"] for row in self.get(job)["history"]]
 
-    def settle(self) -> None:
+    def resolve(self) -> None:
         """Ticks back to back while something is due, as a leader does."""
         while self.machine.wants_tick(self.now_ms):
             self.tick()

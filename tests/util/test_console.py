@@ -103,7 +103,10 @@ def test_a_closed_pipe_ends_a_program_quietly(program: list[str]) -> None:
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows tells of closed pipes otherwise")
 @pytest.mark.parametrize("unbuffered", ["", "1"])
 def test_what_is_told_keeps_no_program_from_going_on(unbuffered: str) -> None:
-    code = "import sys; from glassraft.util import console; console.tell('x'); console.tell('y'); sys.exit(3)"
+    code = (
+        "import sys; from glassraft.util import console; "
+        "console.print_line('x'); console.print_line('y'); sys.exit(3)"
+    )
     done = unread(["-c", code], PYTHONUNBUFFERED=unbuffered)
     assert (done.returncode, done.stderr) == (3, b"")
 

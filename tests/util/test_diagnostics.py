@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from glassraft.util import diagnostics
-from glassraft.util.diagnostics import Complaint, complain, complain_of, tell
+from glassraft.util.diagnostics import RateLimitedWarning, log_exception, log_info, log_warning
 from tests.support.scripts import ROOT, start_script
 
 
@@ -16,7 +16,7 @@ def test_an_error_is_told_with_its_traceback(capsys: pytest.CaptureFixture[str])
     try:
         raise ValueError("the reason")
     except ValueError as error:
-        complain_of(error)
+        log_exception(error)
     told = capsys.readouterr().err
     assert told.startswith("Traceback")
     assert told.endswith("ValueError: the reason\n")
@@ -27,7 +27,7 @@ def test_what_goes_on_is_told_once_and_after_a_while_again(
 ) -> None:
     now = [1_000.0]
     monkeypatch.setattr(diagnostics.time, "monotonic", lambda: now[0])
-    complaint = Complaint("it is over")
+    complaint = RateLimitedWarning("it is over")
     complaint.end()
     for why in ("one", "two", "one", "two"):  # two threads may meet two reasons
         complaint.tell(why)
@@ -46,7 +46,7 @@ def test_nobody_need_listen(monkeypatch: pytest.MonkeyPatch) -> None:
     unread = os.fdopen(write, "w")
     for output in (None, unread):
         monkeypatch.setattr(sys, "stderr", output)
-        complain("nobody reads this")
+        log_warning("nobody reads this")
     with pytest.raises(BrokenPipeError):
         unread.close()
 
@@ -55,11 +55,14 @@ def test_there_need_be_no_output(monkeypatch: pytest.MonkeyPatch) -> None:
     """Python has none where a service closes it; the journal is then still named in its environment."""
     monkeypatch.setenv("JOURNAL_STREAM", "1:2")
     monkeypatch.setattr(sys, "stdout", None)
-    tell("nobody reads this")
+    log_info("nobody reads this")
 
 
 def test_a_program_whose_output_nobody_reads_goes_on_and_ends_well(tmp_path: Path) -> None:
-    text = "import sys\nfrom glassraft.util.diagnostics import tell\ninput()\ntell('one')\ntell('two')\nsys.exit(7)\n"
+    text = (
+        "import sys\nfrom glassraft.util.diagnostics import log_info\n"
+        "input()\nlog_info('one')\nlog_info('two')\nsys.exit(7)\n"
+    )
     with start_script(text, tmp_path, takes_input=True) as program:
         assert program.stdout is not None
         program.stdout.close()
@@ -75,9 +78,9 @@ def test_a_program_whose_output_nobody_reads_goes_on_and_ends_well(tmp_path: Pat
 def test_any_text_can_be_told_also_where_nobody_reads_it_any_more() -> None:
     """As the lines of a worker, which cluster.py passes on from threads that must not end."""
     code = (
-        "import sys; from glassraft.util.diagnostics import tell;"
+        "import sys; from glassraft.util.diagnostics import log_info;"
         "sys.stdout.reconfigure(errors='backslashreplace');"  # as printing.program does
-        "tell('one'); tell(chr(0x4efb))"
+        "log_info('one'); log_info(chr(0x4efb))"
     )
     read, write = os.pipe()
     os.close(read)

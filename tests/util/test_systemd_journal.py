@@ -5,7 +5,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-SCRIPT = "from glassraft.util.diagnostics import complain, tell; tell('a'); complain('b\\nc')"
+SCRIPT = "from glassraft.util.diagnostics import log_info, log_warning; log_info('a'); log_warning('b\\nc')"
 
 
 def test_lines_have_levels_in_the_journal_alone(tmp_path: Path) -> None:

@@ -21,7 +21,7 @@ from glassraft.tasks import registry
 from glassraft.tasks.current import NoJob, current_job
 from glassraft.worker import LEASE_S, Worker, fetcher
 from glassraft.worker.attempts import Attempt, Ending
-from glassraft.worker.executors.base import Here, Setup
+from glassraft.worker.executors.base import InProcessHandle, Setup
 from glassraft.worker.executors.process_slot import Slot
 from glassraft.worker.reporter import Report
 from glassraft.worker.signals import SIGNALS, stopped_by_signals
@@ -140,7 +140,7 @@ def test_the_time_that_a_process_takes_to_start_is_not_its_job_s() -> None:
     """Modules may take longer to import than a job may run: it would be dead, and never have begun."""
     attempt = Attempt({"id": "c16j00", "token": 5, "timeout_ms": 1_000}, 10.0, 30.0)
     assert attempt.overdue_at == math.inf
-    attempt.begin(Here(), 15.0)
+    attempt.begin(InProcessHandle(), 15.0)
     assert attempt.overdue_at == 16.0
 
 
@@ -213,7 +213,7 @@ def test_an_attempt_that_outlasts_its_limit_was_said_to_be_started() -> None:
     """Else it would not count, where nothing can end it before its lease runs out."""
     job = {"id": "c16j00", "token": 5, "timeout_ms": 1_000}
     attempt = Attempt(job, 10.0, 30.0)
-    attempt.begin(Here(), 12.0)
+    attempt.begin(InProcessHandle(), 12.0)
     assert (attempt.extend_at, attempt.overdue_at) == (12.5, 13.0)
 
 

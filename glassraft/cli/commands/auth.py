@@ -9,7 +9,7 @@ from glassraft.cli.options import Commands
 from glassraft.config import load
 from glassraft.errors import BadArgument
 from glassraft.rpc.authorization import RIGHTS
-from glassraft.util.diagnostics import tell
+from glassraft.util.diagnostics import log_info
 
 
 def add_commands(commands: Commands) -> None:
@@ -36,14 +36,14 @@ def _secrets(options: argparse.Namespace) -> int:
         if options.may or options.only_new:
             raise BadArgument("say whose secret is meant: secrets FILE NAME")
         make_secrets(path)
-        tell(
+        log_info(
             f"{path} has a secret for each of {', '.join(EVERYBODY)}. The nodes ask for it once config.json says"
         )
-        tell(f'  "secrets": "{path}"')
+        log_info(f'  "secrets": "{path}"')
         return 0
     may = options.may.split(",") if options.may else ()
     change_secret(path, options.name, may, only_new=options.only_new)
-    tell(f"{path}: {options.name} has {'only his newest secret' if options.only_new else 'a new secret'}")
+    log_info(f"{path}: {options.name} has {'only his newest secret' if options.only_new else 'a new secret'}")
     return 0
 
 
@@ -56,10 +56,10 @@ def _certs(options: argparse.Namespace) -> None:
     config = load(path)
     hosts = dict(map(_node, options.node)) or {node.id: node.host for node in config.nodes}
     folder: Path = options.folder
-    tell(
+    log_info(
         f"{folder} has {', '.join(make_certificates(folder, config.cluster, hosts))}. The nodes speak TLS once"
     )
-    tell(
+    log_info(
         f'config.json says "tls": "{folder}". Each needs authority.pem and its own two files; keep authority.key'
     )
 

@@ -21,7 +21,7 @@ from glassraft.evaluation.harness import output_files
 from glassraft.evaluation.harness.analysis import percentiles
 from glassraft.evaluation.harness.entry_point import program
 from glassraft.evaluation.harness.plots import BLUE, GREEN, GREY, ORANGE, PINK, drawing
-from glassraft.raft.inputs import Event, Persisted, TimeIs
+from glassraft.raft.inputs import Persisted, RaftInput, TimerTick
 from glassraft.raft.log import Log
 from glassraft.raft.messages import AppendEntries
 from glassraft.raft.ready import HardState
@@ -85,9 +85,9 @@ def downtime_s(line: Line, random: Random, *, as_ours: bool = False) -> float:
     servers = {id: _follower(id, settings, random) for id in range(1, SERVERS + 1) if id != LEADER}
     crashed_at = random.uniform(0.0, settings.heartbeat_s)
     order = count()
-    agenda: list[tuple[float, int, int, Event]] = []
+    agenda: list[tuple[float, int, int, RaftInput]] = []
 
-    def at(time: float, server: int, event: Event) -> None:
+    def at(time: float, server: int, event: RaftInput) -> None:
         heapq.heappush(agenda, (time, next(order), server, event))
 
     wakes_at: dict[int, float] = {}
@@ -96,7 +96,7 @@ def downtime_s(line: Line, random: Random, *, as_ours: bool = False) -> float:
         deadline = servers[id].next_deadline
         if wakes_at.get(id) != deadline:
             wakes_at[id] = deadline
-            at(deadline, id, TimeIs())
+            at(deadline, id, TimerTick())
 
     for id in servers:
         sleep(id)
@@ -217,13 +217,13 @@ def main(arguments: Sequence[str] | None = None) -> int:
     with Progress("elections", sum(len(lines) for _, lines in HALVES)) as progress:
         found = measure_halves(options.trials, progress.advance)
     for title, each in found:
-        console.tell(title)
+        console.print_line(title)
         for line, *levels, paper in rows(each):
-            console.tell(f"{line:<14}{''.join(f'{level:>16}' for level in levels)}   {paper}")
+            console.print_line(f"{line:<14}{''.join(f'{level:>16}' for level in levels)}   {paper}")
     try:
         if options.plot is not None:
             draw(found, options.plot)
-            console.tell(f"wrote {options.plot}")
+            console.print_line(f"wrote {options.plot}")
     except (GlassraftError, OSError) as error:
         print(f"elections: {error}", file=sys.stderr)
         return 1

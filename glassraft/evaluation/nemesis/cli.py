@@ -131,10 +131,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
     print(f"seed {options.seed}, {options.nodes} nodes, files in {folder}", file=sys.stderr)
     try:
         run.play()
-        console.tell("\n".join([table(run.faults, run.load.calls), *_said(run, folder)]))
+        console.print_line("\n".join([table(run.faults, run.load.calls), *_said(run, folder)]))
         if options.plot:
             draw(run.faults, run.load.calls, options.plot)
-            console.tell(f"wrote {options.plot}")
+            console.print_line(f"wrote {options.plot}")
     except (GlassraftError, OSError) as error:
         print(f"faults: {error}; the nodes' files are in {folder}", file=sys.stderr)
         return 1

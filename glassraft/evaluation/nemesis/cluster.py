@@ -19,8 +19,8 @@ from glassraft.errors import GlassraftError
 from glassraft.evaluation.harness.workers import WorkerProcesses
 from glassraft.evaluation.nemesis import fault_control
 from glassraft.evaluation.nemesis.fault_control import WELL, Conditions
-from glassraft.events.link_faults import CUT, WHOLE, Way
-from glassraft.rpc.leader_client import LeaderCalls
+from glassraft.events.link_faults import CUT, WHOLE, LinkFault
+from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import Exit, Supervisor, find_leader
 from glassraft.supervisor.admin_client import make_leader, members_of, remove_server, set_links
 from glassraft.supervisor.local_cluster import PORT_IN_USE, LocalCluster, free_ports
@@ -64,7 +64,7 @@ class Arena:
         self._harmed: set[int] = set()
         self._machines: dict[int, Conditions] = {}
         self._linking = threading.Lock()
-        self._ways: dict[Pair, list[Way]] = defaultdict(list)
+        self._ways: dict[Pair, list[LinkFault]] = defaultdict(list)
 
     def __enter__(self) -> Self:
         with contextlib.ExitStack() as stack:
@@ -191,8 +191,8 @@ class Arena:
             make_leader(calls)
 
     @contextlib.contextmanager
-    def _calls(self) -> Iterator[LeaderCalls]:
-        with contextlib.closing(LeaderCalls([*self.config.addresses().values()], timeout_s=CALL_S)) as calls:
+    def _calls(self) -> Iterator[LeaderClient]:
+        with contextlib.closing(LeaderClient([*self.config.addresses().values()], timeout_s=CALL_S)) as calls:
             yield calls
 
     # Links
@@ -207,15 +207,15 @@ class Arena:
         return [(node, other) for other in others], [(other, node) for other in others]
 
     @contextlib.contextmanager
-    def disturbed(self, pairs: Iterable[Pair], way: Way) -> Iterator[None]:
+    def disturbed(self, pairs: Iterable[Pair], way: LinkFault) -> Iterator[None]:
         """Messages that go these ways are lost, or late and lossy; beside what else befalls them."""
         pairs = list(pairs)
         self._disturb(pairs, lambda ways: ways.append(way))
         yield
         self._disturb(pairs, lambda ways: ways.remove(way))
 
-    def _disturb(self, pairs: Sequence[Pair], change: Callable[[list[Way]], None]) -> None:
-        by_way: dict[Way, list[Pair]] = defaultdict(list)
+    def _disturb(self, pairs: Sequence[Pair], change: Callable[[list[LinkFault]], None]) -> None:
+        by_way: dict[LinkFault, list[Pair]] = defaultdict(list)
         with self._linking:
             for pair in pairs:
                 change(self._ways[pair])
@@ -223,7 +223,7 @@ class Arena:
             for way, alike in by_way.items():
                 self._set_links(alike, way)
 
-    def _set_links(self, pairs: Sequence[Pair], way: Way) -> None:
+    def _set_links(self, pairs: Sequence[Pair], way: LinkFault) -> None:
         """Nodes that stand still are told once they go on."""
         ask = partial(set_links, cut=way.is_cut, one_way=True)
         if not way.is_cut:
@@ -238,10 +238,12 @@ class Arena:
             time.sleep(LOOK_S)
 
 
-def in_force(ways: Sequence[Way]) -> Way:
+def in_force(ways: Sequence[LinkFault]) -> LinkFault:
     """What becomes of a message that several things befall. Pure."""
     if CUT in ways:
         return CUT
     return (
-        Way(sum(way.delay_ms for way in ways), max((way.loss for way in ways), default=0)) if ways else WHOLE
+        LinkFault(sum(way.delay_ms for way in ways), max((way.loss for way in ways), default=0))
+        if ways
+        else WHOLE
     )

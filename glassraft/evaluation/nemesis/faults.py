@@ -10,7 +10,7 @@ from typing import Final
 from glassraft.evaluation.nemesis.cluster import Arena
 from glassraft.evaluation.nemesis.fault_control import GIB
 from glassraft.evaluation.nemesis.plan import Stroke
-from glassraft.events.link_faults import CUT, Way
+from glassraft.events.link_faults import CUT, LinkFault
 
 LITTLE_FREE: Final = GIB // 2
 """Less than a node wants to keep free."""
@@ -80,14 +80,14 @@ def _fsync_fails(arena: Arena, node: int, stroke: Stroke) -> Iterator[None]:
 @contextmanager
 def _slow_links(arena: Arena, node: int, stroke: Stroke) -> Iterator[None]:
     there, back = arena.links_of(node)
-    with arena.disturbed([*there, *back], Way(delay_ms=1 + int(MOST_DELAY_MS * stroke.force))):
+    with arena.disturbed([*there, *back], LinkFault(delay_ms=1 + int(MOST_DELAY_MS * stroke.force))):
         yield
 
 
 @contextmanager
 def _lossy_links(arena: Arena, node: int, stroke: Stroke) -> Iterator[None]:
     there, back = arena.links_of(node)
-    with arena.disturbed([*there, *back], Way(loss=1 + int(MOST_LOSS * stroke.force))):
+    with arena.disturbed([*there, *back], LinkFault(loss=1 + int(MOST_LOSS * stroke.force))):
         yield
 
 
@@ -107,7 +107,7 @@ def _members_change(arena: Arena, node: int, stroke: Stroke) -> Iterator[None]:
 
 @contextmanager
 def _slow_network(arena: Arena, stroke: Stroke) -> Iterator[None]:
-    with arena.disturbed(arena.all_links(), Way(delay_ms=1 + int(MOST_DELAY_MS * stroke.force))):
+    with arena.disturbed(arena.all_links(), LinkFault(delay_ms=1 + int(MOST_DELAY_MS * stroke.force))):
         yield
 
 

@@ -14,7 +14,7 @@ from pathlib import Path
 from types import ModuleType, SimpleNamespace
 
 from glassraft.evaluation.nemesis.fault_control import GIB, Control, SkewedClock
-from glassraft.jobqueue.machine.machine import Machine
+from glassraft.jobqueue.machine.machine import StateMachine
 from glassraft.storage import node_files, queue_store
 from glassraft.storage.identity import DiskFailed
 from glassraft.storage.raft_store import RaftStore
@@ -67,7 +67,7 @@ def break_rule(program: ModuleType, name: str) -> None:
 
     parts = ZOO[name].parts
     replace(program, "Server", partial(parts.server, rules=parts.rules, assertions=parts.assertions))
-    replace(queue_store, "Machine", partial(Machine, book=parts.book))
+    replace(queue_store, "Machine", partial(StateMachine, store=parts.store))
 
 
 def replace(module: ModuleType, name: str, part: object) -> None:

@@ -19,8 +19,8 @@ from glassraft.evaluation.power_loss import durability_checks
 from glassraft.jobqueue.machine.machine import Outcome
 from glassraft.raft.log import Log
 from glassraft.raft.messages import Entry, LogPosition
-from glassraft.raft.ready import HardState, Installation
-from glassraft.replica.inputs import Arrival
+from glassraft.raft.ready import HardState, SnapshotInstallation
+from glassraft.replica.inputs import Input
 from glassraft.simulation import settings
 from glassraft.simulation.faults import kinds, plan
 from glassraft.simulation.world import sqlite_disks
@@ -78,7 +78,7 @@ class TellingDisk(sqlite_disks.FileDisk):
         hard_state: HardState | None,
         truncate_from: int | None,
         entries: Sequence[Entry],
-        installation: Installation,
+        installation: SnapshotInstallation,
         queue_file: str,
         configuration: str,
     ) -> None:
@@ -133,10 +133,10 @@ class BesideTurns(OwnTime):
     def _begin(self) -> None:
         """Whoever waits for the work joins the thread."""
         work = self._waiting[0]
-        came: list[Arrival | None] = []
+        came: list[Input | None] = []
         thread = Thread(target=lambda: came.append(work()))
 
-        def end() -> Arrival | None:
+        def end() -> Input | None:
             thread.join()
             self._beside.remove(thread)
             return came[0]

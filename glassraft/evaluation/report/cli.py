@@ -38,7 +38,7 @@ def main(arguments: Sequence[str]) -> int:
         print(f"evaluation: {error}", file=sys.stderr)
         return 1
     for path in report_document.paths(options.out):
-        console.tell(f"wrote {path}")
+        console.print_line(f"wrote {path}")
     for why in missed:
         print(f"evaluation: not measured: {why}", file=sys.stderr)
     return 1 if missed else 0

@@ -15,7 +15,7 @@ from itertools import combinations
 from typing import Literal, NamedTuple
 
 from glassraft.errors import GlassraftError
-from glassraft.events.link_faults import Way
+from glassraft.events.link_faults import LinkFault
 from glassraft.explanation import Answer
 from glassraft.gui.controllers.base import Controls, NodeChange
 from glassraft.gui.narration import phrases
@@ -53,10 +53,10 @@ class LinkAction(NamedTuple):
     loss: int | None = None
     one_way: bool = False
 
-    def on(self, way: Way) -> Way:
+    def on(self, way: LinkFault) -> LinkFault:
         """What befalls messages afterwards, if this befell them before."""
         loss = 0 if way.is_cut else way.loss
-        return Way(
+        return LinkFault(
             way.delay_ms if self.delay_ms is None else self.delay_ms, loss if self.loss is None else self.loss
         )
 
@@ -81,7 +81,7 @@ LONG_S = 1.0
 """What takes longer is said to be under way."""
 
 
-class Doer:
+class ActionRunner:
     """Runs actions on threads of their own; `said` has a sentence for each that ended.
 
     What makes no sense by what the `model` shows is refused before anybody is asked.

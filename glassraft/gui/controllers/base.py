@@ -60,7 +60,7 @@ class Controls(Protocol):
         """The node's newest event file; None where it is not known."""
 
 
-class LookingOn:
+class ReadOnlyControls:
     """The controls of a window that did not start what it shows. `folder` holds the event files, if any.
 
     `why` asks about a job, where the cluster runs.

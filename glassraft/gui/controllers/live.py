@@ -8,7 +8,7 @@ from glassraft.client.client import JobQueue
 from glassraft.errors import GlassraftError
 from glassraft.gui.controllers.base import CLICK_TIMEOUT_S, Action, Link, NodeChange
 from glassraft.node.preflight import is_used
-from glassraft.rpc.leader_client import LeaderCalls
+from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import Supervisor
 from glassraft.supervisor.admin_client import make_leader, remove_server, set_links
 from glassraft.supervisor.supervisor import Action as ProcessAction
@@ -44,7 +44,7 @@ class ProcessControls:
         self._supervisor = supervisor
         self._access = own_access(supervisor.config)
         addresses = list(supervisor.config.addresses().values())
-        self._calls = LeaderCalls(addresses, timeout_s=CLICK_TIMEOUT_S, access=self._access)
+        self._calls = LeaderClient(addresses, timeout_s=CLICK_TIMEOUT_S, access=self._access)
         self._queue = JobQueue(self._calls)
         self.close = self._queue.close
         self.why = self._queue.why

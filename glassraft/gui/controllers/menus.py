@@ -4,7 +4,7 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple
 
-from glassraft.gui.controllers.actions import CUT_LINK, CUT_ONE_WAY, DISTURB, MAKE_WHOLE, Doer
+from glassraft.gui.controllers.actions import CUT_LINK, CUT_ONE_WAY, DISTURB, MAKE_WHOLE, ActionRunner
 from glassraft.gui.controllers.keys import KEYS, Key
 
 
@@ -17,14 +17,14 @@ class Entry(NamedTuple):
     reason: str = ""
 
 
-def of_node(id: int, doer: Doer) -> Sequence[Entry]:
+def of_node(id: int, runner: ActionRunner) -> Sequence[Entry]:
     """All that can be done to a node, and why some of it cannot."""
     entries = []
     for key in KEYS:
         for what in key.node:
-            able, reason = doer.can(what, id)
+            able, reason = runner.can(what, id)
             why = "" if able else reason or "not now"
-            entries.append(Entry(f"{what.words} n{id}", partial(doer.do, what, id), key.cap, why))
+            entries.append(Entry(f"{what.words} n{id}", partial(runner.do, what, id), key.cap, why))
     return entries
 
 
@@ -51,14 +51,14 @@ def of_keys(keys: Sequence[Key], press: Callable[[str], None]) -> Sequence[Entry
     return [Entry(key.words.capitalize(), partial(press, key.cap.lower()), key.cap) for key in keys]
 
 
-def of_link(one: int, other: int, doer: Doer) -> Sequence[Entry]:
+def of_link(one: int, other: int, runner: ActionRunner) -> Sequence[Entry]:
     """All that can be done to the link between two nodes, and why some of it cannot."""
     whats = [(one, other, what) for what in (CUT_LINK, CUT_ONE_WAY, *DISTURB, MAKE_WHOLE)]
     whats.insert(2, (other, one, CUT_ONE_WAY))
     entries = []
     for src, dst, what in whats:
-        able, reason = doer.can_change(src, dst, what)
-        act = partial(doer.change_link, src, dst, what)
+        able, reason = runner.can_change(src, dst, what)
+        act = partial(runner.change_link, src, dst, what)
         entries.append(
             Entry(what.words.format(f"n{src}", f"n{dst}"), act, "", "" if able else reason or "not now")
         )

@@ -8,7 +8,7 @@ from string import ascii_lowercase
 
 from glassraft.errors import GlassraftError
 from glassraft.explanation import Answer
-from glassraft.gui.controllers.actions import Doer
+from glassraft.gui.controllers.actions import ActionRunner
 from glassraft.gui.controllers.base import Action, Link, NodeChange
 from glassraft.gui.state.model import Model
 from glassraft.playground.playground import Playground
@@ -17,7 +17,7 @@ WORDS = {"kill": "crash", "restart": "restart", "pause": "pause", "resume": "res
 """How a scenario calls what is done to a node."""
 
 
-class AtOnce(Doer):
+class AtOnce(ActionRunner):
     """Nothing here takes long: it is done before the click is over."""
 
     def _start(self, what: str, run: Callable[[], None]) -> None:

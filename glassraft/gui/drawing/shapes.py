@@ -125,16 +125,16 @@ class Spot(NamedTuple):
     box: Box | Stretch | Around
 
 
-class Picture(NamedTuple):
+class DisplayList(NamedTuple):
     """One panel at one moment: its shapes, lowest first within a layer, and its places."""
 
     shapes: tuple[Shape, ...]
     spots: tuple[Spot, ...] = ()
 
 
-def placed(picture: Picture, key: str, x: float, y: float) -> Picture:
+def placed(picture: DisplayList, key: str, x: float, y: float) -> DisplayList:
     """The picture as a part of another one: its corner is there, and its keys begin so."""
-    return Picture(
+    return DisplayList(
         tuple(_moved(shape, f"{key} {shape.key}", x, y) for shape in picture.shapes),
         tuple(Spot(spot.what, _moved_place(spot.box, x, y)) for spot in picture.spots),
     )

@@ -17,7 +17,7 @@ from glassraft.events.files import log_files
 from glassraft.gui.event_sources.archive import unpack
 from glassraft.gui.event_sources.fast_scan import Skimmed
 from glassraft.gui.event_sources.simulated import by_one_clock
-from glassraft.util.diagnostics import complain
+from glassraft.util.diagnostics import log_warning
 
 State = Literal["running", "closed", "refusing", "silent", "unreachable"]
 """How a node meets a call: answers; refuses its events; nobody listens; accepts and says nothing; cannot be got at."""
@@ -133,7 +133,7 @@ class RecordedSource:
         if not self.unread:
             return ""
         words = f"not read: {'; '.join(self.unread)}"
-        complain(words)
+        log_warning(words)
         return words
 
     def take(self) -> list[Item]:

@@ -9,7 +9,7 @@ from typing import Final
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.outlines import filled
 from glassraft.gui.drawing.raster import Raster, fill_curves, rgb
-from glassraft.gui.drawing.shapes import Picture, Text, fitted
+from glassraft.gui.drawing.shapes import DisplayList, Text, fitted
 from glassraft.gui.drawing.theme import FONTS
 from glassraft.gui.export.typeface import Typeface, typeface
 
@@ -22,7 +22,7 @@ def measure(text: str, font: str) -> float:
     return sum(face.width(character) for character in text) * FONTS[font].size
 
 
-def png(size: tuple[int, int], ground: str, panels: Sequence[tuple[Box, Picture]]) -> bytes:
+def png(size: tuple[int, int], ground: str, panels: Sequence[tuple[Box, DisplayList]]) -> bytes:
     """The whole picture, on a ground of that colour. Raises as `measure` does."""
     whole = _plain(*size, ground)
     for box, picture in panels:

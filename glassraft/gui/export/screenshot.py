@@ -13,13 +13,13 @@ from typing import Final
 from glassraft.errors import GlassraftError
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import Measure, Picture
+from glassraft.gui.drawing.shapes import DisplayList, Measure
 from glassraft.gui.drawing.theme import LIGHT, Theme
 from glassraft.gui.event_sources.base import NOT_ALL, RecordedSource
 from glassraft.gui.export import png, svg
-from glassraft.gui.scene import Stage, framed
+from glassraft.gui.scene import RenderContext, framed
 from glassraft.gui.scene.context import Offer
-from glassraft.gui.state.event_history import Tape
+from glassraft.gui.state.event_history import EventHistory
 from glassraft.gui.state.model import Model
 from glassraft.gui.state.playback import Playback
 from glassraft.gui.state.traffic import NOT_KNOWN, arrivals_in
@@ -29,7 +29,7 @@ TOLERANCE_S: Final = 0.001
 """Moments are read off the window in milliseconds."""
 
 
-Draw = Callable[[Measure], Sequence[tuple[Box, Picture]]]
+Draw = Callable[[Measure], Sequence[tuple[Box, DisplayList]]]
 """Draws all panels, each in its place, with texts of that width."""
 
 
@@ -78,19 +78,19 @@ def write(file: Path, title: str, size: tuple[int, int], theme: Theme, draw: Dra
 
 def _playback(source: RecordedSource, at_s: float | None, *, plays: bool) -> Playback:
     """The run, read to its end and shown at that moment."""
-    tape = Tape()
-    model, events = Model(source.ids, tape), source.events()
+    history = EventHistory()
+    model, events = Model(source.ids, history), source.events()
     while not model.load(events, budget_s=math.inf):
         pass
     arrivals = arrivals_in(source.events()) if plays else NOT_KNOWN
-    playback = Playback(model, tape, live=False, arrivals=arrivals)
+    playback = Playback(model, history, live=False, arrivals=arrivals)
     if at_s is not None:
         zero = model.zero or 0.0
         if not 0 <= at_s <= model.now - zero + TOLERANCE_S:
             raise GlassraftError(f"the run goes from 0 to {model.now - zero:.3f} s: there is no {at_s:g} s")
-        if tape.begins is not None and zero + at_s < tape.begins - TOLERANCE_S:
+        if history.begins is not None and zero + at_s < history.begins - TOLERANCE_S:
             raise GlassraftError(
-                f"the run is so long that only what comes after {tape.begins - zero:.0f} s is kept"
+                f"the run is so long that only what comes after {history.begins - zero:.0f} s is kept"
             )
         playback.go_to(zero + at_s)
     return playback
@@ -98,11 +98,13 @@ def _playback(source: RecordedSource, at_s: float | None, *, plays: bool) -> Pla
 
 def _panels(
     playback: Playback, wanted: Still, label: str, notice: str, measure: Measure
-) -> list[tuple[Box, Picture]]:
+) -> list[tuple[Box, DisplayList]]:
     view, offer = View(tab=wanted.tab, notice=notice), Offer(live=False, label=label)
     found = []
     for name, box in layout.panels(*wanted.size, len(playback.present.ids)).items():
         size = box.width, box.height
-        stage = Stage(playback.model, view, wanted.theme, measure, *size, offer=offer, playback=playback)
-        found.append((box, framed(name, stage)))
+        context = RenderContext(
+            playback.model, view, wanted.theme, measure, *size, offer=offer, playback=playback
+        )
+        found.append((box, framed(name, context)))
     return found

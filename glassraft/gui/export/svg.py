@@ -11,7 +11,7 @@ from typing import Final
 
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.outlines import Outline, filled
-from glassraft.gui.drawing.shapes import Picture, Text, fitted
+from glassraft.gui.drawing.shapes import DisplayList, Text, fitted
 from glassraft.gui.drawing.theme import FAMILIES, FONTS
 
 _WIDTHS: Final = {
@@ -51,7 +51,7 @@ def measure(text: str, font: str) -> float:
     return sum(_SANS.get(character, 600) for character in text) / 1000 * _MEDIUM * size
 
 
-def svg(title: str, size: tuple[int, int], ground: str, panels: Sequence[tuple[Box, Picture]]) -> str:
+def svg(title: str, size: tuple[int, int], ground: str, panels: Sequence[tuple[Box, DisplayList]]) -> str:
     """The whole picture, on a ground of that colour."""
     width, height = size
     lines = [

@@ -23,7 +23,7 @@ Told = tuple[str, str]
 """The words, and the rule that they rest on, if any."""
 
 
-class Teller:
+class EventDescriber:
     """Told of events before they are folded, in order; it remembers what it said lately."""
 
     def __init__(self) -> None:
@@ -291,27 +291,27 @@ def _matched(event: Event, node: NodeFold) -> Mapping[int, int]:
     return {id: match.get(id, 0) for id in node.members}
 
 
-_TELLERS: Mapping[str, Callable[[Teller, Event, NodeFold], Told | None]] = {
-    "start": Teller._start,
-    "stop": Teller._stop,
-    "links": Teller._links,
-    "term": Teller._term,
-    "role": Teller._role,
-    "leader": Teller._leader,
-    "vote": Teller._vote,
-    "pre_vote": Teller._pre_vote,
-    "transfer": Teller._transfer,
-    "send": Teller._send,
-    "lost": Teller._lost,
-    "append": Teller._append,
-    "truncate": Teller._truncate,
-    "compact": Teller._compact,
-    "snapshot": Teller._snapshot,
-    "doubt": Teller._doubt,
-    "install": Teller._install,
-    "membership": Teller._membership,
-    "progress": Teller._progress,
-    "remark": Teller._remark,
-    "trouble": Teller._trouble,
-    "answer": Teller._answer,
+_TELLERS: Mapping[str, Callable[[EventDescriber, Event, NodeFold], Told | None]] = {
+    "start": EventDescriber._start,
+    "stop": EventDescriber._stop,
+    "links": EventDescriber._links,
+    "term": EventDescriber._term,
+    "role": EventDescriber._role,
+    "leader": EventDescriber._leader,
+    "vote": EventDescriber._vote,
+    "pre_vote": EventDescriber._pre_vote,
+    "transfer": EventDescriber._transfer,
+    "send": EventDescriber._send,
+    "lost": EventDescriber._lost,
+    "append": EventDescriber._append,
+    "truncate": EventDescriber._truncate,
+    "compact": EventDescriber._compact,
+    "snapshot": EventDescriber._snapshot,
+    "doubt": EventDescriber._doubt,
+    "install": EventDescriber._install,
+    "membership": EventDescriber._membership,
+    "progress": EventDescriber._progress,
+    "remark": EventDescriber._remark,
+    "trouble": EventDescriber._trouble,
+    "answer": EventDescriber._answer,
 }

@@ -8,9 +8,9 @@ from typing import NamedTuple
 
 from glassraft.explain import (
     Answer,
+    ClusterState,
     Condition,
     Majorities,
-    Moment,
     can_vanish,
     how_to_keep,
     how_to_lose,
@@ -40,15 +40,15 @@ class Card(NamedTuple):
     """What is marked in the panels meanwhile."""
 
 
-def moment_of(model: Model, held: Sequence[str] | None = None) -> Moment:
+def moment_of(model: Model, held: Sequence[str] | None = None) -> ClusterState:
     """What is shown. `held`: the ids of the messages that may still arrive, where somebody knows."""
     states = {id: model.state(id) for id in model.ids}
     running = [id for id, state in states.items() if state in ("running", "outside")]
     paused = [id for id, state in states.items() if state in ("paused", "unreachable")]
-    return Moment.of(model.fold, running, model.now, paused, held)
+    return ClusterState.of(model.fold, running, model.now, paused, held)
 
 
-def of_entry(moment: Moment, id: int, index: int, play: Callable[[Sequence[str], str], None]) -> Card:
+def of_entry(moment: ClusterState, id: int, index: int, play: Callable[[Sequence[str], str], None]) -> Card:
     """Why the entry that this node has there is not committed, or the node does not know it; and what may come.
 
     `play` carries out a scenario's lines from this moment on, where somebody can see it, under a name.
@@ -68,7 +68,7 @@ def of_entry(moment: Moment, id: int, index: int, play: Callable[[Sequence[str],
     return Card(answer, f"Can it still vanish? {fate.conclusion}", buttons, both)
 
 
-def _shared(moment: Moment, both: Majorities) -> str:
+def _shared(moment: ClusterState, both: Majorities) -> str:
     """Why the leader of a later term has a committed entry, too (§5.4.3)."""
     leader = moment.leader
     if leader is None or both.entry[1] >= leader.term or not both.both:
@@ -79,7 +79,7 @@ def _shared(moment: Moment, both: Majorities) -> str:
     )
 
 
-def of_node(moment: Moment, id: int, show: Callable[[Card], None]) -> Card:
+def of_node(moment: ClusterState, id: int, show: Callable[[Card], None]) -> Card:
     """Why this node does not lead, and who could; `show` shows another card in the place of this one."""
     return Card(
         why_not_leading(moment, id),
@@ -88,7 +88,7 @@ def of_node(moment: Moment, id: int, show: Callable[[Card], None]) -> Card:
     )
 
 
-def _who_could_win(moment: Moment) -> str:
+def _who_could_win(moment: ClusterState) -> str:
     chances = who_could_win(moment)
     now = [chance.node for chance in chances if chance.now]
     later = [chance.node for chance in chances if chance.later and not chance.now]
@@ -112,7 +112,7 @@ def of_job(model: Model, id: str) -> Card:
     return Card(Answer(f"Does job {id} wait?", (ended,), f"No: it is {job.state}."))
 
 
-def of_message(moment: Moment, message: str) -> Card | None:
+def of_message(moment: ClusterState, message: str) -> Card | None:
     """Why it refuses or not, or what became of a request for a vote; None where there is nothing to ask."""
     flight = moment.messages.get(message)
     if flight is None:
@@ -123,7 +123,7 @@ def of_message(moment: Moment, message: str) -> Card | None:
     return Card(why_refused(moment, message)) if is_refusal or flight.kind == "RequestVoteReply" else None
 
 
-def of_next_index(moment: Moment, id: int) -> Card:
+def of_next_index(moment: ClusterState, id: int) -> Card:
     """Where the leader goes on with this follower."""
     leader = moment.leader or moment.node(id)
     index, match = leader.next_index.get(id, 0), leader.match_index.get(id, 0)

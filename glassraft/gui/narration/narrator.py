@@ -13,7 +13,7 @@ from glassraft.events import INVARIANTS, Event, Fold, NodeFold
 from glassraft.events.invariants import Violation
 from glassraft.gui.narration import phrases
 from glassraft.gui.narration.bursts import CatchUp, Moment, Said, Work
-from glassraft.gui.narration.event_text import Teller
+from glassraft.gui.narration.event_text import EventDescriber
 from glassraft.gui.narration.questions import Ask, about, of_entry
 from glassraft.gui.state.event_history import BEGINNING, Place
 
@@ -64,7 +64,7 @@ class Narrator:
 
     def __init__(self) -> None:
         self._serial = 0
-        self._teller, self._work, self._catch_up = Teller(), Work(), CatchUp()
+        self._teller, self._work, self._catch_up = EventDescriber(), Work(), CatchUp()
         self._bursts: dict[tuple[str, int], tuple[int, int]] = {}
         """By what a sentence that may grow is about: its burst, and its serial."""
         self._asked: tuple[int, int, Sentence] | None = None

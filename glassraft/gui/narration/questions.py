@@ -8,7 +8,7 @@ from collections.abc import Callable, Mapping
 from glassraft.events import Event, NodeFold
 from glassraft.explain import (
     Answer,
-    Moment,
+    ClusterState,
     why_not_committed,
     why_not_leading,
     why_not_reached,
@@ -18,7 +18,7 @@ from glassraft.explain import (
 )
 from glassraft.gui.narration.event_text import on_majority
 
-Ask = Callable[[Moment], Answer]
+Ask = Callable[[ClusterState], Answer]
 """Of the cluster as it was right after the event."""
 
 
@@ -31,7 +31,7 @@ def about(event: Event, node: NodeFold) -> Ask | None:
 def of_entry(id: int, index: int, term: int = 0) -> Ask:
     """Whether an entry of this node's log is committed; without a term, the one that it has then."""
 
-    def ask(moment: Moment) -> Answer:
+    def ask(moment: ClusterState) -> Answer:
         there = term or moment.node(id).term_at(index)
         if not there:
             return Answer(f"Is entry {index} committed?", (), "Yes: only such entries leave a log (§7).")

@@ -6,10 +6,10 @@ from dataclasses import replace
 from typing import Final
 
 from glassraft.gui.drawing.layout import LOG_ROW, LOG_ROW_LOW, Box, ring
-from glassraft.gui.drawing.shapes import Circle, Layer, Picture, Shape, Spot, Text, placed
-from glassraft.gui.pages.context import Sheet, header, height, panel, paragraph
+from glassraft.gui.drawing.shapes import Circle, DisplayList, Layer, Shape, Spot, Text, placed
+from glassraft.gui.pages.context import PageContext, header, height, panel, paragraph
 from glassraft.gui.pages.home import Opens
-from glassraft.gui.scene import Stage, framed
+from glassraft.gui.scene import RenderContext, framed
 from glassraft.gui.scene.buttons import button
 from glassraft.gui.scene.context import Offer
 from glassraft.gui.state.playground_state import Watching
@@ -75,13 +75,13 @@ class DuelPage:
             side.playback.advance(passed_s)
         return any(side.playback.plays for side in self._sides)
 
-    def header(self, sheet: Sheet) -> Picture:
+    def header(self, context: PageContext) -> DisplayList:
         """The way back."""
-        say = sheet.say
+        say = context.say
         place = f"{say(ui_strings.LEARN)}  /  {say(ui_strings.BREAK)}  /  {self._rule.title}"
-        return header(sheet, place, ((("rules",), say(ui_strings.RULES_PAGE)),))
+        return header(context, place, ((("rules",), say(ui_strings.RULES_PAGE)),))
 
-    def body(self, sheet: Sheet) -> tuple[Picture, float]:
+    def body(self, sheet: PageContext) -> tuple[DisplayList, float]:
         """Both clusters with their logs, and below what is said."""
         width = (sheet.width - 2 * MARGIN - GAP) / 2
         nodes = len(self._sides[0].model.ids)
@@ -91,7 +91,7 @@ class DuelPage:
         shapes: list[Shape] = []
         for at, (side, view) in enumerate(zip(self._sides, self._views, strict=True)):
             x = MARGIN + at * (width + GAP)
-            stage = Stage(
+            stage = RenderContext(
                 side.playback.model,
                 view,
                 sheet.theme,
@@ -118,7 +118,7 @@ class DuelPage:
                     Text(f"last words {at}", x, y, told, sheet.theme.ink, "mono", "e", max_width=width - 80)
                 )
         said = self._said(sheet, Box(MARGIN, top, sheet.width - MARGIN, top + said_height))
-        return Picture((*shapes, *said.shapes), said.spots), top + said_height + MARGIN
+        return DisplayList((*shapes, *said.shapes), said.spots), top + said_height + MARGIN
 
     @property
     def _contradictions(self) -> Sequence[str]:
@@ -128,44 +128,46 @@ class DuelPage:
         ended = [f"{self._rule.breaks}: {self._rule.so}"] if self._duel.step is None else []
         return self._duel.contradictions or ended
 
-    def _marks(self, sheet: Sheet, side: Watching, x: float, width: float, height: float) -> Iterator[Shape]:
+    def _marks(
+        self, context: PageContext, side: Watching, x: float, width: float, height: float
+    ) -> Iterator[Shape]:
         """A ring around the nodes that contradict each other."""
         places = ring(width, height, side.model.ids)
         named = {int(id) for text in self._contradictions[:1] for id in NODES.findall(text)}
         for id in sorted(named & places.centres.keys()):
             at = places.centres[id]
             r = places.timer_radius + 7
-            yield Circle(f"parts {id}", at[0] + x, at[1], r, "", sheet.theme.alarm, 3, layer=Layer.MASKS)
+            yield Circle(f"parts {id}", at[0] + x, at[1], r, "", context.theme.alarm, 3, layer=Layer.MASKS)
 
-    def _said(self, sheet: Sheet, box: Box) -> Picture:
+    def _said(self, context: PageContext, box: Box) -> DisplayList:
         """What comes next; where they part, what does not hold any more, and by which rule it would."""
-        theme, x, room = sheet.theme, box.x0 + 18, box.width - 250
-        plain, strong = ("lesson", "lesson strong") if sheet.height >= ROOMY else ("body", "strong")
-        duel, parted, say = self._duel, self._contradictions, sheet.say
+        theme, x, room = context.theme, box.x0 + 18, box.width - 250
+        plain, strong = ("lesson", "lesson strong") if context.height >= ROOMY else ("body", "strong")
+        duel, parted, say = self._duel, self._contradictions, context.say
         count = len(duel.steps)
         place = say(ui_strings.DUEL_STEP, at=min(duel.at + 1, count), count=count, length=self._rule.length)
         shapes: list[Shape] = [
-            panel(sheet, "said panel", box),
+            panel(context, "said panel", box),
             Text("said title", x, box.y0 + 20, self._rule.title, theme.ink, "panel", max_width=room),
             Text("said place", box.x1 - 18, box.y0 + 20, place, theme.muted, "label", "e"),
         ]
         y = box.y0 + 46
         if parted:
             text = say(ui_strings.THEY_PART, how=parted[0])
-            shapes += paragraph(sheet, "parted", x, y, text, room, strong, theme.alarm)
-            y += height(sheet, text, room, strong) + 3
+            shapes += paragraph(context, "parted", x, y, text, room, strong, theme.alarm)
+            y += height(context, text, room, strong) + 3
         text = duel.step.text if duel.step else f"{self._rule.section}: {self._rule.about}"
-        shapes += paragraph(sheet, "said", x, y, text, room, plain)
+        shapes += paragraph(context, "said", x, y, text, room, plain)
         spots, right = [], box.x1 - 18
         plays = any(side.playback.plays for side in self._sides)
         on = ui_strings.SKIP if plays else ui_strings.LET_IT_HAPPEN if duel.step else ui_strings.NEXT_RULE
         for what, name, wide in ((("on",), on, 130.0), (("back",), ui_strings.BACK, 74.0)):
             spot = Box(right - wide, box.y1 - 44, right, box.y1 - 14)
-            is_over = sheet.over == what
+            is_over = context.over == what
             dark = what == ("on",)
             shapes += button(
                 theme, f"{what}", say(name), spot, ground=theme.panel, is_over=is_over, is_dark=dark
             )
             spots.append(Spot(what, spot))
             right = spot.x0 - 8
-        return Picture(tuple(shapes), tuple(spots))
+        return DisplayList(tuple(shapes), tuple(spots))

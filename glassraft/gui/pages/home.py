@@ -5,8 +5,8 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import Final, Protocol
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import Circle, Layer, Line, Picture, Polygon, Shape, Spot, Text, wrap
-from glassraft.gui.pages.context import EDGE, Sheet, header, height, panel, paragraph
+from glassraft.gui.drawing.shapes import Circle, DisplayList, Layer, Line, Polygon, Shape, Spot, Text, wrap
+from glassraft.gui.pages.context import EDGE, PageContext, header, height, panel, paragraph
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.buttons import button
 from glassraft.gui.scene.rules import RULES
@@ -72,41 +72,43 @@ class LearnPage(StillPage):
         self._chapters, self._rules, self._progress = chapters, rules, progress
         self._live, self._languages, self._opens = live, languages, opens
 
-    def header(self, sheet: Sheet) -> Picture:
+    def header(self, context: PageContext) -> DisplayList:
         """Beside the name, the ways out."""
         buttons: list[tuple[What, str]] = [(("language", name), name) for name in self._languages]
-        buttons.append((("cluster",), sheet.say(ui_strings.MY_CLUSTER)))
-        buttons.append((("playground",), sheet.say(ui_strings.PLAYGROUND)))
-        return header(sheet, sheet.say(ui_strings.LEARN), buttons)
+        buttons.append((("cluster",), context.say(ui_strings.MY_CLUSTER)))
+        buttons.append((("playground",), context.say(ui_strings.PLAYGROUND)))
+        return header(context, context.say(ui_strings.LEARN), buttons)
 
-    def body(self, sheet: Sheet) -> tuple[Picture, float]:
+    def body(self, context: PageContext) -> tuple[DisplayList, float]:
         """Chapters on the left, all else on the right."""
-        theme, say, room = sheet.theme, sheet.say, sheet.width - 2 * EDGE
+        theme, say, room = context.theme, context.say, context.width - 2 * EDGE
         shapes: list[Shape] = [
             Text("title", EDGE, 26, say(ui_strings.TITLE), theme.ink, "title"),
-            *paragraph(sheet, "about", EDGE, 56, say(ui_strings.ABOUT), room, colour=theme.muted),
+            *paragraph(context, "about", EDGE, 56, say(ui_strings.ABOUT), room, colour=theme.muted),
         ]
         spots: list[Spot] = []
         columns = max(1, int((room - RIGHT - 20) / (CARD[0] + GAP)))
         left_edge = EDGE + columns * (CARD[0] + GAP) - GAP
-        y = top = 75 + height(sheet, say(ui_strings.ABOUT), room)
+        y = top = 75 + height(context, say(ui_strings.ABOUT), room)
         for chapter in self._chapters:
-            picture, y = self._chapter(sheet, chapter, Box(EDGE, y, left_edge, y), columns)
+            picture, y = self._chapter(context, chapter, Box(EDGE, y, left_edge, y), columns)
             shapes += picture.shapes
             spots += picture.spots
-        others = self._others(sheet, Box(left_edge + 32, top, sheet.width - EDGE, 0))
+        others = self._others(context, Box(left_edge + 32, top, context.width - EDGE, 0))
         bottom = max(y, others[1]) + 10
-        return Picture((*shapes, *others[0].shapes), (*spots, *others[0].spots)), bottom
+        return DisplayList((*shapes, *others[0].shapes), (*spots, *others[0].spots)), bottom
 
-    def _chapter(self, sheet: Sheet, chapter: Chapter, at: Box, columns: int) -> tuple[Picture, float]:
+    def _chapter(
+        self, context: PageContext, chapter: Chapter, at: Box, columns: int
+    ) -> tuple[DisplayList, float]:
         """Its title, how much of it is done, and a card a lesson; and where the next one begins."""
-        theme, say, key = sheet.theme, sheet.say, f"chapter {chapter.title}"
+        theme, say, key = context.theme, context.say, f"chapter {chapter.title}"
         done = sum(self._is_done(lesson) for lesson in chapter.lessons)
         minutes = sum(lesson.minutes for lesson in chapter.lessons if not self._is_done(lesson))
         left = say(ui_strings.ALL_DONE)
         if minutes:
             left = say(ui_strings.SOME_DONE, done=done, count=len(chapter.lessons), minutes=minutes)
-        free = at.width - sheet.measure(chapter.title, "panel") - 12
+        free = at.width - context.measure(chapter.title, "panel") - 12
         shapes: list[Shape] = [
             Text(key, at.x0, at.y0, chapter.title, theme.ink, "panel"),
             Text(f"{key} done", at.x1, at.y0, left, theme.muted, "label", "e", free),
@@ -117,10 +119,10 @@ class LearnPage(StillPage):
             x = at.x0 + place % columns * (CARD[0] + GAP)
             y = top + place // columns * (CARD[1] + GAP)
             box = Box(x, y, x + CARD[0], y + CARD[1])
-            shapes += self._card(sheet, lesson, box)
+            shapes += self._card(context, lesson, box)
             if lesson.number in self._live:
                 what, corner = ("live", lesson.number), Box(x + 8, box.y1 - 30, x + 66, box.y1 - 8)
-                ink = theme.ink if sheet.over == what else theme.live
+                ink = theme.ink if context.over == what else theme.live
                 middle = (corner.x0 + corner.x1) / 2, (corner.y0 + corner.y1) / 2
                 shapes.append(
                     Text(f"live {lesson.number}", *middle, say(ui_strings.LIVE), ink, "strong", "center")
@@ -128,18 +130,20 @@ class LearnPage(StillPage):
                 spots.append(Spot(what, corner))
             spots.append(Spot(("lesson", lesson.number), box))
         rows = math.ceil(len(chapter.lessons) / columns)
-        return Picture(tuple(shapes), tuple(spots)), top + rows * (CARD[1] + GAP) + 22
+        return DisplayList(tuple(shapes), tuple(spots)), top + rows * (CARD[1] + GAP) + 22
 
     def _is_done(self, lesson: Lesson) -> bool:
         return self._progress.is_done(f"lesson {lesson.number}")
 
-    def _card(self, sheet: Sheet, lesson: Lesson, box: Box) -> Iterator[Shape]:
+    def _card(self, context: PageContext, lesson: Lesson, box: Box) -> Iterator[Shape]:
         """A lesson: its cluster small, its title, where the paper has it, and how far one is."""
-        theme, key = sheet.theme, f"lesson {lesson.number}"
+        theme, key = context.theme, f"lesson {lesson.number}"
         begun = self._progress.step(key) and not self._is_done(lesson)
-        yield panel(sheet, key, box, is_marked=bool(begun), is_over=sheet.over == ("lesson", lesson.number))
-        yield from _ring(sheet, key, lesson, box.x0 + 42, box.y0 + 42)
-        for at, line in enumerate(wrap(lesson.title, "panel", CARD[0] - 96, sheet.measure)[:3]):
+        yield panel(
+            context, key, box, is_marked=bool(begun), is_over=context.over == ("lesson", lesson.number)
+        )
+        yield from _ring(context, key, lesson, box.x0 + 42, box.y0 + 42)
+        for at, line in enumerate(wrap(lesson.title, "panel", CARD[0] - 96, context.measure)[:3]):
             yield Text(f"{key} title {at}", box.x0 + 82, box.y0 + 28 + at * 18, line, theme.ink, "panel")
         place = lesson.section.split(", ")[0]
         about = f"{place} · {lesson.minutes} min" if place else f"{lesson.minutes} min"
@@ -154,7 +158,7 @@ class LearnPage(StillPage):
                 f"{key} on",
                 box.x1 - 14,
                 box.y1 - 20,
-                sheet.say(ui_strings.GO_ON_THERE),
+                context.say(ui_strings.GO_ON_THERE),
                 theme.ink,
                 "strong",
                 "e",
@@ -162,26 +166,26 @@ class LearnPage(StillPage):
 
     # What stands beside the chapters
 
-    def _others(self, sheet: Sheet, column: Box) -> tuple[Picture, float]:
+    def _others(self, context: PageContext, column: Box) -> tuple[DisplayList, float]:
         shapes: list[Shape] = []
         spots: list[Spot] = []
         y = column.y0
         for draw in (self._rules_panel, self._test, self._game, self._paper, self._teachers):
             box = Box(column.x0, y, column.x1, y)
-            picture, y = draw(sheet, box)
+            picture, y = draw(context, box)
             shapes += picture.shapes
             spots += picture.spots
             y += 16
-        return Picture(tuple(shapes), tuple(spots)), y
+        return DisplayList(tuple(shapes), tuple(spots)), y
 
-    def _rules_panel(self, sheet: Sheet, at: Box) -> tuple[Picture, float]:
-        theme, x, right = sheet.theme, at.x0 + 18, at.x1 - 18
+    def _rules_panel(self, context: PageContext, at: Box) -> tuple[DisplayList, float]:
+        theme, x, right = context.theme, at.x0 + 18, at.x1 - 18
         shown = self._rules[:RULES_SHOWN]
         bottom = at.y0 + 66 + len(shown) * ROW + 34
         box = at._replace(y1=bottom)
-        count, say = len(self._rules), sheet.say
+        count, say = len(self._rules), context.say
         shapes: list[Shape] = [
-            panel(sheet, "rules", box),
+            panel(context, "rules", box),
             Text("rules title", x, at.y0 + 24, say(ui_strings.BREAK), theme.ink, "panel"),
             Text(
                 "rules count",
@@ -206,7 +210,7 @@ class LearnPage(StillPage):
         y = at.y0 + 63
         for rule in shown:
             what, key, middle = ("rule", rule.name), f"rule {rule.name}", y + ROW / 2
-            ink = theme.muted if sheet.over == what else theme.ink
+            ink = theme.muted if context.over == what else theme.ink
             half = (right - x) * 0.56 if right - x >= WIDE else right - x - 62
             breaks, left = rule.breaks if right - x >= WIDE else "", max(0.0, right - x - half - 72)
             shapes += [
@@ -217,64 +221,68 @@ class LearnPage(StillPage):
             ]
             spots.append(Spot(what, Box(x - 8, y, right + 8, y + ROW)))
             y += ROW
-        ink = theme.muted if sheet.over == ("rules",) else theme.ink
+        ink = theme.muted if context.over == ("rules",) else theme.ink
         shapes.append(Text("rules all", x, y + 16, say(ui_strings.ALL_RULES, count=count), ink, "strong"))
         spots.append(Spot(("rules",), Box(x - 8, y + 2, x + 80, y + 30)))
-        return Picture(tuple(shapes), tuple(spots)), bottom
+        return DisplayList(tuple(shapes), tuple(spots)), bottom
 
-    def _test(self, sheet: Sheet, at: Box) -> tuple[Picture, float]:
-        say, best = sheet.say, self._progress.best("quiz")
+    def _test(self, context: PageContext, at: Box) -> tuple[DisplayList, float]:
+        say, best = context.say, self._progress.best("quiz")
         right = say(ui_strings.TEST_SIZE) if best is None else say(ui_strings.TEST_BEST, best=f"{best:g}")
         buttons: list[tuple[What, str]] = [(("quiz",), ui_strings.BEGIN)]
-        return _invitation(sheet, at, ui_strings.TEST, right, say(ui_strings.TEST_ABOUT), buttons)
+        return _invitation(context, at, ui_strings.TEST, right, say(ui_strings.TEST_ABOUT), buttons)
 
-    def _game(self, sheet: Sheet, at: Box) -> tuple[Picture, float]:
+    def _game(self, context: PageContext, at: Box) -> tuple[DisplayList, float]:
         games = (ui_strings.BEAT_SAFETY, ui_strings.BEAT_LIVENESS, ui_strings.BEAT_BROKEN)
         buttons: list[tuple[What, str]] = [(("game", part), name) for part, name in enumerate(games, start=1)]
         bests = [self._progress.best(f"{GAME} {part}") for part in range(1, len(games) + 1)]
         told = " · ".join("-" if best is None else f"{best:g}" for best in bests)
-        right = sheet.say(ui_strings.BEAT_BEST, moves=told) if any(best is not None for best in bests) else ""
-        return _invitation(sheet, at, ui_strings.BEAT, right, sheet.say(ui_strings.BEAT_ABOUT), buttons)
+        right = (
+            context.say(ui_strings.BEAT_BEST, moves=told) if any(best is not None for best in bests) else ""
+        )
+        return _invitation(context, at, ui_strings.BEAT, right, context.say(ui_strings.BEAT_ABOUT), buttons)
 
-    def _paper(self, sheet: Sheet, at: Box) -> tuple[Picture, float]:
-        say, seen = sheet.say, self._progress.seen(FIGURE_2)
+    def _paper(self, context: PageContext, at: Box) -> tuple[DisplayList, float]:
+        say, seen = context.say, self._progress.seen(FIGURE_2)
         left = [rule.words for rule in RULES if rule.name not in seen]
         about = say(ui_strings.PAPER_ABOUT)
         if seen and left:
             about = say(ui_strings.PAPER_SEEN, count=len(RULES), seen=len(seen), next=left[0])
-        return _invitation(sheet, at, ui_strings.PAPER, "", about, [(("paper",), ui_strings.OPEN)])
+        return _invitation(context, at, ui_strings.PAPER, "", about, [(("paper",), ui_strings.OPEN)])
 
-    def _teachers(self, sheet: Sheet, at: Box) -> tuple[Picture, float]:
+    def _teachers(self, context: PageContext, at: Box) -> tuple[DisplayList, float]:
         motion = ui_strings.MOVING if self._progress.chosen(MOTION) else ui_strings.STILL
         buttons: list[tuple[What, str]] = [
             (("large",), ui_strings.LARGE),
             (("plan",), ui_strings.PLAN),
             (("motion",), motion),
         ]
-        return _invitation(sheet, at, ui_strings.TEACHERS, "", sheet.say(ui_strings.TEACHERS_ABOUT), buttons)
+        return _invitation(
+            context, at, ui_strings.TEACHERS, "", context.say(ui_strings.TEACHERS_ABOUT), buttons
+        )
 
 
 def _invitation(
-    sheet: Sheet, at: Box, title: str, right: str, about: str, buttons: Sequence[tuple[What, str]]
-) -> tuple[Picture, float]:
+    context: PageContext, at: Box, title: str, right: str, about: str, buttons: Sequence[tuple[What, str]]
+) -> tuple[DisplayList, float]:
     """A panel with a few words and something to begin."""
-    theme, x, room = sheet.theme, at.x0 + 18, at.width - 36
-    y = at.y0 + 44 + height(sheet, about, room, "label")
-    texts = [sheet.say(name) for _, name in buttons]
-    places = _rows(x, y, room, [max(92.0, sheet.measure(text, "strong") + 32) for text in texts])
+    theme, x, room = context.theme, at.x0 + 18, at.width - 36
+    y = at.y0 + 44 + height(context, about, room, "label")
+    texts = [context.say(name) for _, name in buttons]
+    places = _rows(x, y, room, [max(92.0, context.measure(text, "strong") + 32) for text in texts])
     box = at._replace(y1=places[-1].y1 + 16)
     shapes: list[Shape] = [
-        panel(sheet, title, box),
-        Text(f"{title} title", x, at.y0 + 24, sheet.say(title), theme.ink, "panel"),
+        panel(context, title, box),
+        Text(f"{title} title", x, at.y0 + 24, context.say(title), theme.ink, "panel"),
         Text(f"{title} right", at.x1 - 18, at.y0 + 24, right, theme.muted, "label", "e"),
-        *paragraph(sheet, f"{title} about", x, at.y0 + 48, about, room, "label", theme.muted),
+        *paragraph(context, f"{title} about", x, at.y0 + 48, about, room, "label", theme.muted),
     ]
     spots = []
     for number, ((what, _), text, place) in enumerate(zip(buttons, texts, places, strict=True)):
-        key, is_over, is_dark = f"{title} {number}", sheet.over == what, len(buttons) == 1
+        key, is_over, is_dark = f"{title} {number}", context.over == what, len(buttons) == 1
         shapes += button(theme, key, text, place, ground=theme.panel, is_over=is_over, is_dark=is_dark)
         spots.append(Spot(what, place))
-    return Picture(tuple(shapes), tuple(spots)), box.y1
+    return DisplayList(tuple(shapes), tuple(spots)), box.y1
 
 
 def _rows(x: float, y: float, room: float, widths: Sequence[float]) -> list[Box]:
@@ -289,9 +297,9 @@ def _rows(x: float, y: float, room: float, widths: Sequence[float]) -> list[Box]
     return places
 
 
-def _ring(sheet: Sheet, key: str, lesson: Lesson, x: float, y: float) -> Iterator[Shape]:
+def _ring(context: PageContext, key: str, lesson: Lesson, x: float, y: float) -> Iterator[Shape]:
     """The nodes of its first cluster; the term of some is the next one's."""
-    theme = sheet.theme
+    theme = context.theme
     count = int(next((word for word in lesson.parts[0].scene[0].split()[1:] if word.isdecimal()), "3"))
     for at in range(count):
         angle = 2 * math.pi * at / count

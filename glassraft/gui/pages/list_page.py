@@ -4,8 +4,8 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import Layer, Line, Picture, Rect, Shape, Spot, Text
-from glassraft.gui.pages.context import EDGE, Sheet, header, paragraph
+from glassraft.gui.drawing.shapes import DisplayList, Layer, Line, Rect, Shape, Spot, Text
+from glassraft.gui.pages.context import EDGE, PageContext, header, paragraph
 from glassraft.gui.pages.home import Opens, StillPage
 from glassraft.gui.state.view_state import What
 from glassraft.learning import ui_strings
@@ -31,16 +31,16 @@ class RowsPage(StillPage):
     ) -> None:
         self._title, self._about, self._chapters, self._opens = title, about, chapters, opens
 
-    def header(self, sheet: Sheet) -> Picture:
+    def header(self, context: PageContext) -> DisplayList:
         """The way back."""
-        return header(sheet, f"{sheet.say(ui_strings.LEARN)}  /  {self._title}", ())
+        return header(context, f"{context.say(ui_strings.LEARN)}  /  {self._title}", ())
 
-    def body(self, sheet: Sheet) -> tuple[Picture, float]:
+    def body(self, context: PageContext) -> tuple[DisplayList, float]:
         """The lines."""
-        theme, room = sheet.theme, min(WIDEST, sheet.width - 2 * EDGE)
+        theme, room = context.theme, min(WIDEST, context.width - 2 * EDGE)
         shapes: list[Shape] = [
             Text("title", EDGE, 26, self._title, theme.ink, "title"),
-            *paragraph(sheet, "about", EDGE, 56, self._about, room, "lesson", theme.muted),
+            *paragraph(context, "about", EDGE, 56, self._about, room, "lesson", theme.muted),
         ]
         spots: list[Spot] = []
         y = 92.0
@@ -51,12 +51,12 @@ class RowsPage(StillPage):
             for number, row in enumerate(rows):
                 key, right = f"row {at} {number}", EDGE + room
                 box = Box(EDGE - 8, y, right + 8, y + ROW)
-                if sheet.over == row.what:
+                if context.over == row.what:
                     shapes.append(Rect(f"{key} over", *box, theme.halo, layer=Layer.GROUND))
                 shapes.append(Line(f"{key} line", ((EDGE, y), (right, y)), theme.border))
                 middle, first = y + ROW / 2, room * (0.5 if row.about else 0.88)
                 shapes.append(Text(key, EDGE, middle, row.title, theme.ink, "lesson", max_width=first - 12))
-                left = room - first - sheet.measure(row.place, "mono") - 12
+                left = room - first - context.measure(row.place, "mono") - 12
                 about = Text(
                     f"{key} about", EDGE + first, middle, row.about, theme.muted, "label", max_width=left
                 )
@@ -65,4 +65,4 @@ class RowsPage(StillPage):
                 spots.append(Spot(row.what, box))
                 y += ROW
             y += 20
-        return Picture(tuple(shapes), tuple(spots)), y + 20
+        return DisplayList(tuple(shapes), tuple(spots)), y + 20

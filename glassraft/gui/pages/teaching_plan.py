@@ -10,8 +10,8 @@ from typing import Final, NamedTuple
 
 from glassraft.errors import GlassraftError
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import Picture, Shape, Spot, Text
-from glassraft.gui.pages.context import EDGE, Sheet, header, height, panel, paragraph
+from glassraft.gui.drawing.shapes import DisplayList, Shape, Spot, Text
+from glassraft.gui.pages.context import EDGE, PageContext, header, height, panel, paragraph
 from glassraft.gui.pages.home import Opens, StillPage
 from glassraft.gui.scene.buttons import button
 from glassraft.learning import ui_strings
@@ -68,42 +68,44 @@ class PlanPage(StillPage):
     def __init__(self, acts: Sequence[Act], opens: Opens) -> None:
         self._acts, self._opens = acts, opens
 
-    def header(self, sheet: Sheet) -> Picture:
+    def header(self, context: PageContext) -> DisplayList:
         """The way back."""
-        return header(sheet, f"{sheet.say(ui_strings.LEARN)}  /  {sheet.say(ui_strings.PLAN)}", ())
+        return header(context, f"{context.say(ui_strings.LEARN)}  /  {context.say(ui_strings.PLAN)}", ())
 
-    def body(self, sheet: Sheet) -> tuple[Picture, float]:
+    def body(self, context: PageContext) -> tuple[DisplayList, float]:
         """A panel a part."""
-        shapes: list[Shape] = [Text("title", EDGE, 26, sheet.say(ui_strings.PLAN), sheet.theme.ink, "title")]
+        shapes: list[Shape] = [
+            Text("title", EDGE, 26, context.say(ui_strings.PLAN), context.theme.ink, "title")
+        ]
         spots: list[Spot] = []
-        right = min(sheet.width - EDGE, EDGE + WIDEST)
+        right = min(context.width - EDGE, EDGE + WIDEST)
         y = 62.0
         for at, act in enumerate(self._acts):
-            box = Box(EDGE, y, right, y + self._height(sheet, act, right - EDGE))
-            shapes.append(panel(sheet, f"act {at}", box))
-            shapes += self._texts(sheet, at, act, box)
+            box = Box(EDGE, y, right, y + self._height(context, act, right - EDGE))
+            shapes.append(panel(context, f"act {at}", box))
+            shapes += self._texts(context, at, act, box)
             if act.lesson:
                 what = ("lesson", act.lesson)
                 place = Box(box.x0 + 18, box.y0 + 44, box.x0 + MINUTES + 4, box.y0 + 74)
-                name = sheet.say(ui_strings.LESSON, number=act.lesson)
-                is_over = sheet.over == what
+                name = context.say(ui_strings.LESSON, number=act.lesson)
+                is_over = context.over == what
                 shapes += button(
-                    sheet.theme, f"open {at}", name, place, ground=sheet.theme.panel, is_over=is_over
+                    context.theme, f"open {at}", name, place, ground=context.theme.panel, is_over=is_over
                 )
                 spots.append(Spot(what, place))
             y = box.y1 + 12
-        return Picture(tuple(shapes), tuple(spots)), y + 20
+        return DisplayList(tuple(shapes), tuple(spots)), y + 20
 
-    def _texts(self, sheet: Sheet, at: int, act: Act, box: Box) -> Iterator[Shape]:
-        theme, x = sheet.theme, box.x0 + 18 + MINUTES
+    def _texts(self, context: PageContext, at: int, act: Act, box: Box) -> Iterator[Shape]:
+        theme, x = context.theme, box.x0 + 18 + MINUTES
         room, y = box.x1 - 18 - x, box.y0 + 24
         yield Text(f"minutes {at}", box.x0 + 18, y, f"{act.minutes} min", theme.muted, "label")
         yield Text(f"part {at}", box.x0 + 18, box.y0 + 88, act.part, theme.muted, "label")
         inks = {"ask": theme.ink, "expect": theme.muted, "reply": theme.ink}
         for (key, ink), (text, font) in zip(inks.items(), act.texts, strict=True):
-            yield from paragraph(sheet, f"{key} {at}", x, y, text, room, font, ink)
-            y += height(sheet, text, room, font) + 4
+            yield from paragraph(context, f"{key} {at}", x, y, text, room, font, ink)
+            y += height(context, text, room, font) + 4
 
-    def _height(self, sheet: Sheet, act: Act, width: float) -> float:
+    def _height(self, context: PageContext, act: Act, width: float) -> float:
         room = width - 36 - MINUTES
-        return max(88.0, 30 + sum(height(sheet, text, room, font) + 4 for text, font in act.texts))
+        return max(88.0, 30 + sum(height(context, text, room, font) + 4 for text, font in act.texts))

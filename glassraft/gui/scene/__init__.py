@@ -6,17 +6,17 @@ A file a panel; glyphs.py has the figures they share. Each has one function from
 
 from collections.abc import Callable, Mapping
 
-from glassraft.gui.drawing.shapes import Layer, Picture, Rect
+from glassraft.gui.drawing.shapes import DisplayList, Layer, Rect
 from glassraft.gui.scene import cluster, header, history_tree, logs, tabs, timeline
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 
 
-def _time(stage: Stage) -> Picture:
+def _time(context: RenderContext) -> DisplayList:
     """Where time stands still, the runs of a playground."""
-    return timeline.picture(stage) if stage.here is None else history_tree.picture(stage, stage.here)
+    return timeline.picture(context) if context.here is None else history_tree.picture(context, context.here)
 
 
-PANELS: Mapping[str, Callable[[Stage], Picture]] = {
+PANELS: Mapping[str, Callable[[RenderContext], DisplayList]] = {
     "header": header.picture,
     "cluster": cluster.picture,
     "logs": logs.picture,
@@ -26,14 +26,14 @@ PANELS: Mapping[str, Callable[[Stage], Picture]] = {
 """Each panel's drawing, by the panel's name in layout.PANELS."""
 
 
-def framed(name: str, stage: Stage) -> Picture:
+def framed(name: str, context: RenderContext) -> DisplayList:
     """A panel's picture with its frame."""
-    picture, theme = PANELS[name](stage), stage.theme
+    picture, theme = PANELS[name](context), context.theme
     if name == "header":
         return picture
-    size = stage.width, stage.height
+    size = context.width, context.height
     frame = Rect("frame", 0, 0, *size, theme.panel, theme.border, 1, 5, theme.window, Layer.GROUND)
-    return Picture((frame, *picture.shapes), picture.spots)
+    return DisplayList((frame, *picture.shapes), picture.spots)
 
 
-__all__ = ["PANELS", "Stage", "framed"]
+__all__ = ["PANELS", "RenderContext", "framed"]

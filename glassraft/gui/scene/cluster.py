@@ -10,10 +10,10 @@ from itertools import combinations
 
 from glassraft.events import NodeFold
 from glassraft.gui.drawing.layout import Around, Box, Ring, Stretch, ring
-from glassraft.gui.drawing.shapes import Arc, Circle, Layer, Picture, Rect, Shape, Spot, Text
+from glassraft.gui.drawing.shapes import Arc, Circle, DisplayList, Layer, Rect, Shape, Spot, Text
 from glassraft.gui.narration.phrases import STATES
 from glassraft.gui.scene import glyphs, held_messages, links, messages, node_perspective
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 from glassraft.gui.scene.playback_controls import BEHIND_S
 
 FILL = 0.17
@@ -27,103 +27,103 @@ ARC_STEP = 1 / 120
 """Arcs are drawn in so many steps: three degrees, which is what a frame moves them."""
 
 
-def picture(stage: Stage) -> Picture:
+def picture(context: RenderContext) -> DisplayList:
     """The cluster panel."""
-    places = ring(stage.width, stage.height, stage.model.ids)
-    shapes: list[Shape] = list(_frame(stage))
-    sent = (held_messages if stage.stands else messages).picture(stage, places)
+    places = ring(context.width, context.height, context.model.ids)
+    shapes: list[Shape] = list(_frame(context))
+    sent = (held_messages if context.stands else messages).picture(context, places)
     spots = list(sent.spots)
     for id, (x, y) in places.centres.items():
-        shapes += _node(stage, places, id, x, y)
+        shapes += _node(context, places, id, x, y)
         r = places.timer_radius
-        if stage.here is not None:
+        if context.here is not None:
             spots.append(Spot(("timer", id), Around(x, y, places.node_radius + 2, r + 4)))
         spots.append(Spot(("node", id), Box(x - r, y - r, x + r, y + r)))
     for link in combinations(places.centres, 2):
-        shapes += links.shapes(stage, places, link)
-        if stage.offer.links:
+        shapes += links.shapes(context, places, link)
+        if context.offer.links:
             ends = *places.centres[link[0]], *places.centres[link[1]]
             spots.append(Spot(("link", *link), Stretch(*ends, LINK_REACH)))
     shapes += sent.shapes
-    shapes += links.drawn(stage, places)
-    in_force, to_heal = links.in_force(stage)
+    shapes += links.drawn(context, places)
+    in_force, to_heal = links.in_force(context)
     shapes += in_force
     spots[:0] = to_heal
-    shapes += _legend(stage)
-    return Picture(tuple(shapes), tuple(spots))
+    shapes += _legend(context)
+    return DisplayList(tuple(shapes), tuple(spots))
 
 
-def _frame(stage: Stage) -> Iterator[Shape]:
-    theme = stage.theme
-    title = "Cluster" if stage.view.eyes is None else f"Cluster, as n{stage.view.eyes} sees it"
-    title = stage.title or title
+def _frame(context: RenderContext) -> Iterator[Shape]:
+    theme = context.theme
+    title = "Cluster" if context.view.eyes is None else f"Cluster, as n{context.view.eyes} sees it"
+    title = context.title or title
     yield Text("title", 15, 20, title, theme.ink, "panel")
-    left = 15 + stage.measure(title, "panel") + 14
-    notice, sampled = stage.view.notice, _sampled(stage)
-    room = stage.width - 17 - left
-    hint, colour = notice or _hint(stage), theme.ink if notice else theme.muted
-    taken = stage.measure(sampled, "label") + 14 if sampled else 0
-    if not notice and stage.measure(hint, "label") + taken > room:
-        hint = hint if _is_pointed_at(stage) else SHORT_HINT
-    if stage.measure(hint, "label") + taken <= room:
+    left = 15 + context.measure(title, "panel") + 14
+    notice, sampled = context.view.notice, _sampled(context)
+    room = context.width - 17 - left
+    hint, colour = notice or _hint(context), theme.ink if notice else theme.muted
+    taken = context.measure(sampled, "label") + 14 if sampled else 0
+    if not notice and context.measure(hint, "label") + taken > room:
+        hint = hint if _is_pointed_at(context) else SHORT_HINT
+    if context.measure(hint, "label") + taken <= room:
         yield Text("sampled", left, 20, sampled, theme.muted, "label")
-    yield Text("hint", stage.width - 17, 20, hint, colour, "label", "e", max_width=room)
+    yield Text("hint", context.width - 17, 20, hint, colour, "label", "e", max_width=room)
 
 
-def _is_pointed_at(stage: Stage) -> bool:
+def _is_pointed_at(context: RenderContext) -> bool:
     """Whether the hint is about what the pointer is on."""
-    return stage.view.over is not None and stage.view.over[0] in ("message", "timer", "link")
+    return context.view.over is not None and context.view.over[0] in ("message", "timer", "link")
 
 
-def _hint(stage: Stage) -> str:
+def _hint(context: RenderContext) -> str:
     """What a click does, or what can be clicked; while an entry is asked about, what the rings are."""
-    if stage.title:
+    if context.title:
         return ""
-    if stage.majorities is not None and stage.majorities.electors:
+    if context.majorities is not None and context.majorities.electors:
         return RINGS
-    match stage.view.over:
-        case ("message" | "timer" as what, int(at)) if stage.here is not None:
-            return held_messages.hint(stage, what, at)
-    if about_links := links.hint(stage):
+    match context.view.over:
+        case ("message" | "timer" as what, int(at)) if context.here is not None:
+            return held_messages.hint(context, what, at)
+    if about_links := links.hint(context):
         return about_links
-    if stage.here is not None:
+    if context.here is not None:
         return "click a message, a timer, a node or a link, or press ?"
-    return "click a node or a link, or press ?" if stage.offer.links else "click a node, or press ?"
+    return "click a node or a link, or press ?" if context.offer.links else "click a node, or press ?"
 
 
-def _node(stage: Stage, places: Ring, id: int, x: float, y: float) -> Iterator[Shape]:
+def _node(context: RenderContext, places: Ring, id: int, x: float, y: float) -> Iterator[Shape]:
     x, y = round(x), round(y)
-    node, state = stage.model.node(id), stage.model.state(id)
-    if stage.view.selected == id:
-        yield Circle(f"n{id} halo", x, y, places.timer_radius + 7, fill=stage.theme.halo, layer=Layer.MASKS)
-    if stage.sight is not None and id in stage.sight:
-        known = stage.sight[id]
-        yield from node_perspective.shapes(stage, places, id, known, x, y)
-        yield from _caption(stage, places, id, node_perspective.caption(stage, known), x, y)
+    node, state = context.model.node(id), context.model.state(id)
+    if context.view.selected == id:
+        yield Circle(f"n{id} halo", x, y, places.timer_radius + 7, fill=context.theme.halo, layer=Layer.MASKS)
+    if context.sight is not None and id in context.sight:
+        known = context.sight[id]
+        yield from node_perspective.shapes(context, places, id, known, x, y)
+        yield from _caption(context, places, id, node_perspective.caption(context, known), x, y)
         return
-    yield from _elector(stage, places, id, x, y)
+    yield from _elector(context, places, id, x, y)
     if state in ("running", "paused"):
-        yield from _living(stage, places, node, x, y, paused=state == "paused")
+        yield from _living(context, places, node, x, y, paused=state == "paused")
     else:
-        yield from _gone(stage, places, id, x, y)
-    yield from _caption(stage, places, id, caption(stage, node, state), x, y)
+        yield from _gone(context, places, id, x, y)
+    yield from _caption(context, places, id, caption(context, node, state), x, y)
 
 
-def _elector(stage: Stage, places: Ring, id: int, x: float, y: float) -> Iterator[Shape]:
+def _elector(context: RenderContext, places: Ring, id: int, x: float, y: float) -> Iterator[Shape]:
     """While an entry is asked about: a ring around who voted for the leader, a bold one if it has the entry too."""
-    if stage.majorities is None or id not in stage.majorities.electors:
+    if context.majorities is None or id not in context.majorities.electors:
         return
-    has_both, r = id in stage.majorities.both, places.timer_radius + 5
+    has_both, r = id in context.majorities.both, places.timer_radius + 5
     width, dash = (2.5, None) if has_both else (1.5, (4.0, 3.0))
-    yield Circle(f"n{id} elector", x, y, r, "", stage.theme.ink, width, dash, layer=Layer.MASKS)
+    yield Circle(f"n{id} elector", x, y, r, "", context.theme.ink, width, dash, layer=Layer.MASKS)
 
 
 def _living(
-    stage: Stage, places: Ring, node: NodeFold, x: float, y: float, *, paused: bool
+    context: RenderContext, places: Ring, node: NodeFold, x: float, y: float, *, paused: bool
 ) -> Iterator[Shape]:
-    theme, r, key = stage.theme, places.node_radius, f"n{node.id}"
+    theme, r, key = context.theme, places.node_radius, f"n{node.id}"
     colour, fill = theme.term(node.term), theme.tint(node.term, FILL)
-    ground = theme.halo if stage.view.selected == node.id else ""
+    ground = theme.halo if context.view.selected == node.id else ""
     hatch = theme.tint(node.term, 0.38) if paused else ""
     dash = (9.0, 4.0) if node.role == "candidate" else None
     yield Circle(f"{key} body", x, y, r, fill, colour, 3, dash, hatch, ground)
@@ -132,14 +132,16 @@ def _living(
         yield glyphs.crown(
             f"{key} crown", x, y - places.timer_radius - 11, 13 if not places.small else 10, colour
         )
-    elif share := _timer_share(stage, node, paused):
-        colour = theme.ink if stage.view.over == ("timer", node.id) else theme.timer
+    elif share := _timer_share(context, node, paused):
+        colour = theme.ink if context.view.over == ("timer", node.id) else theme.timer
         yield Arc(f"{key} timer", x, y, places.timer_radius, share, colour, 4)
-    yield from _inside(stage, places, node, x, y, paused)
+    yield from _inside(context, places, node, x, y, paused)
 
 
-def _inside(stage: Stage, places: Ring, node: NodeFold, x: float, y: float, paused: bool) -> Iterator[Shape]:
-    theme, key, r = stage.theme, f"n{node.id}", places.node_radius
+def _inside(
+    context: RenderContext, places: Ring, node: NodeFold, x: float, y: float, paused: bool
+) -> Iterator[Shape]:
+    theme, key, r = context.theme, f"n{node.id}", places.node_radius
     small = places.small
     pips = node.role == "candidate"
     up, down = (
@@ -158,12 +160,12 @@ def _inside(stage: Stage, places: Ring, node: NodeFold, x: float, y: float, paus
         max_width=r * 1.8,
     )
     if pips and not paused:
-        yield from _pips(stage, node, x, y + r * (0.68 if small else 0.63), r)
+        yield from _pips(context, node, x, y + r * (0.68 if small else 0.63), r)
 
 
-def _pips(stage: Stage, node: NodeFold, x: float, y: float, r: float) -> Iterator[Shape]:
+def _pips(context: RenderContext, node: NodeFold, x: float, y: float, r: float) -> Iterator[Shape]:
     """A pip a member: filled for a vote, crossed out for a refusal, open while it is not known."""
-    theme, members = stage.theme, node.members or [node.id]
+    theme, members = context.theme, node.members or [node.id]
     colour, ground = theme.term(node.term), theme.tint(node.term, FILL)
     step = min(11.0, r * 0.32, r * 1.42 / len(members))
     size = step * 0.4
@@ -177,21 +179,21 @@ def _pips(stage: Stage, node: NodeFold, x: float, y: float, r: float) -> Iterato
         yield Circle(f"n{node.id} pip {at}", px, y, size, fill, line, 1.4, ground=ground, layer=Layer.TEXT)
 
 
-def _gone(stage: Stage, places: Ring, id: int, x: float, y: float) -> Iterator[Shape]:
-    theme, r, key = stage.theme, places.node_radius, f"n{id}"
-    ground = theme.halo if stage.view.selected == id else ""
+def _gone(context: RenderContext, places: Ring, id: int, x: float, y: float) -> Iterator[Shape]:
+    theme, r, key = context.theme, places.node_radius, f"n{id}"
+    ground = theme.halo if context.view.selected == id else ""
     yield Circle(f"{key} body", x, y, r, theme.dead_fill, theme.dead_line, 2, (2.0, 3.2), "", ground)
     small = places.small
     yield Text(f"{key} name", x, y - r * 0.19, key, theme.faint, "node small" if small else "node", "center")
-    state = stage.model.state(id)
+    state = context.model.state(id)
     words = {"unknown": "…", "down": "not up"}.get(state, STATES[state])
     yield Text(f"{key} term", x, y + r * 0.33, words, theme.muted, "label", "center", max_width=r * 1.9)
 
 
-def _timer_share(stage: Stage, node: NodeFold, paused: bool) -> float:
+def _timer_share(context: RenderContext, node: NodeFold, paused: bool) -> float:
     """What is left of the election timer, of a full circle that stands for the longest timeout seen."""
-    model = stage.model
-    if stage.here is not None or (stage.playback is not None and stage.playback.is_scenario):
+    model = context.model
+    if context.here is not None or (context.playback is not None and context.playback.is_scenario):
         # There no timer runs out by itself; a server that has just started has told no timeout yet.
         return (node.timer_duration or model.longest_timer_s) / model.longest_timer_s
     if node.timer_kind != "election" or not node.timer_duration:
@@ -204,13 +206,13 @@ def _timer_share(stage: Stage, node: NodeFold, paused: bool) -> float:
     return max(0, round(min(share, 1.0) / ARC_STEP)) * ARC_STEP
 
 
-def _caption(stage: Stage, places: Ring, id: int, text: str, x: float, y: float) -> Iterator[Shape]:
+def _caption(context: RenderContext, places: Ring, id: int, text: str, x: float, y: float) -> Iterator[Shape]:
     if not text:
         return
-    width = stage.measure(text, "label")
+    width = context.measure(text, "label")
     middle = y + places.caption_drop
     half = width / 2 + 3
-    edge = stage.width - 6
+    edge = context.width - 6
     x = max(half + 6, min(edge - half, x))
     key = f"n{id} caption"
     yield Rect(
@@ -219,22 +221,22 @@ def _caption(stage: Stage, places: Ring, id: int, text: str, x: float, y: float)
         middle - 8,
         x + half,
         middle + 8,
-        fill=stage.theme.panel,
+        fill=context.theme.panel,
         layer=Layer.CAPTION_MASKS,  # messages pass beneath
     )
-    yield Text(key, x, middle, text, stage.theme.muted, "label", "center", layer=Layer.TOP)
+    yield Text(key, x, middle, text, context.theme.muted, "label", "center", layer=Layer.TOP)
 
 
-def caption(stage: Stage, node: NodeFold, state: str) -> str:
+def caption(context: RenderContext, node: NodeFold, state: str) -> str:
     """The line under a node."""
     if state == "outside":
         return ""
     if state == "stopped":
-        return f"term {node.term} · commit {stage.commit_index(node.id):,}"
+        return f"term {node.term} · commit {context.commit_index(node.id):,}"
     if state != "running":
-        return stage.last_heard(node.id)
+        return context.last_heard(node.id)
     if node.role == "leader":
-        return f"leader · commit {stage.commit_index(node.id):,}"
+        return f"leader · commit {context.commit_index(node.id):,}"
     if node.role == "candidate":
         members = len(node.members) or 1
         return f"candidate · {len(node.votes_granted)} of {members} votes"
@@ -248,22 +250,24 @@ def caption(stage: Stage, node: NodeFold, state: str) -> str:
     return "follower"
 
 
-def _legend(stage: Stage) -> Iterator[Shape]:
-    theme, y = stage.theme, stage.height - 26
-    leader = stage.model.leader
-    term = leader.term if leader else max((node.term for node in stage.model.fold.nodes.values()), default=0)
+def _legend(context: RenderContext) -> Iterator[Shape]:
+    theme, y = context.theme, context.height - 26
+    leader = context.model.leader
+    term = (
+        leader.term if leader else max((node.term for node in context.model.fold.nodes.values()), default=0)
+    )
     colour, ink = (theme.term(term), theme.on_term(term)) if term else (theme.muted, theme.panel)
     x = 24.0
-    roomy = stage.width > 620
+    roomy = context.width > 620
     gap = 22 if roomy else 9
     for key, words, half in _LEGEND:
         if not roomy:
             words = words.removeprefix("election ")
-        if x + half + 6 + stage.measure(words, "label") > stage.width - 6:
+        if x + half + 6 + context.measure(words, "label") > context.width - 6:
             break
         yield from _sample(key, x, y, colour, ink, theme.panel, theme.timer)
         yield Text(f"legend {key} words", x + half + 6, y, words, theme.muted, "label")
-        x += half + 6 + stage.measure(words, "label") + gap + half
+        x += half + 6 + context.measure(words, "label") + gap + half
 
 
 _LEGEND = (
@@ -291,17 +295,17 @@ def _sample(
     return (Arc(name, x, y, 8, 0.62, timer, 3),)
 
 
-def _sampled(stage: Stage) -> str:
+def _sampled(context: RenderContext) -> str:
     """How true the picture is to the number of messages, to their speed, and to the moment."""
-    if stage.here is not None and stage.stands:
-        eyes = stage.view.eyes
-        count = sum(eyes in (None, each.sender) for each in stage.here.waiting)
+    if context.here is not None and context.stands:
+        eyes = context.view.eyes
+        count = sum(eyes in (None, each.sender) for each in context.here.waiting)
         return f"{count or 'no'} message{'s wait' if count != 1 else ' waits'}"
-    if not stage.offer.live:
+    if not context.offer.live:
         return ""
-    if stage.model.behind_s > BEHIND_S:
-        return f"the picture is {stage.model.behind_s:.0f} s behind"
-    if stage.glances:
+    if context.model.behind_s > BEHIND_S:
+        return f"the picture is {context.model.behind_s:.0f} s behind"
+    if context.glances:
         return "messages are not shown"
-    share = stage.model.traffic.one_in(stage.model.now)
+    share = context.model.traffic.one_in(context.model.now)
     return f"1 in {share:,} messages shown, slowed down" if share > 1 else "messages slowed down"

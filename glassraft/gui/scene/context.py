@@ -32,7 +32,7 @@ class Offer:
 
 
 @dataclass(frozen=True, slots=True)
-class Stage:
+class RenderContext:
     """One panel's size and all that it is drawn by; `moment` is a clock for what moves by itself, seconds.
 
     `model` is the moment that is shown. `playback` says which that is; without it, it is the present.

@@ -7,10 +7,10 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import Layer, Picture, Rect, Shape, Spot, Text, wrap
+from glassraft.gui.drawing.shapes import DisplayList, Layer, Rect, Shape, Spot, Text, wrap
 from glassraft.gui.narration.narrator import Sentence
 from glassraft.gui.scene import glyphs
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 
 PITCH = 32.0
 TOP = 41.0
@@ -32,41 +32,41 @@ class Told(NamedTuple):
         return PITCH + LINE * (len(self.lines) - 1)
 
 
-def picture(stage: Stage) -> Picture:
+def picture(context: RenderContext) -> DisplayList:
     """The list, the newest at the bottom; scrolled back where the view says so. A click on a sentence asks why."""
     shapes: list[Shape] = []
     spots: list[Spot] = []
-    if not stage.sentences:
+    if not context.sentences:
         words = "nothing has happened yet"
-        shapes.append(Text("story empty", 16, TOP + PITCH / 2, words, stage.theme.muted, "body"))
+        shapes.append(Text("story empty", 16, TOP + PITCH / 2, words, context.theme.muted, "body"))
     top = TOP
-    for row, told in enumerate(in_sight(stage)):
-        shapes += _sentence(stage, f"story {row}", top + PITCH / 2, told)
+    for row, told in enumerate(in_sight(context)):
+        shapes += _sentence(context, f"story {row}", top + PITCH / 2, told)
         if told.sentence.ask is not None:
-            box = Box(8, top + 1, stage.width - 8, top + told.height - 1)
+            box = Box(8, top + 1, context.width - 8, top + told.height - 1)
             spots.append(Spot(("said", told.sentence.serial), box))
         top += told.height
-    return Picture(tuple(shapes), tuple(spots))
+    return DisplayList(tuple(shapes), tuple(spots))
 
 
-def in_sight(stage: Stage) -> list[Told]:
+def in_sight(context: RenderContext) -> list[Told]:
     """As many sentences as there is room for, the last of them as far back as the view says."""
-    sentences = stage.sentences
-    end = len(sentences) - min(stage.view.story_back, most_back(stage))
-    return _that_fit(stage, (sentences[at] for at in range(end - 1, -1, -1)))[::-1]
+    sentences = context.sentences
+    end = len(sentences) - min(context.view.story_back, most_back(context))
+    return _that_fit(context, (sentences[at] for at in range(end - 1, -1, -1)))[::-1]
 
 
-def most_back(stage: Stage) -> int:
+def most_back(context: RenderContext) -> int:
     """How far the list can be scrolled back: until the first sentence is in sight."""
-    return len(stage.sentences) - len(_that_fit(stage, iter(stage.sentences)))
+    return len(context.sentences) - len(_that_fit(context, iter(context.sentences)))
 
 
-def _that_fit(stage: Stage, sentences: Iterator[Sentence]) -> list[Told]:
+def _that_fit(context: RenderContext, sentences: Iterator[Sentence]) -> list[Told]:
     """As many of them, one after the other, as there is room for; and one in any case, as much of it as fits."""
     found: list[Told] = []
-    room = stage.height - TOP - 2
+    room = context.height - TOP - 2
     for sentence in sentences:
-        told = _told(stage, sentence)
+        told = _told(context, sentence)
         if told.height > room and found:
             break
         fits = max(1, 1 + int((room - PITCH) / LINE))
@@ -77,30 +77,32 @@ def _that_fit(stage: Stage, sentences: Iterator[Sentence]) -> list[Told]:
     return found
 
 
-def _told(stage: Stage, sentence: Sentence) -> Told:
+def _told(context: RenderContext, sentence: Sentence) -> Told:
     """A remark is nobody's, and begins where else a node's name stands."""
-    left = 15 + max(56.0, stage.measure(stage.clock(sentence.ts), "mono") + 10)
+    left = 15 + max(56.0, context.measure(context.clock(sentence.ts), "mono") + 10)
     left += 41 if sentence.node else 0
     font = "strong" if sentence.broken or not sentence.node else "body"
-    return Told(sentence, font, left, wrap(sentence.text, font, _room(stage, sentence, left), stage.measure))
+    return Told(
+        sentence, font, left, wrap(sentence.text, font, _room(context, sentence, left), context.measure)
+    )
 
 
-def _room(stage: Stage, sentence: Sentence, left: float) -> float:
-    section = stage.measure(sentence.section, "mono") + 12 if sentence.section else 0
-    return stage.width - 17 - section - left
+def _room(context: RenderContext, sentence: Sentence, left: float) -> float:
+    section = context.measure(sentence.section, "mono") + 12 if sentence.section else 0
+    return context.width - 17 - section - left
 
 
-def _sentence(stage: Stage, key: str, y: float, told: Told) -> Iterator[Shape]:
-    sentence, theme = told.sentence, stage.theme
-    if stage.view.over == ("said", sentence.serial):
-        box = 8, y - PITCH / 2 + 1, stage.width - 8, y - PITCH / 2 + told.height - 1
+def _sentence(context: RenderContext, key: str, y: float, told: Told) -> Iterator[Shape]:
+    sentence, theme = told.sentence, context.theme
+    if context.view.over == ("said", sentence.serial):
+        box = 8, y - PITCH / 2 + 1, context.width - 8, y - PITCH / 2 + told.height - 1
         yield Rect(f"{key} over", *box, fill=theme.halo, radius=4, layer=Layer.MASKS)
-    yield Text(f"{key} time", 15, y, stage.clock(sentence.ts), theme.muted, "mono")
+    yield Text(f"{key} time", 15, y, context.clock(sentence.ts), theme.muted, "mono")
     if sentence.node:
         yield from glyphs.chip(key, told.left - 41, y, sentence.node, sentence.term, theme)
-    colour, room = theme.alarm if sentence.broken else theme.ink, _room(stage, sentence, told.left)
+    colour, room = theme.alarm if sentence.broken else theme.ink, _room(context, sentence, told.left)
     for at, line in enumerate(told.lines):
         name = f"{key} text {at}" if at else f"{key} text"
         yield Text(name, told.left, y + at * LINE, line, colour, told.font, max_width=room)
     if sentence.section:
-        yield Text(f"{key} section", stage.width - 17, y, sentence.section, theme.muted, "mono", "e")
+        yield Text(f"{key} section", context.width - 17, y, sentence.section, theme.muted, "mono", "e")

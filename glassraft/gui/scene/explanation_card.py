@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import (
     Circle,
+    DisplayList,
     Layer,
     Line,
     Measure,
-    Picture,
     Polygon,
     Shape,
     Spot,
@@ -18,7 +18,7 @@ from glassraft.gui.drawing.shapes import (
 )
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.buttons import button
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 
 if TYPE_CHECKING:
     from glassraft.explain import Answer, Condition
@@ -43,33 +43,35 @@ def size(answer: "Answer", also: str, buttons: Sequence[str], measure: Measure) 
     ) + 10
 
 
-def picture(stage: Stage, answer: "Answer", also: str = "", buttons: Sequence[str] = ()) -> Picture:
+def picture(
+    context: RenderContext, answer: "Answer", also: str = "", buttons: Sequence[str] = ()
+) -> DisplayList:
     """The card; `also` is said below the answer, and each button is a spot with its place in the row."""
-    theme, width = stage.theme, _width(answer, stage.measure)
+    theme, width = context.theme, _width(answer, context.measure)
     shapes: list[Shape] = [
         Text("question", EDGE, 22, answer.question, theme.ink, "panel", max_width=width - 110),
         Text("section", width - EDGE, 22, answer.section, theme.muted, "mono", "e"),
     ]
     y = 48.0
     for at, condition in enumerate(answer.conditions):
-        shapes += _condition(stage, at, condition, y, width)
+        shapes += _condition(context, at, condition, y, width)
         y += ROW
     shapes.append(Line("rule", ((EDGE, y - 6), (width - EDGE, y - 6)), theme.border))
     y += 12
-    for at, words in enumerate(_said(answer, also, stage.measure)):
+    for at, words in enumerate(_said(answer, also, context.measure)):
         shapes.append(Text(f"said {at}", EDGE, y, words, theme.ink, "strong"))
         y += LINE
     spots: list[Spot] = []
     x = EDGE
     for at, words in enumerate(buttons):
-        box = Box(x, y, x + stage.measure(words, "strong") + 24, y + BUTTON)
-        is_over = stage.view.over == ("answer", at)
+        box = Box(x, y, x + context.measure(words, "strong") + 24, y + BUTTON)
+        is_over = context.view.over == ("answer", at)
         shapes += button(
             theme, f"button {at}", words, box, ground=theme.panel, is_over=is_over, is_dark=not at
         )
         spots.append(Spot(("answer", at), box))
         x = box.x1 + 8
-    return Picture(tuple(shapes), tuple(spots))
+    return DisplayList(tuple(shapes), tuple(spots))
 
 
 def _width(answer: "Answer", measure: Measure) -> float:
@@ -85,9 +87,11 @@ def _said(answer: "Answer", also: str, measure: Measure) -> list[str]:
     ]
 
 
-def _condition(stage: Stage, at: int, condition: "Condition", y: float, width: float) -> Iterator[Shape]:
+def _condition(
+    context: RenderContext, at: int, condition: "Condition", y: float, width: float
+) -> Iterator[Shape]:
     """A tick where it holds, a cross where it does not; a dot where nobody knows, or it was not reached."""
-    theme, key = stage.theme, f"condition {at}"
+    theme, key = context.theme, f"condition {at}"
     match condition.holds:
         case True:
             yield Polygon(key, EDGE + 5, y, glyphs.scaled(glyphs.TICK, 5.5), theme.live, layer=Layer.NODES)
@@ -96,6 +100,6 @@ def _condition(stage: Stage, at: int, condition: "Condition", y: float, width: f
         case None:
             yield Circle(key, EDGE + 5, y, 1.6, theme.faint)
     ink = theme.faint if condition.holds is None else theme.ink
-    room = width - MARK - 2 * EDGE - stage.measure(condition.words, "body")
+    room = width - MARK - 2 * EDGE - context.measure(condition.words, "body")
     yield Text(f"{key} words", MARK, y, condition.words, ink, "body")
     yield Text(f"{key} values", width - EDGE, y, condition.values, theme.muted, "mono", "e", max_width=room)

@@ -4,11 +4,11 @@ from collections.abc import Iterator, Sequence
 
 from glassraft.events import INVARIANTS
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import Layer, Picture, Polygon, Rect, Shape, Spot, Text
+from glassraft.gui.drawing.shapes import DisplayList, Layer, Polygon, Rect, Shape, Spot, Text
 from glassraft.gui.drawing.theme import mix
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.buttons import button
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 from glassraft.gui.scene.jobs import rate
 from glassraft.gui.state.quorum import quorum, reason
 from glassraft.gui.state.view_state import What
@@ -26,76 +26,78 @@ WIDEST = {"leader": "none", "commit": "100,000", "jobs": "1,000/s", COMMIT_TIME:
 """While a cluster runs each number has the room for this: what stands behind it stays where it is clicked."""
 
 
-def picture(stage: Stage) -> Picture:
+def picture(context: RenderContext) -> DisplayList:
     """The header."""
-    stage.view.commits = {id: node.commit_index for id, node in stage.model.fold.nodes.items()}
-    theme, right = stage.theme, stage.width - 25
+    context.view.commits = {id: node.commit_index for id, node in context.model.fold.nodes.items()}
+    theme, right = context.theme, context.width - 25
     shapes: list[Shape] = [Text("brand", 20, MIDDLE - 1, "Glassraft", theme.ink, "brand")]
-    x = 20 + stage.measure("Glassraft", "brand") + 27
-    buttons, sign = _buttons(stage), _room_for_invariants(stage)
-    for name, value in facts(stage):
-        widest = WIDEST.get(name, "00") if stage.offer.live else "00"
-        label = stage.measure(name, "label") + 7
-        width = label + max(stage.measure(each, "value") for each in (value, widest)) + 20
-        if name == COMMIT_TIME and x + width > right - _least(stage, buttons, sign):
+    x = 20 + context.measure("Glassraft", "brand") + 27
+    buttons, sign = _buttons(context), _room_for_invariants(context)
+    for name, value in facts(context):
+        widest = WIDEST.get(name, "00") if context.offer.live else "00"
+        label = context.measure(name, "label") + 7
+        width = label + max(context.measure(each, "value") for each in (value, widest)) + 20
+        if name == COMMIT_TIME and x + width > right - _least(context, buttons, sign):
             break
         colour = theme.ink if name == LOST else theme.muted
         shapes.append(Text(f"{name} label", x, MIDDLE, name, colour, "label"))
         shapes.append(Text(f"{name} value", x + label, MIDDLE, value, theme.ink, "value"))
         x += width
-    lost = quorum(stage.model)
+    lost = quorum(context.model)
     if lost.is_lost:
-        why, room = reason(stage.model, lost), right - x - sign - _width(stage, MORE) - 16
+        why, room = reason(context.model, lost), right - x - sign - _width(context, MORE) - 16
         shapes.append(Text("why", x, MIDDLE, why, theme.ink, "label", max_width=room))
-        x += min(room, stage.measure(why, "label")) + 20
+        x += min(room, context.measure(why, "label")) + 20
     spots: list[Spot] = []
     if sign:
-        invariants = _invariants(stage, Box(x, MIDDLE - 13, x + sign - SIGN_GAP, MIDDLE + 13))
+        invariants = _invariants(context, Box(x, MIDDLE - 13, x + sign - SIGN_GAP, MIDDLE + 13))
         shapes += invariants.shapes
         spots += invariants.spots
         x += sign
-    for what, words in _that_fit(stage, buttons, right - x):
-        left = right - _width(stage, words)
+    for what, words in _that_fit(context, buttons, right - x):
+        left = right - _width(context, words)
         key, box = str(what[-1] if what[0] == "key" else what[0]), Box(left, MIDDLE - 15, right, MIDDLE + 15)
-        is_over, begins = stage.view.over == what, key == "s"
+        is_over, begins = context.view.over == what, key == "s"
         shapes += button(theme, key, words, box, ground=theme.window, is_over=is_over, is_dark=begins)
         spots.append(Spot(what, box))
         right = left - 8
     room = right - 8 - x
-    if stage.offer.label and room > 60:
-        words = stage.offer.label
+    if context.offer.label and room > 60:
+        words = context.offer.label
         shapes.append(Text("label", right - 8, MIDDLE, words, theme.muted, "label", "e", max_width=room))
-    return Picture(tuple(shapes), tuple(spots))
+    return DisplayList(tuple(shapes), tuple(spots))
 
 
-def _buttons(stage: Stage) -> Sequence[tuple[str, str]]:
+def _buttons(context: RenderContext) -> Sequence[tuple[str, str]]:
     """What is offered, the most used first, by its key."""
-    offer = stage.offer
+    offer = context.offer
     offered = (
         ("s", "Submit jobs", offer.submit),
         ("a", "Add node", offer.add),
-        ("t", "Try from here", offer.tries and stage.here is None),
-        ("w", "Save as script", stage.here is not None),
+        ("t", "Try from here", offer.tries and context.here is None),
+        ("w", "Save as script", context.here is not None),
         ("m", "Lessons", offer.lessons),
     )
     return [(key, words) for key, words, is_there in offered if is_there]
 
 
-def _width(stage: Stage, words: str) -> float:
-    return stage.measure(words, "strong") + 2 * PADDING
+def _width(context: RenderContext, words: str) -> float:
+    return context.measure(words, "strong") + 2 * PADDING
 
 
-def _least(stage: Stage, buttons: Sequence[tuple[str, str]], sign: float) -> float:
+def _least(context: RenderContext, buttons: Sequence[tuple[str, str]], sign: float) -> float:
     """What the sign of the invariants and the first button need, and the one that has the others."""
     words = [words for _, words in buttons[:1]] + [MORE] * (len(buttons) > 1)
-    return sign + sum(_width(stage, each) + 8 for each in words)
+    return sign + sum(_width(context, each) + 8 for each in words)
 
 
-def _that_fit(stage: Stage, buttons: Sequence[tuple[str, str]], room: float) -> Sequence[tuple[What, str]]:
+def _that_fit(
+    context: RenderContext, buttons: Sequence[tuple[str, str]], room: float
+) -> Sequence[tuple[What, str]]:
     """The buttons from the right; those that have no room stand in the menu of one more."""
-    widths = [_width(stage, words) + 8 for _, words in buttons]
+    widths = [_width(context, words) + 8 for _, words in buttons]
     fits = len(buttons)
-    while fits and sum(widths[:fits]) + (_width(stage, MORE) + 8 if fits < len(buttons) else 0) > room:
+    while fits and sum(widths[:fits]) + (_width(context, MORE) + 8 if fits < len(buttons) else 0) > room:
         fits -= 1
     shown: list[tuple[What, str]] = [(("key", key), words) for key, words in buttons[:fits]]
     if fits < len(buttons):
@@ -103,9 +105,9 @@ def _that_fit(stage: Stage, buttons: Sequence[tuple[str, str]], room: float) -> 
     return shown[::-1]
 
 
-def facts(stage: Stage) -> Iterator[tuple[str, str]]:
+def facts(context: RenderContext) -> Iterator[tuple[str, str]]:
     """What the header tells, as (name, value)."""
-    model = stage.model
+    model = context.model
     leader, lost = model.leader, quorum(model)
     if lost.is_lost:
         yield LOST, f"{len(lost.together)} of {len(lost.voters)}"
@@ -116,37 +118,37 @@ def facts(stage: Stage) -> Iterator[tuple[str, str]]:
     yield "commit", f"{model.commit_index:,}"
     if lost.is_lost:
         return  # nothing is committed, so nothing has a speed
-    if stage.offer.live:
+    if context.offer.live:
         yield "jobs", f"{rate(max(model.measures.rates(model.now)))}/s"
     p50 = model.measures.commit_p50_ms()
     if p50 is not None and p50 >= 0.05:  # no disk is as quick as that: there time stood still
         yield COMMIT_TIME, f"{p50:.1f} ms"
-    elif stage.offer.live:
+    elif context.offer.live:
         yield COMMIT_TIME, "-"
 
 
-def _words_of_invariants(stage: Stage) -> str:
+def _words_of_invariants(context: RenderContext) -> str:
     """Whether Raft's invariants held so far, or the first that did not."""
-    broken = stage.broken
+    broken = context.broken
     return f"{broken[0]} is broken" if broken else f"{len(INVARIANTS)} invariants hold"
 
 
-def _room_for_invariants(stage: Stage) -> float:
+def _room_for_invariants(context: RenderContext) -> float:
     """What their sign takes, with the gap behind it; 0 where nothing is known yet."""
     return (
-        stage.measure(_words_of_invariants(stage), "strong") + 44 + SIGN_GAP
-        if stage.model.fold.nodes
+        context.measure(_words_of_invariants(context), "strong") + 44 + SIGN_GAP
+        if context.model.fold.nodes
         else 0.0
     )
 
 
-def _invariants(stage: Stage, box: Box) -> Picture:
+def _invariants(context: RenderContext, box: Box) -> DisplayList:
     """Green while all hold; the first that does not, in the colour that is for this alone."""
-    theme, words = stage.theme, _words_of_invariants(stage)
-    colour = theme.alarm if stage.broken else theme.live
-    ground = mix(colour, theme.window, 0.22 if stage.view.over == ("invariants",) else 0.13)
-    mark = glyphs.scaled(glyphs.CROSS if stage.broken else glyphs.TICK, 5.5)
-    return Picture(
+    theme, words = context.theme, _words_of_invariants(context)
+    colour = theme.alarm if context.broken else theme.live
+    ground = mix(colour, theme.window, 0.22 if context.view.over == ("invariants",) else 0.13)
+    mark = glyphs.scaled(glyphs.CROSS if context.broken else glyphs.TICK, 5.5)
+    return DisplayList(
         (
             Rect("invariants", *box, fill=ground, radius=5, ground=theme.window),
             Polygon("invariants mark", box.x0 + 17, MIDDLE, mark, colour, ground=ground, layer=Layer.TOP),

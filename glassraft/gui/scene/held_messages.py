@@ -7,10 +7,10 @@ from itertools import count
 from typing import TYPE_CHECKING
 
 from glassraft.gui.drawing.layout import Box, Ring
-from glassraft.gui.drawing.shapes import Circle, Layer, Picture, Shape, Spot
+from glassraft.gui.drawing.shapes import Circle, DisplayList, Layer, Shape, Spot
 from glassraft.gui.narration.phrases import entries
 from glassraft.gui.scene import messages
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 from glassraft.gui.state.model import Model
 from glassraft.gui.state.traffic import Glide
 
@@ -24,19 +24,19 @@ APART = 27.0
 REACH = 13.0
 
 
-def places(stage: Stage, ring: Ring) -> "Iterator[tuple[int, Waiting, float, float]]":
+def places(context: RenderContext, ring: Ring) -> "Iterator[tuple[int, Waiting, float, float]]":
     """Each with its place in the row of all, and where it is drawn; it stays there as long as it waits."""
-    waiting = stage.here.waiting if stage.here else ()
+    waiting = context.here.waiting if context.here else ()
     copies: Counter[str] = Counter()
     keys = []
     for each in waiting:
         copies[each.id] += 1
         keys.append((each.id, copies[each.id]))
-    kept = stage.view.waits_at
+    kept = context.view.waits_at
     for key in kept.keys() - set(keys):
         del kept[key]
     taken: list[tuple[float, float]] = []
-    hiding = messages.what_hides(stage, ring)
+    hiding = messages.what_hides(context, ring)
     for key, at, each in sorted(
         zip(keys, count(), waiting, strict=False), key=lambda row: row[0] not in kept
     ):
@@ -62,31 +62,31 @@ def _room(place: tuple[float, float], taken: list[tuple[float, float]]) -> float
     return min((math.dist(place, other) for other in taken), default=math.inf)
 
 
-def picture(stage: Stage, ring: Ring) -> Picture:
+def picture(context: RenderContext, ring: Ring) -> DisplayList:
     """The messages, each of which can be clicked; one that was put aside is in a ring."""
     shapes: list[Shape] = []
     spots: list[Spot] = []
-    for at, each, x, y in places(stage, ring):
-        if stage.view.eyes not in (None, each.sender):
+    for at, each, x, y in places(context, ring):
+        if context.view.eyes not in (None, each.sender):
             continue  # a node knows only of what it sent itself
         spots.append(Spot(("message", at), Box(x - REACH, y - REACH, x + REACH, y + REACH)))
-        flight = stage.model.fold.messages.get(each.id)
+        flight = context.model.fold.messages.get(each.id)
         if flight is None:
             continue
         glide = Glide(flight, 0.0, flight.fields.get("count", 0))
-        shapes += messages.glyph(stage.theme, glide, x, y, f"w {at}")
-        if each.is_aside or stage.view.over == ("message", at):
-            colour = stage.theme.muted if each.is_aside else stage.theme.ink
+        shapes += messages.glyph(context.theme, glide, x, y, f"w {at}")
+        if each.is_aside or context.view.over == ("message", at):
+            colour = context.theme.muted if each.is_aside else context.theme.ink
             shapes.append(Circle(f"w {at} ring", x, y, 17, "", colour, 1.5, (4.0, 3.0), layer=Layer.MESSAGES))
-    return Picture(tuple(shapes), tuple(spots))
+    return DisplayList(tuple(shapes), tuple(spots))
 
 
-def hint(stage: Stage, what: str, at: int) -> str:
+def hint(context: RenderContext, what: str, at: int) -> str:
     """What a click does there."""
     if what == "timer":
-        return f"click: {timer(stage.model, at)}"
-    assert stage.here is not None
-    return words(stage.model, stage.here.waiting[at])
+        return f"click: {timer(context.model, at)}"
+    assert context.here is not None
+    return words(context.model, context.here.waiting[at])
 
 
 def timer(model: Model, id: int) -> str:

@@ -4,8 +4,8 @@ import math
 from collections.abc import Collection, Sequence
 from typing import Final
 
-from glassraft.gui.drawing.shapes import Measure, Picture, Rect, Shape, Text
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.drawing.shapes import DisplayList, Measure, Rect, Shape, Text
+from glassraft.gui.scene.context import RenderContext
 
 ROW = 22.0
 WIDTH = 400.0
@@ -25,13 +25,13 @@ def source_size(title: str, lines: Sequence[str], measure: Measure) -> tuple[flo
     return max(measure(title, "panel"), widest) + 44, 52 + len(lines) * LINE
 
 
-def source(stage: Stage, title: str, lines: Sequence[str]) -> Picture:
+def source(context: RenderContext, title: str, lines: Sequence[str]) -> DisplayList:
     """Lines of source, under where they stand."""
-    shapes: list[Shape] = [Text("title", 22, 24, title, stage.theme.ink, "panel")]
+    shapes: list[Shape] = [Text("title", 22, 24, title, context.theme.ink, "panel")]
     for row, line in enumerate(lines):
-        ink = stage.theme.muted if line.lstrip().startswith(('"""', "#")) else stage.theme.ink
+        ink = context.theme.muted if line.lstrip().startswith(('"""', "#")) else context.theme.ink
         shapes.append(Text(f"line {row}", 22, 52 + row * LINE, line, ink, "mono"))
-    return Picture(tuple(shapes))
+    return DisplayList(tuple(shapes))
 
 
 def size(rows: Sequence[tuple[str, str]], measure: Measure) -> tuple[float, float]:
@@ -46,19 +46,19 @@ def _column(rows: Sequence[tuple[str, str]], measure: Measure) -> float:
 
 
 def picture(
-    stage: Stage, title: str, keys: Sequence[tuple[str, str]], alarms: Collection[str] = ()
-) -> Picture:
+    context: RenderContext, title: str, keys: Sequence[tuple[str, str]], alarms: Collection[str] = ()
+) -> DisplayList:
     """Every key with what it does, or whatever else comes in such pairs; `alarms` are words that must be seen."""
-    shapes: list[Shape] = [Text("title", 22, 26, title, stage.theme.ink, "panel")]
+    shapes: list[Shape] = [Text("title", 22, 26, title, context.theme.ink, "panel")]
     column = math.ceil(len(keys) / math.ceil(len(keys) / MOST_ROWS))
     for row, (key, words) in enumerate(keys):
-        x = row // column * _column(keys, stage.measure)
+        x = row // column * _column(keys, context.measure)
         y = 60 + row % column * ROW
-        width = max(26.0, stage.measure(key, "mono") + 14)
+        width = max(26.0, context.measure(key, "mono") + 14)
         shapes.append(
-            Rect(f"key {row} cap", x + 22, y - 9, x + 22 + width, y + 9, stage.theme.halo, radius=4)
+            Rect(f"key {row} cap", x + 22, y - 9, x + 22 + width, y + 9, context.theme.halo, radius=4)
         )
-        shapes.append(Text(f"key {row}", x + 22 + width / 2, y, key, stage.theme.ink, "mono", "center"))
-        colour = stage.theme.alarm if words in alarms else stage.theme.ink
+        shapes.append(Text(f"key {row}", x + 22 + width / 2, y, key, context.theme.ink, "mono", "center"))
+        colour = context.theme.alarm if words in alarms else context.theme.ink
         shapes.append(Text(f"key {row} words", x + WORDS, y, words, colour, "body"))
-    return Picture(tuple(shapes))
+    return DisplayList(tuple(shapes))

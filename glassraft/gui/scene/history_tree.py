@@ -9,9 +9,9 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import Circle, Layer, Line, Picture, Polygon, Rect, Shape, Spot, Text
+from glassraft.gui.drawing.shapes import Circle, DisplayList, Layer, Line, Polygon, Rect, Shape, Spot, Text
 from glassraft.gui.scene import glyphs
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 from glassraft.playground.goal import progress
 from glassraft.playground.history_tree import runs
 
@@ -44,46 +44,46 @@ class Mark(NamedTuple):
     term: int = 0
 
 
-def picture(stage: Stage, here: "Step") -> Picture:
+def picture(context: RenderContext, here: "Step") -> DisplayList:
     """The panel of runs."""
     rows = runs(here.path[0])
     on_path = {step.serial for step in here.path}
     current = next(at for at, row in enumerate(rows) if here in row.steps)
-    fits = max(1, int((stage.height - TOP - 14) / TIGHT))
-    first = max(0, min(current - fits // 2 + stage.view.runs_down, len(rows) - fits))
+    fits = max(1, int((context.height - TOP - 14) / TIGHT))
+    first = max(0, min(current - fits // 2 + context.view.runs_down, len(rows) - fits))
     shown = range(first, min(len(rows), first + fits))
-    pitch = min(PITCH, (stage.height - TOP - 14) / len(shown))
+    pitch = min(PITCH, (context.height - TOP - 14) / len(shown))
     deepest = max(len(row.steps[-1].path) for row in rows) - 1
-    names = max(stage.measure(row.steps[0].name, "label") for row in rows) + 18
-    room = stage.width - LEFT - RIGHT - min(MOST_NAMES, max(LEAST_NAMES, names))
+    names = max(context.measure(row.steps[0].name, "label") for row in rows) + 18
+    room = context.width - LEFT - RIGHT - min(MOST_NAMES, max(LEAST_NAMES, names))
     step_px = min(WIDEST_STEP, room / max(1, deepest))
     count = f"{len(rows)} runs" if len(rows) > 1 else ""
     if fits < len(rows):
         count = f"runs {first + 1} to {first + fits} of {len(rows)}: the wheel shows more"
-    title = _title(stage, here, count)
+    title = _title(context, here, count)
     shapes, spots = list(title.shapes), list(title.spots)
     for at in shown:
         y = TOP + (at - first + 0.62) * pitch
         parent = TOP + (rows[at].parent - first + 0.62) * pitch
-        run = _Run(stage, rows[at].steps, y, step_px, on_path)
+        run = _Run(context, rows[at].steps, y, step_px, on_path)
         shapes += run.line(parent if rows[at].parent >= first else None)
         shapes += run.steps_and_words(here)
         spots += run.spots()
-    return Picture(tuple(shapes), tuple(spots))
+    return DisplayList(tuple(shapes), tuple(spots))
 
 
 CONTROLS: Final = ((",", "◀"), (".", "▶"), (" ", "Next message"), ("f", "All messages"), ("g", "Lose them"))
 """What can be clicked above the runs, by its key."""
 
 
-def _title(stage: Stage, here: "Step", count: str) -> Picture:
+def _title(context: RenderContext, here: "Step", count: str) -> DisplayList:
     """What can be done, and how far one is from what a lesson asks for."""
-    theme = stage.theme
+    theme = context.theme
     shapes: list[Shape] = [Text("title", 20, 22, "Runs", theme.ink, "panel")]
     spots, x = [], 70.0
     for key, words in CONTROLS:
-        box = Box(x, 9, x + stage.measure(words, "strong") + 18, 35)
-        fill = theme.halo if stage.view.over == ("key", key) else theme.panel
+        box = Box(x, 9, x + context.measure(words, "strong") + 18, 35)
+        fill = theme.halo if context.view.over == ("key", key) else theme.panel
         shapes.append(Rect(f"control {key}", *box, fill=fill, outline=theme.border, width=1, radius=5))
         middle = (box.x0 + box.x1) / 2
         shapes.append(
@@ -91,15 +91,15 @@ def _title(stage: Stage, here: "Step", count: str) -> Picture:
         )
         spots.append(Spot(("key", key), box))
         x = box.x1 + 6
-    room = stage.width - x - stage.measure(count, "label") - 50
+    room = context.width - x - context.measure(count, "label") - 50
     asked = progress(here)
     if asked is None:
         hint, colour, font = "what you do in the past begins a branch; none is lost", theme.muted, "label"
     else:
         hint, colour, font = asked.words, theme.live if asked.is_over else theme.ink, "strong"
     shapes.append(Text("runs hint", x + 10, 22, hint, colour, font, max_width=room))
-    shapes.append(Text("runs count", stage.width - 24, 22, count, theme.muted, "label", "e"))
-    return Picture(tuple(shapes), tuple(spots))
+    shapes.append(Text("runs count", context.width - 24, 22, count, theme.muted, "label", "e"))
+    return DisplayList(tuple(shapes), tuple(spots))
 
 
 SAID: Final = {
@@ -139,9 +139,9 @@ class _Run:
     """One row."""
 
     def __init__(
-        self, stage: Stage, steps: "Sequence[Step]", y: float, step_px: float, on_path: set[int]
+        self, context: RenderContext, steps: "Sequence[Step]", y: float, step_px: float, on_path: set[int]
     ) -> None:
-        self._stage, self._steps, self._y, self._px = stage, steps, round(y), step_px
+        self._context, self._steps, self._y, self._px = context, steps, round(y), step_px
         self._first = len(steps[0].path) - 1
         self._done = sum(step.serial in on_path for step in steps)
         """How many of them lead to what is shown."""
@@ -151,7 +151,7 @@ class _Run:
 
     def line(self, parent_y: float | None) -> Iterator[Shape]:
         """From where it left the other run; dark as far as one has come."""
-        theme, y, key = self._stage.theme, self._y, f"run {self._steps[0].serial}"
+        theme, y, key = self._context.theme, self._y, f"run {self._steps[0].serial}"
         last = len(self._steps) - 1
         if self._first:
             x0, colour = self._x(-1), theme.ink if self._done else theme.timer
@@ -171,12 +171,12 @@ class _Run:
 
     def steps_and_words(self, here: "Step") -> Iterator[Shape]:
         """A dot a step, larger where something took a turn; the words where they have room."""
-        stage, theme, y = self._stage, self._stage.theme, self._y
+        context, theme, y = self._context, self._context.theme, self._y
         free = 6.0
         stands = next((at for at, step in enumerate(self._steps) if step is here), None)
         for at, step in enumerate(self._steps):
             x, key, told = self._x(at), f"step {step.serial}", mark(step)
-            is_over = stage.view.over == ("step", step.serial)
+            is_over = context.view.over == ("step", step.serial)
             colour = theme.ink if at < self._done or is_over else theme.timer
             if told and told.term:
                 yield Circle(key, x, y, 6, theme.term(told.term), theme.panel, 1.5, layer=Layer.NODES)
@@ -188,7 +188,7 @@ class _Run:
                 yield Polygon("here", x, y - 12, ((-6, -5), (6, -5), (0, 4)), fill=theme.ink, layer=Layer.TOP)
             if told is None:
                 continue
-            width = stage.measure(told.words, "label")
+            width = context.measure(told.words, "label")
             left = max(6.0, x - width / 2)
             if stands is not None:  # beside the mark of where one stands
                 middle = self._x(stands)
@@ -206,7 +206,7 @@ class _Run:
                 name,
                 theme.ink,
                 "label",
-                max_width=stage.width - x - 12,
+                max_width=context.width - x - 12,
             )
 
     def spots(self) -> Iterator[Spot]:

@@ -3,9 +3,9 @@
 from collections.abc import Iterator, Sequence
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import Line, Picture, Shape, Spot, Text
+from glassraft.gui.drawing.shapes import DisplayList, Line, Shape, Spot, Text
 from glassraft.gui.scene import playground_jobs
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 from glassraft.gui.state.metrics import FINISHED, RecentJob, duration
 
 SHOWN = ("ready", "running", "scheduled", "succeeded", "dead")
@@ -17,27 +17,27 @@ ROW = 22.0
 TOP = 41.0
 
 
-def picture(stage: Stage) -> Picture:
+def picture(context: RenderContext) -> DisplayList:
     """The counts above, the newest jobs below. Each can be clicked, to ask why it waits."""
-    if stage.here is not None:
-        return Picture((*_counts(stage), *playground_jobs.shapes(stage, TOP + 64)))
-    shown = _shown(stage)
+    if context.here is not None:
+        return DisplayList((*_counts(context), *playground_jobs.shapes(context, TOP + 64)))
+    shown = _shown(context)
     tops = [TOP + 64 + row * ROW for row in range(len(shown))]
     spots = [
-        Spot(("job", job.id), Box(8, top, stage.width - 8, top + ROW))
+        Spot(("job", job.id), Box(8, top, context.width - 8, top + ROW))
         for job, top in zip(shown, tops, strict=True)
     ]
-    return Picture((*_counts(stage), *_newest(stage, shown)), tuple(spots))
+    return DisplayList((*_counts(context), *_newest(context, shown)), tuple(spots))
 
 
-def _counts(stage: Stage) -> Iterator[Shape]:
-    counts, theme = stage.model.measures.by_state(), stage.theme
+def _counts(context: RenderContext) -> Iterator[Shape]:
+    counts, theme = context.model.measures.by_state(), context.theme
     states = SHOWN + tuple(state for state in RARE if counts.get(state))
-    submitted, finished = stage.model.measures.rates(stage.model.now)
+    submitted, finished = context.model.measures.rates(context.model.now)
     columns = [(state, f"{counts.get(state, 0):,}") for state in states]
-    if stage.width / (len(columns) + 2) > ROOMY:
+    if context.width / (len(columns) + 2) > ROOMY:
         columns += [("submitted/s", rate(submitted)), ("finished/s", rate(finished))]
-    step = (stage.width - 32) / len(columns)
+    step = (context.width - 32) / len(columns)
     for at, (label, number) in enumerate(columns):
         x = 16 + at * step
         colour = theme.ink if number not in ("0", "0.0") else theme.faint
@@ -45,16 +45,16 @@ def _counts(stage: Stage) -> Iterator[Shape]:
         yield Text(f"count {at}", x, TOP + 21, number, colour, font, max_width=step - 6)
         yield Text(f"count {at} label", x, TOP + 42, label, theme.muted, "label", max_width=step - 4)
     y = TOP + 60
-    yield Line("jobs rule", ((16, y), (stage.width - 16, y)), theme.border)
+    yield Line("jobs rule", ((16, y), (context.width - 16, y)), theme.border)
 
 
-def _newest(stage: Stage, shown: Sequence[RecentJob]) -> Iterator[Shape]:
-    theme, top = stage.theme, TOP + 64
+def _newest(context: RenderContext, shown: Sequence[RecentJob]) -> Iterator[Shape]:
+    theme, top = context.theme, TOP + 64
     if not shown:
         words = "no jobs yet: submit some with the button above, or with python jobs.py submit"
-        yield Text("jobs empty", 16, top + 18, words, theme.muted, "body", max_width=stage.width - 32)
-    task_at = 30 + max((stage.measure(job.id, "mono") for job in shown), default=0.0)
-    state_at = min(task_at + 184, stage.width - 190)
+        yield Text("jobs empty", 16, top + 18, words, theme.muted, "body", max_width=context.width - 32)
+    task_at = 30 + max((context.measure(job.id, "mono") for job in shown), default=0.0)
+    state_at = min(task_at + 184, context.width - 190)
     for row, job in enumerate(shown):
         y, key = top + ROW / 2 + row * ROW, f"job {row}"
         yield Text(f"{key} id", 16, y, job.id, theme.ink, "mono")
@@ -69,28 +69,28 @@ def _newest(stage: Stage, shown: Sequence[RecentJob]) -> Iterator[Shape]:
             theme.ink if strong else theme.muted,
             "strong" if strong else "body",
         )
-        yield Text(f"{key} time", stage.width - 17, y, _when(stage, job), theme.muted, "label", "e")
+        yield Text(f"{key} time", context.width - 17, y, _when(context, job), theme.muted, "label", "e")
 
 
-def _shown(stage: Stage) -> Sequence[RecentJob]:
+def _shown(context: RenderContext) -> Sequence[RecentJob]:
     """Those in sight."""
-    first = min(stage.view.jobs_down, most_down(stage))
-    return stage.model.measures.newest()[first : first + _fits(stage)]
+    first = min(context.view.jobs_down, most_down(context))
+    return context.model.measures.newest()[first : first + _fits(context)]
 
 
-def _fits(stage: Stage) -> int:
-    return max(1, int((stage.height - TOP - 68) / ROW))
+def _fits(context: RenderContext) -> int:
+    return max(1, int((context.height - TOP - 68) / ROW))
 
 
-def most_down(stage: Stage) -> int:
+def most_down(context: RenderContext) -> int:
     """How far the list can be scrolled down: until the oldest that is known is in sight."""
-    return max(0, len(stage.model.measures.jobs) - _fits(stage))
+    return max(0, len(context.model.measures.jobs) - _fits(context))
 
 
-def _when(stage: Stage, job: RecentJob) -> str:
+def _when(context: RenderContext, job: RecentJob) -> str:
     if job.state in FINISHED and job.submitted is not None and job.ended is not None:
         return f"after {duration(job.ended - job.submitted)}"
-    return f"for {duration(max(0.0, stage.model.now - job.changed))}" if stage.offer.live else ""
+    return f"for {duration(max(0.0, context.model.now - job.changed))}" if context.offer.live else ""
 
 
 def rate(value: float) -> str:

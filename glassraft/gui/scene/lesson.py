@@ -5,10 +5,10 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import Circle, Layer, Picture, Polygon, Rect, Shape, Spot, Text, wrap
+from glassraft.gui.drawing.shapes import Circle, DisplayList, Layer, Polygon, Rect, Shape, Spot, Text, wrap
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.buttons import button
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 from glassraft.learning import ui_strings
 
 if TYPE_CHECKING:
@@ -35,56 +35,56 @@ SIZES: Final = (Type("lesson", "lesson strong", 20.0, 28.0), Type("body", "stron
 """The larger, where it has room."""
 
 
-def picture(stage: Stage) -> Picture:
+def picture(context: RenderContext) -> DisplayList:
     """What the guide says now."""
-    guide, theme = stage.guide, stage.theme
+    guide, theme = context.guide, context.theme
     if guide is None:
-        return Picture(())
-    room, ways = stage.width - 2 * EDGE, _ways(stage, guide)
+        return DisplayList(())
+    room, ways = context.width - 2 * EDGE, _ways(context, guide)
     title = guide.title.rpartition(": ")[2]  # its number and section stand on the page that one came from
     head = (
         Text("lesson title", EDGE, TOP, title, theme.ink, "panel", max_width=room - 170),
         Text("lesson place", EDGE + room, TOP, _place(guide), theme.muted, "label", "e"),
     )
     for size in SIZES:
-        body, bottom = _body(stage, guide, size)
-        if bottom <= stage.height - BUTTONS:
+        body, bottom = _body(context, guide, size)
+        if bottom <= context.height - BUTTONS:
             break
-    shapes = (*head, *body.shapes, *_dots(stage, guide), *ways.shapes)
-    return Picture(shapes, (*body.spots, *ways.spots))
+    shapes = (*head, *body.shapes, *_dots(context, guide), *ways.shapes)
+    return DisplayList(shapes, (*body.spots, *ways.spots))
 
 
-def _body(stage: Stage, guide: "Way", size: Type) -> tuple[Picture, float]:
+def _body(context: RenderContext, guide: "Way", size: Type) -> tuple[DisplayList, float]:
     """What is said and asked, and how far down it goes."""
-    room, ink = stage.width - 2 * EDGE, stage.theme.ink
+    room, ink = context.width - 2 * EDGE, context.theme.ink
     shapes: list[Shape] = []
     spots: list[Spot] = []
     y = TOP + size.line + 4
-    for at, line in enumerate(wrap(_said(guide), size.plain, room, stage.measure)):
+    for at, line in enumerate(wrap(_said(guide), size.plain, room, context.measure)):
         shapes.append(Text(f"said {at}", EDGE, y, line, ink, size.plain))
         y += size.line
     if guide.is_over or guide.is_off:
-        return Picture(tuple(shapes), ()), y
+        return DisplayList(tuple(shapes), ()), y
     y += size.line * 0.3
-    is_shown = _is_shown(stage, guide)
+    is_shown = _is_shown(context, guide)
     for at in range(len(guide.step.choices)):
         if is_shown and at not in (guide.guess, guide.right):
             continue  # nobody asks about it any more
         box = Box(EDGE, y - 6, EDGE + room, y - 6 + size.row - 4)
-        shapes += _choice(stage, guide, at, box)
+        shapes += _choice(context, guide, at, box)
         spots.append(Spot(("choice", at), box))
         y += size.row
     if is_shown and guide.step.seen:
         y += 4
-        for at, line in enumerate(wrap(guide.step.seen, size.strong, room, stage.measure)):
+        for at, line in enumerate(wrap(guide.step.seen, size.strong, room, context.measure)):
             shapes.append(Text(f"seen {at}", EDGE, y, line, ink, size.strong))
             y += size.line
-    return Picture(tuple(shapes), tuple(spots)), y - size.line / 2
+    return DisplayList(tuple(shapes), tuple(spots)), y - size.line / 2
 
 
-def _is_shown(stage: Stage, guide: "Way") -> bool:
+def _is_shown(context: RenderContext, guide: "Way") -> bool:
     """Whether it has happened, and has been seen: until then the run gives no answer."""
-    return guide.has_happened and (stage.playback is None or not stage.playback.plays)
+    return guide.has_happened and (context.playback is None or not context.playback.plays)
 
 
 def _place(guide: "Way") -> str:
@@ -107,11 +107,11 @@ def _said(guide: "Way") -> str:
     )
 
 
-def _choice(stage: Stage, guide: "Way", at: int, box: Box) -> Iterator[Shape]:
+def _choice(context: RenderContext, guide: "Way", at: int, box: Box) -> Iterator[Shape]:
     """An answer: the one that was chosen is framed; once it has happened the right one has a tick."""
-    theme, is_chosen = stage.theme, guide.guess == at
-    right = guide.right if _is_shown(stage, guide) else None
-    is_over = stage.view.over == ("choice", at) and right is None
+    theme, is_chosen = context.theme, guide.guess == at
+    right = guide.right if _is_shown(context, guide) else None
+    is_over = context.view.over == ("choice", at) and right is None
     fill = theme.halo if is_chosen or is_over else theme.panel
     line = theme.ink if is_chosen else theme.border
     yield Rect(f"choice {at}", *box, fill=fill, outline=line, width=1, radius=5, ground=theme.panel)
@@ -130,29 +130,29 @@ def _choice(stage: Stage, guide: "Way", at: int, box: Box) -> Iterator[Shape]:
     yield Text(f"choice {at} words", box.x0 + 34, middle, text, ink, "body", max_width=room, layer=Layer.TOP)
 
 
-def _dots(stage: Stage, guide: "Way") -> Iterator[Shape]:
+def _dots(context: RenderContext, guide: "Way") -> Iterator[Shape]:
     """One a step: full where one has been."""
     if guide.count > MOST_DOTS:
         return
-    theme, y = stage.theme, stage.height - BUTTONS + 14
+    theme, y = context.theme, context.height - BUTTONS + 14
     for at in range(guide.count):
         fill, line = (theme.ink, theme.ink) if at <= guide.at else (theme.panel, theme.faint)
         yield Circle(f"dot {at}", EDGE + 5 + at * 13, y, 4, fill, line, 1)
 
 
-def _ways(stage: Stage, guide: "Way") -> Picture:
+def _ways(context: RenderContext, guide: "Way") -> DisplayList:
     """Back, and on: both always where they were."""
-    theme, y, say = stage.theme, stage.height - BUTTONS, guide.say
+    theme, y, say = context.theme, context.height - BUTTONS, guide.say
     on = ui_strings.TO_LESSON if guide.is_off else ui_strings.CLOSE if guide.is_over else ui_strings.GO_ON
     if guide.is_happening:
         on = ui_strings.HAPPENS
-    elif stage.playback is not None and stage.playback.plays:
+    elif context.playback is not None and context.playback.plays:
         on = ui_strings.SKIP
     elif not guide.is_off and not guide.is_over and guide.step.lines and not guide.has_happened:
         on = ui_strings.LET_IT_HAPPEN
-    right = stage.width - EDGE
+    right = context.width - EDGE
     width = (
-        max(stage.measure(say(each), "strong") for each in (ui_strings.TO_LESSON, ui_strings.LET_IT_HAPPEN))
+        max(context.measure(say(each), "strong") for each in (ui_strings.TO_LESSON, ui_strings.LET_IT_HAPPEN))
         + 24
     )
     boxes = {
@@ -161,7 +161,7 @@ def _ways(stage: Stage, guide: "Way") -> Picture:
     }
     shapes: list[Shape] = []
     for what, text in (("back", ui_strings.BACK), ("on", on)):
-        is_over = stage.view.over == ("lesson", what)
+        is_over = context.view.over == ("lesson", what)
         shapes += button(
             theme,
             f"lesson {what}",
@@ -171,4 +171,4 @@ def _ways(stage: Stage, guide: "Way") -> Picture:
             is_over=is_over,
             is_dark=what == "on",
         )
-    return Picture(tuple(shapes), tuple(Spot(("lesson", what), box) for what, box in boxes.items()))
+    return DisplayList(tuple(shapes), tuple(Spot(("lesson", what), box) for what, box in boxes.items()))

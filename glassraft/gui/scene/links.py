@@ -4,13 +4,13 @@ import math
 from collections.abc import Iterator, Sequence
 from itertools import combinations
 
-from glassraft.events.link_faults import WHOLE, Way
+from glassraft.events.link_faults import WHOLE, LinkFault
 from glassraft.gui.drawing.layout import Box, Ring, encloses, ring
 from glassraft.gui.drawing.shapes import Circle, Layer, Line, Polygon, Rect, Shape, Spot, Text
 from glassraft.gui.narration import phrases
 from glassraft.gui.narration.link_text import label, summary
 from glassraft.gui.scene import glyphs
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 
 ASIDE = 0.13
 """What befalls messages one way stands so far, of the link's length, towards who receives them."""
@@ -22,30 +22,30 @@ LEFT, MIDDLE = 15.0, 45.0
 """Where the line begins that says what is in force."""
 
 
-def shapes(stage: Stage, places: Ring, link: tuple[int, int]) -> Iterator[Shape]:
+def shapes(context: RenderContext, places: Ring, link: tuple[int, int]) -> Iterator[Shape]:
     """A line; with a cross where the link is cut, a barred arrow where it is one way, and its delay and loss."""
-    theme, key, model = stage.theme, f"link {link[0]} {link[1]}", stage.model
+    theme, key, model = context.theme, f"link {link[0]} {link[1]}", context.model
     (x0, y0), (x1, y1) = (places.centres[id] for id in link)
     points = ((round(x0), round(y0)), (round(x1), round(y1)))
     there, back = model.way(*link), model.way(*link[::-1])
-    is_pointed_at = stage.view.over == ("link", *link)
+    is_pointed_at = context.view.over == ("link", *link)
     if there == back == WHOLE:
         yield Line(key, points, theme.dead_line if is_pointed_at else theme.link, 2)
         return
     colour = theme.ink if is_pointed_at else theme.muted
     yield Line(key, points, colour, 1.5, (5, 4) if there.is_cut and back.is_cut else None)
     angle = math.atan2(y1 - y0, x1 - x0)
-    marks: list[tuple[str, Way, float, float | None]] = [(key, there, 0.0, None)]
+    marks: list[tuple[str, LinkFault, float, float | None]] = [(key, there, 0.0, None)]
     if there != back:
         marks = [(f"{key} there", there, ASIDE, angle), (f"{key} back", back, -ASIDE, angle + math.pi)]
     for name, way, aside, direction in marks:
         x, y = _clear_place(places, link, aside)
-        yield from _mark(stage, name, way, x, y, colour, direction)
+        yield from _mark(context, name, way, x, y, colour, direction)
 
 
-def marks(stage: Stage, places: Ring) -> list[tuple[float, float]]:
+def marks(context: RenderContext, places: Ring) -> list[tuple[float, float]]:
     """Where something stands on a link that is not whole."""
-    disturbed = (link for link in combinations(places.centres, 2) if stage.model.is_disturbed(*link))
+    disturbed = (link for link in combinations(places.centres, 2) if context.model.is_disturbed(*link))
     return [_clear_place(places, link, 0.0) for link in disturbed]
 
 
@@ -64,10 +64,10 @@ def _clear_place(places: Ring, link: tuple[int, int], aside: float) -> tuple[flo
 
 
 def _mark(
-    stage: Stage, key: str, way: Way, x: float, y: float, colour: str, direction: float | None
+    context: RenderContext, key: str, way: LinkFault, x: float, y: float, colour: str, direction: float | None
 ) -> Iterator[Shape]:
     """`direction`: the angle in which messages go, where it is for them alone."""
-    x, y, ground = round(x), round(y), stage.theme.panel
+    x, y, ground = round(x), round(y), context.theme.panel
     if way.is_cut:
         yield Circle(f"{key} ring", x, y, 10, ground, colour, 1.5, layer=Layer.TOP)
         figure = glyphs.CROSS if direction is None else glyphs.turned(glyphs.BARRED, direction)
@@ -75,58 +75,60 @@ def _mark(
         yield Polygon(f"{key} cross", x, y, corners, colour, ground=ground, layer=Layer.TOP)
     elif way != WHOLE:
         text = label(way)
-        half = stage.measure(text, "cell") / 2 + 6
+        half = context.measure(text, "cell") / 2 + 6
         yield Rect(f"{key} label", x - half, y - 9, x + half, y + 9, ground, colour, 1, 4, layer=Layer.TOP)
         yield Text(f"{key} text", x, y, text, colour, "cell", "center", layer=Layer.TOP)
 
 
-def in_force(stage: Stage) -> tuple[Sequence[Shape], Sequence[Spot]]:
+def in_force(context: RenderContext) -> tuple[Sequence[Shape], Sequence[Spot]]:
     """One line for all that is in force, and the button that ends it."""
-    theme, model = stage.theme, stage.model
+    theme, model = context.theme, context.model
     said = summary((model.way(a, b), model.way(b, a)) for a, b in combinations(model.ids, 2))
     if not said:
         return (), ()
-    if not stage.offer.links:
-        return (Text("in force", LEFT, MIDDLE, said, theme.ink, "label", max_width=_room(stage, LEFT)),), ()
-    words, is_over = "Heal all  H", stage.view.over == ("key", "h")
-    right = LEFT + stage.measure(words, "strong") + 20
+    if not context.offer.links:
+        return (Text("in force", LEFT, MIDDLE, said, theme.ink, "label", max_width=_room(context, LEFT)),), ()
+    words, is_over = "Heal all  H", context.view.over == ("key", "h")
+    right = LEFT + context.measure(words, "strong") + 20
     box = Box(LEFT, MIDDLE - 12, right, MIDDLE + 12)
     fill = theme.button_over if is_over else theme.button
     return (
         Rect("heal", *box, fill=fill, radius=5),
         Text("heal text", (LEFT + right) / 2, MIDDLE, words, theme.button_text, "strong", "center"),
-        Text("in force", right + 9, MIDDLE, said, theme.ink, "label", max_width=_room(stage, right + 9)),
+        Text("in force", right + 9, MIDDLE, said, theme.ink, "label", max_width=_room(context, right + 9)),
     ), (Spot(("key", "h"), box),)
 
 
-def _room(stage: Stage, left: float) -> float:
+def _room(context: RenderContext, left: float) -> float:
     """Up to the first node's crown."""
-    return stage.width / 2 - 22 - left
+    return context.width / 2 - 22 - left
 
 
-def drawn(stage: Stage, places: Ring) -> Iterator[Shape]:
+def drawn(context: RenderContext, places: Ring) -> Iterator[Shape]:
     """The line that is being drawn, and the nodes within it."""
-    line, ink = stage.view.line, stage.theme.ink
+    line, ink = context.view.line, context.theme.ink
     if len(line) > 1:
         yield Line("drawn", (*line, line[0]), ink, 1.5, (4, 3), layer=Layer.TOP)
-    for id in drawn_around(stage):
+    for id in drawn_around(context):
         x, y = places.centres[id]
         yield Circle(f"n{id} within", round(x), round(y), places.timer_radius + 7, "", ink, 1.5)
 
 
-def drawn_around(stage: Stage) -> Sequence[int]:
+def drawn_around(context: RenderContext) -> Sequence[int]:
     """The nodes within the line that is being drawn."""
-    centres = ring(stage.width, stage.height, stage.model.ids).centres
-    return [id for id, place in centres.items() if encloses(stage.view.line, *place)]
+    centres = ring(context.width, context.height, context.model.ids).centres
+    return [id for id, place in centres.items() if encloses(context.view.line, *place)]
 
 
-def hint(stage: Stage) -> str:
+def hint(context: RenderContext) -> str:
     """What comes of letting go, while a line is drawn; what a click does to the link that is pointed at."""
-    if len(stage.view.line) > 1:
-        within = drawn_around(stage)
+    if len(context.view.line) > 1:
+        within = drawn_around(context)
         return f"let go: {phrases.names(within)} parted from the others" if within else "draw around nodes"
-    match stage.view.over:
+    match context.view.over:
         case ("link", int(one), int(other)):
-            does = f"connect n{one} with" if stage.model.is_disturbed(one, other) else f"cut n{one} off from"
+            does = (
+                f"connect n{one} with" if context.model.is_disturbed(one, other) else f"cut n{one} off from"
+            )
             return f"click: slow, lossy, one way … right click: {does} n{other}"
     return ""

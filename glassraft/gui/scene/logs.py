@@ -4,13 +4,13 @@ import math
 from collections.abc import Iterator
 
 from glassraft.events import NodeFold
-from glassraft.explain import Moment
+from glassraft.explain import ClusterState
 from glassraft.explain.commit import who_has
 from glassraft.gui.drawing.layout import Box, Grid, grid
-from glassraft.gui.drawing.shapes import Layer, Picture, Polygon, Rect, Shape, Spot, Text
+from glassraft.gui.drawing.shapes import DisplayList, Layer, Polygon, Rect, Shape, Spot, Text
 from glassraft.gui.drawing.theme import mix
 from glassraft.gui.scene import glyphs
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 
 HINTS = ("hover an entry to read its command", "hover to read an entry")
 
@@ -21,44 +21,44 @@ UNSEEN = 0.15
 """And of an entry that the node as which one looks cannot know of."""
 
 
-def picture(stage: Stage) -> Picture:
+def picture(context: RenderContext) -> DisplayList:
     """The Logs panel."""
-    ids = stage.model.ids
-    cells = grid(stage.width, stage.height, len(ids))
-    last = max((stage.model.node(id).last_index for id in ids), default=0)
-    first = _first(stage, last, cells.columns - 1)  # with room for nextIndex
-    shapes: list[Shape] = [Text("title", 15, 20, "Logs", stage.theme.ink, "panel")]
+    ids = context.model.ids
+    cells = grid(context.width, context.height, len(ids))
+    last = max((context.model.node(id).last_index for id in ids), default=0)
+    first = _first(context, last, cells.columns - 1)  # with room for nextIndex
+    shapes: list[Shape] = [Text("title", 15, 20, "Logs", context.theme.ink, "panel")]
     if first > 1:
         words = "the wheel shows earlier entries"
-        shapes.append(Text("earlier", stage.width - 17, 20, words, stage.theme.muted, "label", "e"))
+        shapes.append(Text("earlier", context.width - 17, 20, words, context.theme.muted, "label", "e"))
     spots: list[Spot] = []
-    shapes += _indexes(stage, cells, first, last)
+    shapes += _indexes(context, cells, first, last)
     for row, id in enumerate(ids):
-        shapes += _row(stage, cells, row, id, first)
-        spots += _spots(stage.model.node(id), cells, row, first)
-    marks = list(_next_indexes(stage, cells, first))
+        shapes += _row(context, cells, row, id, first)
+        spots += _spots(context.model.node(id), cells, row, first)
+    marks = list(_next_indexes(context, cells, first))
     shapes += marks
     for mark in marks:
         spot = Box(mark.x - 9, mark.y - 5, mark.x + 9, mark.y + 6)
         spots.insert(0, Spot(("next", int(mark.key.removeprefix("next "))), spot))
-    shapes += _legend(stage)
-    return Picture(tuple(shapes), tuple(spots))
+    shapes += _legend(context)
+    return DisplayList(tuple(shapes), tuple(spots))
 
 
-def _first(stage: Stage, last: int, columns: int) -> int:
+def _first(context: RenderContext, last: int, columns: int) -> int:
     """The first index in sight."""
-    window, moves = stage.view.log_window, stage.offer.live and stage.is_present
-    first = window.follow(last, columns, stage.moment) if moves else window.stand(last, columns)
-    return max(1, first - stage.view.logs_back)
+    window, moves = context.view.log_window, context.offer.live and context.is_present
+    first = window.follow(last, columns, context.moment) if moves else window.stand(last, columns)
+    return max(1, first - context.view.logs_back)
 
 
-def most_back(stage: Stage) -> int:
+def most_back(context: RenderContext) -> int:
     """How far the logs can be scrolled back: until their first entries are in sight."""
-    return stage.view.log_window.first - 1
+    return context.view.log_window.first - 1
 
 
-def _indexes(stage: Stage, cells: Grid, first: int, last: int) -> Iterator[Shape]:
-    width = stage.measure(str(first + cells.columns), "mono") + 5
+def _indexes(context: RenderContext, cells: Grid, first: int, last: int) -> Iterator[Shape]:
+    width = context.measure(str(first + cells.columns), "mono") + 5
     every = math.ceil(width / cells.step)
     for at in range(cells.columns):
         index = first + at
@@ -69,35 +69,35 @@ def _indexes(stage: Stage, cells: Grid, first: int, last: int) -> Iterator[Shape
             cells.column(at) + cells.cell / 2,
             cells.top - 11,
             str(index),
-            stage.theme.muted,
+            context.theme.muted,
             "mono",
             "center",
         )
 
 
-def _row(stage: Stage, cells: Grid, row: int, id: int, first: int) -> Iterator[Shape]:
-    model, theme, node = stage.model, stage.theme, stage.model.node(id)
+def _row(context: RenderContext, cells: Grid, row: int, id: int, first: int) -> Iterator[Shape]:
+    model, theme, node = context.model, context.theme, context.model.node(id)
     runs = model.state(id) in ("running", "paused", "stopped")
     y, key = cells.row(row), f"row {id}"
     middle = y + cells.cell / 2
     colour = theme.ink if runs else theme.faint
     yield Text(f"{key} name", 21, middle, f"n{id}", colour, "panel")
-    if stage.leads(id):
+    if context.leads(id):
         size = min(9.0, cells.cell * 0.45)
         yield glyphs.crown(f"{key} crown", 59, middle, size, theme.term(node.term), Layer.NODES)
     for at in range(cells.columns):
         term = node.term_at(first + at)
         if term:
             yield from _cell(
-                stage,
+                context,
                 cells,
                 f"{key} {at}",
                 (cells.column(at), y),
                 (id, first + at, term),
                 first + at <= node.commit_index,
-                _clear(stage, id, first + at, runs),
+                _clear(context, id, first + at, runs),
             )
-    yield from _compacted(stage, cells, f"{key} compacted", y, node.first_log_index - first)
+    yield from _compacted(context, cells, f"{key} compacted", y, node.first_log_index - first)
     if model.is_cut_short(id) and first <= node.last_index < first + cells.columns - 1:
         x = cells.column(node.last_index + 1 - first) + 2
         yield Text(f"{key} more", x, middle, "and more", theme.muted, "label")
@@ -107,21 +107,21 @@ def _row(stage: Stage, cells: Grid, row: int, id: int, first: int) -> Iterator[S
     if beyond > 0:
         x = cells.column(cells.columns) + 3
         yield Text(
-            f"{key} beyond", x, middle, f"+{beyond:,}", theme.muted, "mono", max_width=stage.width - x - 4
+            f"{key} beyond", x, middle, f"+{beyond:,}", theme.muted, "mono", max_width=context.width - x - 4
         )
 
 
-def _compacted(stage: Stage, cells: Grid, key: str, y: float, columns: int) -> Iterator[Shape]:
+def _compacted(context: RenderContext, cells: Grid, key: str, y: float, columns: int) -> Iterator[Shape]:
     """Where the log has forgotten its entries: a bar in their place, as far as it is in sight."""
     if columns <= 0:
         return
-    theme, middle = stage.theme, y + cells.cell / 2
+    theme, middle = context.theme, y + cells.cell / 2
     left, right = cells.left, cells.column(min(columns, cells.columns) - 1) + cells.cell
     yield Rect(key, left, middle - 2, right, middle + 2, fill=mix(theme.muted, theme.panel, 0.4))
 
 
 def _cell(
-    stage: Stage,
+    context: RenderContext,
     cells: Grid,
     key: str,
     corner: tuple[float, float],
@@ -131,10 +131,10 @@ def _cell(
 ) -> Iterator[Shape]:
     """`entry` is its node, index and term; `share`, how much of its colours is left."""
     id, index, term = entry
-    theme, (x, y) = stage.theme, corner
+    theme, (x, y) = context.theme, corner
     colour = mix(theme.term(term), theme.panel, share)
     font = "cell" if cells.cell >= 16 else "tiny"
-    over = stage.view.over
+    over = context.view.over
     if committed:
         fill = mix(colour, theme.panel, 0.87)
         ink = theme.on_term(term) if share == 1 else mix(theme.on_term(term), fill, 0.8)
@@ -143,7 +143,7 @@ def _cell(
         fill, ink = mix(colour, theme.panel, 0.14), mix(theme.term_text(term), theme.panel, share)
         yield Rect(key, x, y, x + cells.cell, y + cells.cell, fill=fill, outline=colour, width=2)
     yield Text(f"{key} term", x + cells.cell / 2, y + cells.cell / 2, str(term), ink, font, "center")
-    holds_it = stage.majorities is not None and (index, term) == stage.majorities.entry
+    holds_it = context.majorities is not None and (index, term) == context.majorities.entry
     if holds_it or (over is not None and over[:3] == ("cell", id, index)):
         yield Rect(
             f"{key} ring",
@@ -157,10 +157,10 @@ def _cell(
         )
 
 
-def _clear(stage: Stage, id: int, index: int, runs: bool) -> float:
+def _clear(context: RenderContext, id: int, index: int, runs: bool) -> float:
     """How much of an entry's colours is left."""
-    if stage.sight is not None and id in stage.sight:
-        known = stage.sight[id]
+    if context.sight is not None and id in context.sight:
+        known = context.sight[id]
         return FADED if known is not None and index <= known.last_index else UNSEEN
     return 1.0 if runs else FADED
 
@@ -173,14 +173,14 @@ def _spots(node: NodeFold, cells: Grid, row: int, first: int) -> Iterator[Spot]:
             yield Spot(("cell", node.id, first + at, at), Box(x, y, x + cells.step, y + cells.cell))
 
 
-def _next_indexes(stage: Stage, cells: Grid, first: int) -> Iterator[Polygon]:
+def _next_indexes(context: RenderContext, cells: Grid, first: int) -> Iterator[Polygon]:
     """Under each follower's row, where its leader goes on next."""
-    leader = stage.model.leader
+    leader = context.model.leader
     gap = cells.pitch - cells.cell
-    if leader is None or gap < 5 or leader.id in (stage.sight or ()):
+    if leader is None or gap < 5 or leader.id in (context.sight or ()):
         return
     size = min(5.0, gap * 0.42)
-    for row, id in enumerate(stage.model.ids):
+    for row, id in enumerate(context.model.ids):
         if not leader.next_index.get(id):
             continue
         at = leader.next_index[id] - first
@@ -189,55 +189,55 @@ def _next_indexes(stage: Stage, cells: Grid, first: int) -> Iterator[Polygon]:
             at, turn = (-1, -1) if at < 0 else (cells.columns, 1)
             figure = tuple((-turn * y, x) for x, y in figure)
         x, y = cells.column(at) + cells.cell / 2, cells.row(row) + cells.cell + min(7.0, gap * 0.52)
-        colour = stage.theme.ink if stage.view.over == ("next", id) else stage.theme.muted
+        colour = context.theme.ink if context.view.over == ("next", id) else context.theme.muted
         yield Polygon(f"next {id}", x, y, glyphs.scaled(figure, size), fill=colour)
 
 
-def _legend(stage: Stage) -> Iterator[Shape]:
-    theme, y = stage.theme, stage.height - 17
+def _legend(context: RenderContext) -> Iterator[Shape]:
+    theme, y = context.theme, context.height - 17
     colour = theme.muted
     yield Rect("legend committed", 16, y - 5, 26, y + 5, fill=colour)
     yield Text("legend committed words", 31, y, "committed", colour, "label")
-    x = 31 + stage.measure("committed", "label") + 14
+    x = 31 + context.measure("committed", "label") + 14
     yield Rect("legend not yet", x, y - 5, x + 10, y + 5, outline=colour, width=1.5)
     yield Text("legend not yet words", x + 15, y, "not yet", colour, "label")
-    x += 15 + stage.measure("not yet", "label") + 18
+    x += 15 + context.measure("not yet", "label") + 18
     yield Polygon("legend next", x, y, glyphs.scaled(glyphs.TRIANGLE, 6), fill=colour)
     yield Text("legend next words", x + 10, y, "nextIndex", colour, "label")
-    x += 10 + stage.measure("nextIndex", "label") + 16
-    if stage.title:  # nobody points at anything there
+    x += 10 + context.measure("nextIndex", "label") + 16
+    if context.title:  # nobody points at anything there
         return
-    words, ink = _words(stage, stage.width - 17 - x)
-    yield Text("hover", stage.width - 17, y, words, ink, "label", "e", max_width=stage.width - 17 - x)
+    words, ink = _words(context, context.width - 17 - x)
+    yield Text("hover", context.width - 17, y, words, ink, "label", "e", max_width=context.width - 17 - x)
 
 
-def _words(stage: Stage, room: float) -> tuple[str, str]:
-    over = stage.view.over
+def _words(context: RenderContext, room: float) -> tuple[str, str]:
+    over = context.view.over
     if over is None or over[0] != "cell":
-        fits = stage.measure(HINTS[0], "label") <= room
-        return HINTS[0] if fits else HINTS[1], stage.theme.muted
-    return entry_words(stage, int(over[1]), int(over[2])), stage.theme.ink
+        fits = context.measure(HINTS[0], "label") <= room
+        return HINTS[0] if fits else HINTS[1], context.theme.muted
+    return entry_words(context, int(over[1]), int(over[2])), context.theme.ink
 
 
-def entry_words(stage: Stage, id: int, index: int) -> str:
+def entry_words(context: RenderContext, id: int, index: int) -> str:
     """What an entry of a node's log is, and who has it committed."""
-    node = stage.model.node(id)
+    node = context.model.node(id)
     term = node.term_at(index)
     if not term:
         return HINTS[0]
     kind, what = node.recent.get(index, ("", ""))
     if not kind:  # another node may have told it
-        others = (stage.model.node(other) for other in stage.model.ids)
+        others = (context.model.node(other) for other in context.model.ids)
         kind, what = next(
             (o.recent[index] for o in others if index in o.recent and o.term_at(index) == term), ("", "")
         )
     command = "the empty entry of its term" if kind == "noop" else what or "a command"
-    return f"entry {index}, term {term}: {command}, {_committed_on(stage, index, term)}"
+    return f"entry {index}, term {term}: {command}, {_committed_on(context, index, term)}"
 
 
-def _committed_on(stage: Stage, index: int, term: int) -> str:
-    voters, has = stage.model.voters, who_has(Moment(stage.model.fold.nodes), index, term)
-    holders = [stage.model.node(id) for id in voters if id in has]
+def _committed_on(context: RenderContext, index: int, term: int) -> str:
+    voters, has = context.model.voters, who_has(ClusterState(context.model.fold.nodes), index, term)
+    holders = [context.model.node(id) for id in voters if id in has]
     committed = [node for node in holders if node.commit_index >= index]
     if committed:
         return f"committed on {len(committed)} of {len(voters)}"

@@ -4,10 +4,10 @@ import math
 from collections.abc import Iterator, Sequence
 
 from glassraft.gui.drawing.layout import Box, Ring
-from glassraft.gui.drawing.shapes import Circle, Layer, Line, Picture, Polygon, Shape
+from glassraft.gui.drawing.shapes import Circle, DisplayList, Layer, Line, Polygon, Shape
 from glassraft.gui.drawing.theme import Theme, mix
 from glassraft.gui.scene import glyphs, links
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 from glassraft.gui.state.traffic import BURST_AT, BURST_S, Glide
 
 LANE = 8.0
@@ -21,16 +21,16 @@ WIDEST = "candidate · 1 of 5 votes"
 """Of the words under nodes."""
 
 
-def picture(stage: Stage, ring: Ring) -> Picture:
+def picture(context: RenderContext, ring: Ring) -> DisplayList:
     """Every message that is shown at this moment."""
-    return Picture(tuple(_shapes(stage, ring)))
+    return DisplayList(tuple(_shapes(context, ring)))
 
 
-def _shapes(stage: Stage, ring: Ring) -> Iterator[Shape]:
-    now, eyes, playback = stage.model.now, stage.view.eyes, stage.playback
+def _shapes(context: RenderContext, ring: Ring) -> Iterator[Shape]:
+    now, eyes, playback = context.model.now, context.view.eyes, context.playback
     stands = playback is not None and not playback.is_present and not playback.plays
-    hiding = what_hides(stage, ring) if stands else ()
-    for glide in stage.model.traffic.glides.values():
+    hiding = what_hides(context, ring) if stands else ()
+    for glide in context.model.traffic.glides.values():
         if eyes is not None and glide.flight.src != eyes:
             continue  # it knows only of what it sent itself
         share = glide.share(now)
@@ -39,16 +39,16 @@ def _shapes(stage: Stage, ring: Ring) -> Iterator[Shape]:
             continue
         if glide.burst is None:
             x, y = along(way, _in_sight(hiding, way, min(share, _furthest(glide))))
-            yield from glyph(stage.theme, glide, x, y, f"m {glide.flight.id}")
-        elif not stage.model.way(glide.flight.src, glide.flight.dst).is_cut:  # the link's own mark says so
-            yield from _burst(stage.theme, glide, way, (now - glide.burst) / BURST_S)
+            yield from glyph(context.theme, glide, x, y, f"m {glide.flight.id}")
+        elif not context.model.way(glide.flight.src, glide.flight.dst).is_cut:  # the link's own mark says so
+            yield from _burst(context.theme, glide, way, (now - glide.burst) / BURST_S)
 
 
-def what_hides(stage: Stage, ring: Ring) -> Sequence[Box]:
+def what_hides(context: RenderContext, ring: Ring) -> Sequence[Box]:
     """Where a message would lie beneath the words under a node, or a mark on a link."""
-    half, drop = stage.measure(WIDEST, "label") / 2 + 19, ring.caption_drop
+    half, drop = context.measure(WIDEST, "label") / 2 + 19, ring.caption_drop
     words = [Box(x - half, y + drop - 19, x + half, y + drop + 19) for x, y in ring.centres.values()]
-    return [*words, *(Box(x - 24, y - 20, x + 24, y + 20) for x, y in links.marks(stage, ring))]
+    return [*words, *(Box(x - 24, y - 20, x + 24, y + 20) for x, y in links.marks(context, ring))]
 
 
 def _in_sight(hiding: Sequence[Box], way: "Ends", share: float) -> float:

@@ -3,58 +3,62 @@
 from collections.abc import Iterator
 
 from glassraft.events import NodeFold
-from glassraft.gui.drawing.shapes import Picture, Shape, Text
+from glassraft.gui.drawing.shapes import DisplayList, Shape, Text
 from glassraft.gui.narration.phrases import STATES
 from glassraft.gui.scene import glyphs
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 
 TOP = 41.0
 
 Facts = tuple[tuple[str, str], ...]
 
 
-def picture(stage: Stage) -> Picture:
+def picture(context: RenderContext) -> DisplayList:
     """The selected node; else the leader; else the first."""
-    leader = stage.model.leader
-    usual = leader.id if leader else stage.model.ids[0]
-    return Picture(tuple(_shapes(stage, usual if stage.view.selected is None else stage.view.selected)))
+    leader = context.model.leader
+    usual = leader.id if leader else context.model.ids[0]
+    return DisplayList(
+        tuple(_shapes(context, usual if context.view.selected is None else context.view.selected))
+    )
 
 
-def _shapes(stage: Stage, id: int) -> Iterator[Shape]:
-    node, theme = stage.model.node(id), stage.theme
+def _shapes(context: RenderContext, id: int) -> Iterator[Shape]:
+    node, theme = context.model.node(id), context.theme
     y = TOP + 16
     yield from glyphs.chip("node", 16, y, id, node.term, theme)
-    state = stage.model.state(id)
+    state = context.model.state(id)
     words = node.role
     if state != "running":
-        words = ", ".join(dict.fromkeys((STATES[state], stage.last_heard(id))))  # "not heard yet" is both
+        words = ", ".join(dict.fromkeys((STATES[state], context.last_heard(id))))  # "not heard yet" is both
     yield Text("node state", 58, y, words, theme.ink, "strong")
-    if stage.view.selected is None:
-        yield Text("node hint", stage.width - 17, y, "keys 1 to 9 choose a node", theme.muted, "label", "e")
-    rows, wide = facts(stage, node), peers(node)
-    room = stage.height - y - 22
+    if context.view.selected is None:
+        yield Text("node hint", context.width - 17, y, "keys 1 to 9 choose a node", theme.muted, "label", "e")
+    rows, wide = facts(context, node), peers(node)
+    room = context.height - y - 22
     pitch = min(21.0, room / (-(-len(rows) // 2) + len(wide)))
-    yield from _columns(stage, rows, y + 23, pitch)
+    yield from _columns(context, rows, y + 23, pitch)
     top = y + 23 + -(-len(rows) // 2) * pitch
     for at, (name, value) in enumerate(wide):
-        yield Text(f"peer {at} name", 16, top + at * pitch, name, stage.theme.muted, "label")
-        room = stage.width - 128
-        yield Text(f"peer {at} value", 112, top + at * pitch, value, stage.theme.ink, "mono", max_width=room)
+        yield Text(f"peer {at} name", 16, top + at * pitch, name, context.theme.muted, "label")
+        room = context.width - 128
+        yield Text(
+            f"peer {at} value", 112, top + at * pitch, value, context.theme.ink, "mono", max_width=room
+        )
 
 
-def _columns(stage: Stage, rows: Facts, top: float, pitch: float) -> Iterator[Shape]:
+def _columns(context: RenderContext, rows: Facts, top: float, pitch: float) -> Iterator[Shape]:
     """The facts in two columns."""
-    fits, step = -(-len(rows) // 2), (stage.width - 32) / 2
+    fits, step = -(-len(rows) // 2), (context.width - 32) / 2
     for at, (name, value) in enumerate(rows):
         x, y, key = 16 + at // fits * step, top + at % fits * pitch, f"fact {at}"
-        yield Text(f"{key} name", x, y, name, stage.theme.muted, "label")
-        yield Text(f"{key} value", x + 96, y, value, stage.theme.ink, "mono", max_width=step - 104)
+        yield Text(f"{key} name", x, y, name, context.theme.muted, "label")
+        yield Text(f"{key} value", x + 96, y, value, context.theme.ink, "mono", max_width=step - 104)
 
 
-def facts(stage: Stage, node: NodeFold) -> Facts:
+def facts(context: RenderContext, node: NodeFold) -> Facts:
     """The fields as (name, value), in the paper's names."""
-    timer, commit, all_committed = "-", stage.commit_index(node.id), stage.model.commit_index
-    if node.timer_duration and node.role != "leader" and stage.model.runs(node.id):
+    timer, commit, all_committed = "-", context.commit_index(node.id), context.model.commit_index
+    if node.timer_duration and node.role != "leader" and context.model.runs(node.id):
         timer = f"{node.timer_duration:.2f} s"
     return (
         ("term", str(node.term)),
@@ -62,7 +66,7 @@ def facts(stage: Stage, node: NodeFold) -> Facts:
         ("leader", _name(node.leader_id)),
         ("members", " ".join(f"n{id}" for id in node.members) or "-"),
         ("election timer", timer),
-        ("commit index", f"{commit:,}" + (f" of {all_committed:,}" if stage.is_behind(node.id) else "")),
+        ("commit index", f"{commit:,}" + (f" of {all_committed:,}" if context.is_behind(node.id) else "")),
         ("last applied", f"{node.last_applied:,}"),
         ("last entry", f"{node.last_index:,} of term {node.last_term}" if node.last_index else "none"),
         ("process", str(node.pid) if node.pid else "-"),

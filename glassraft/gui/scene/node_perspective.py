@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 from glassraft.gui.drawing.layout import Ring
 from glassraft.gui.drawing.shapes import Circle, Shape, Text
 from glassraft.gui.scene import glyphs
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 
 if TYPE_CHECKING:
     from glassraft.explain import Known
@@ -18,14 +18,16 @@ LINE = 0.5
 LONG_S = 100.0
 
 
-def shapes(stage: Stage, places: Ring, id: int, known: "Known | None", x: float, y: float) -> Iterator[Shape]:
+def shapes(
+    context: RenderContext, places: Ring, id: int, known: "Known | None", x: float, y: float
+) -> Iterator[Shape]:
     """A node in the term that it told; who never told anything has none."""
-    theme, r, key = stage.theme, places.node_radius, f"n{id}"
+    theme, r, key = context.theme, places.node_radius, f"n{id}"
     line, fill = theme.dead_line, theme.panel
     if known is not None:
         line, fill = theme.tint(known.term, LINE), theme.tint(known.term, FILL)
     yield Circle(f"{key} body", x, y, r, fill, line, 2, None if known else (2.0, 3.2))
-    if stage.leads(id):
+    if context.leads(id):
         size = 10 if places.small else 13
         yield glyphs.crown(f"{key} crown", x, y - places.timer_radius - 11, size, line)
     small = " small" if places.small else ""
@@ -36,12 +38,12 @@ def shapes(stage: Stage, places: Ring, id: int, known: "Known | None", x: float,
     )
 
 
-def caption(stage: Stage, known: "Known | None") -> str:
+def caption(context: RenderContext, known: "Known | None") -> str:
     """How old the news is, and how far the log went by it."""
     if known is None:
         return "never heard"
     log = f"log to {known.last_index:,}" if known.last_index else "its log unknown"
-    age = max(0.0, stage.model.now - known.as_of)
-    if stage.here is not None or age >= LONG_S:  # in a playground time stands still
+    age = max(0.0, context.model.now - known.as_of)
+    if context.here is not None or age >= LONG_S:  # in a playground time stands still
         return log
     return f"{log}, {age:.1f} s ago"

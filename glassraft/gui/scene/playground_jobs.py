@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, NamedTuple
 
 from glassraft.gui.drawing.shapes import Shape, Text
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 
 if TYPE_CHECKING:
     from glassraft.playground.history_tree import Step
@@ -44,15 +44,17 @@ def _answered(each: Asked, told: str) -> Asked:
     return each
 
 
-def shapes(stage: Stage, top: float) -> Iterator[Shape]:
+def shapes(context: RenderContext, top: float) -> Iterator[Shape]:
     """The newest of them, as many as there is room for."""
-    if stage.here is None:
+    if context.here is None:
         return
-    rows = asked(stage.here)[::-1][: max(1, int((stage.height - top) / ROW))]
+    rows = asked(context.here)[::-1][: max(1, int((context.height - top) / ROW))]
     if not rows:
-        yield Text("clients empty", 16, top + 18, "nobody has submitted a job yet", stage.theme.muted, "body")
+        yield Text(
+            "clients empty", 16, top + 18, "nobody has submitted a job yet", context.theme.muted, "body"
+        )
     for row, each in enumerate(rows):
         y = top + ROW / 2 + row * ROW
-        yield Text(f"client {row}", 16, y, f"{each.job} to {each.node}", stage.theme.ink, "mono")
-        room = stage.width - 140
-        yield Text(f"client {row} heard", 124, y, each.heard, stage.theme.ink, "body", max_width=room)
+        yield Text(f"client {row}", 16, y, f"{each.job} to {each.node}", context.theme.ink, "mono")
+        room = context.width - 140
+        yield Text(f"client {row} heard", 124, y, each.heard, context.theme.ink, "body", max_width=room)

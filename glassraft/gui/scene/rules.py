@@ -8,9 +8,9 @@ from itertools import groupby
 from typing import Final, NamedTuple
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import Circle, Layer, Picture, Rect, Shape, Spot, Text
+from glassraft.gui.drawing.shapes import Circle, DisplayList, Layer, Rect, Shape, Spot, Text
 from glassraft.gui.narration.narrator import Sentence
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 
 TOP: Final = 44.0
 MOST_ROW, LEAST_ROW = 24.0, 17.0
@@ -39,39 +39,39 @@ RULES: Final[Sequence[Rule]] = (
     Rule("Followers", "take no entries without the one before them", "log_holds_previous_entry"),
     Rule("Followers", "remove what contradicts the leader's entries", "entry_conflicts"),
     Rule("Candidates", "with the votes of a majority: lead", "is_majority"),
-    Rule("Candidates", "hear a leader of this term: follow it", "heard_leader_of_its_term", "hear_leader"),
+    Rule("Candidates", "hear a leader of this term: follow it", "heard_leader_of_its_term", "follow_leader"),
     Rule("Leaders", "begin their term with an empty entry", "opens_term_with_empty_entry", "become_leader"),
     Rule("Leaders", "commit what a majority has, if it is of their own term", "commit_index_by_majority"),
     Rule("Leaders", "send again and again to who does not answer", "retried_for_ever", "on_undelivered"),
 )
 
 
-def picture(stage: Stage) -> Picture:
+def picture(context: RenderContext) -> DisplayList:
     """All of them on one page, or as many as have room."""
-    last = _last(stage.sentences)
-    first = min(stage.view.rules_down, most_down(stage))
-    shown = RULES[first : first + _fits(stage)]
-    pitch = min(MOST_ROW, (stage.height - TOP - 6) / len(shown))
+    last = _last(context.sentences)
+    first = min(context.view.rules_down, most_down(context))
+    shown = RULES[first : first + _fits(context)]
+    pitch = min(MOST_ROW, (context.height - TOP - 6) / len(shown))
     shapes: list[Shape] = []
     spots: list[Spot] = []
     y = TOP + pitch / 2
     for who, rules in groupby(shown, key=lambda rule: rule.who):
-        shapes.append(Text(f"rules {who}", 16, y, who, stage.theme.muted, "label"))
+        shapes.append(Text(f"rules {who}", 16, y, who, context.theme.muted, "label"))
         for rule in rules:
-            shapes += _row(stage, rule, last.get(rule.name), y, pitch)
-            box = Box(86, y - pitch / 2, stage.width - 8, y + pitch / 2)
+            shapes += _row(context, rule, last.get(rule.name), y, pitch)
+            box = Box(86, y - pitch / 2, context.width - 8, y + pitch / 2)
             spots.append(Spot(("source", rule.function or rule.name), box))
             y += pitch
-    return Picture(tuple(shapes), tuple(spots))
+    return DisplayList(tuple(shapes), tuple(spots))
 
 
-def most_down(stage: Stage) -> int:
+def most_down(context: RenderContext) -> int:
     """How far the page can be scrolled down."""
-    return len(RULES) - _fits(stage)
+    return len(RULES) - _fits(context)
 
 
-def _fits(stage: Stage) -> int:
-    return max(1, min(len(RULES), int((stage.height - TOP - 6) / LEAST_ROW)))
+def _fits(context: RenderContext) -> int:
+    return max(1, min(len(RULES), int((context.height - TOP - 6) / LEAST_ROW)))
 
 
 def _last(sentences: Sequence[Sentence]) -> Mapping[str, Sentence]:
@@ -79,18 +79,20 @@ def _last(sentences: Sequence[Sentence]) -> Mapping[str, Sentence]:
     return {each.rule: each for each in sentences if each.rule}
 
 
-def _row(stage: Stage, rule: Rule, said: Sentence | None, y: float, pitch: float) -> Iterator[Shape]:
-    theme, key = stage.theme, f"rule {rule.name}"
-    is_fresh = said is not None and 0 <= stage.model.now - said.ts < FRESH_S
-    if is_fresh or stage.view.over == ("source", rule.function or rule.name):
-        box = 86, y - pitch / 2, stage.width - 8, y + pitch / 2
+def _row(
+    context: RenderContext, rule: Rule, said: Sentence | None, y: float, pitch: float
+) -> Iterator[Shape]:
+    theme, key = context.theme, f"rule {rule.name}"
+    is_fresh = said is not None and 0 <= context.model.now - said.ts < FRESH_S
+    if is_fresh or context.view.over == ("source", rule.function or rule.name):
+        box = 86, y - pitch / 2, context.width - 8, y + pitch / 2
         fill = theme.tint(said.term, 0.3) if is_fresh and said is not None else theme.halo
         yield Rect(f"{key} lit", *box, fill=fill, radius=4, layer=Layer.MASKS)
     colour = theme.term(said.term) if said is not None else theme.faint
     yield Circle(f"{key} mark", 97, y, 4, colour if said is not None else theme.panel, colour, 1.4)
     ink = theme.ink if said is not None else theme.muted
-    told = "" if said is None else f"n{said.node} {stage.clock(said.ts)} s"
-    width = stage.measure(told, "mono")
-    room = stage.width - 17 - width - 120
+    told = "" if said is None else f"n{said.node} {context.clock(said.ts)} s"
+    width = context.measure(told, "mono")
+    room = context.width - 17 - width - 120
     yield Text(key, 109, y, rule.words, ink, "body", max_width=room)
-    yield Text(f"{key} told", stage.width - 17, y, told, theme.muted, "mono", "e")
+    yield Text(f"{key} told", context.width - 17, y, told, theme.muted, "mono", "e")

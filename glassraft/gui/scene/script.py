@@ -3,8 +3,8 @@
 from typing import TYPE_CHECKING
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import Picture, Rect, Shape, Spot, Text
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.drawing.shapes import DisplayList, Rect, Shape, Spot, Text
+from glassraft.gui.scene.context import RenderContext
 
 if TYPE_CHECKING:
     from glassraft.playground.history_tree import Step
@@ -13,36 +13,36 @@ ROW = 22.0
 TOP = 46.0
 
 
-def picture(stage: Stage) -> Picture:
+def picture(context: RenderContext) -> DisplayList:
     """A line a row; what lies ahead is pale, and what could not be done says why. A click on a line goes there."""
-    here, theme = stage.here, stage.theme
+    here, theme = context.here, context.theme
     if here is None:
-        return Picture(())
+        return DisplayList(())
     done = set(here.path)
     shapes: list[Shape] = []
     spots: list[Spot] = []
-    for row, step in enumerate(_in_sight(here, _fits(stage), stage.view.story_back)):
+    for row, step in enumerate(_in_sight(here, _fits(context), context.view.story_back)):
         top, key = TOP + row * ROW, f"line {row}"
         if step is here:
-            box = Box(8, top, stage.width - 8, top + ROW)
+            box = Box(8, top, context.width - 8, top + ROW)
             shapes.append(Rect(f"{key} here", *box, theme.halo, radius=4))
         words = step.line.replace("\n", "; ")
         if step.problem:
             words += f"  # skipped: {step.problem}"
         colour = theme.ink if step in done and not step.problem else theme.faint
-        words = stage.fit(words, "mono", stage.width - 32)
+        words = context.fit(words, "mono", context.width - 32)
         shapes.append(Text(key, 16, top + ROW / 2, words, colour, "mono"))
-        spots.append(Spot(("step", step.serial), Box(0, top, stage.width, top + ROW)))
-    return Picture(tuple(shapes), tuple(spots))
+        spots.append(Spot(("step", step.serial), Box(0, top, context.width, top + ROW)))
+    return DisplayList(tuple(shapes), tuple(spots))
 
 
-def most_back(stage: Stage) -> int:
+def most_back(context: RenderContext) -> int:
     """How far the list can be scrolled back: until its first line is in sight."""
-    return 0 if stage.here is None else max(0, len(stage.here.path) - 1 - 2 * _fits(stage) // 3)
+    return 0 if context.here is None else max(0, len(context.here.path) - 1 - 2 * _fits(context) // 3)
 
 
-def _fits(stage: Stage) -> int:
-    return max(1, int((stage.height - TOP - 4) / ROW))
+def _fits(context: RenderContext) -> int:
+    return max(1, int((context.height - TOP - 4) / ROW))
 
 
 def _in_sight(here: "Step", fits: int, back: int) -> "list[Step]":

@@ -10,10 +10,21 @@ from typing import Final, TypeGuard
 
 from glassraft.events import Event
 from glassraft.gui.drawing.layout import Box, Stretch
-from glassraft.gui.drawing.shapes import Circle, Layer, Line, Picture, Point, Polygon, Rect, Shape, Spot, Text
+from glassraft.gui.drawing.shapes import (
+    Circle,
+    DisplayList,
+    Layer,
+    Line,
+    Point,
+    Polygon,
+    Rect,
+    Shape,
+    Spot,
+    Text,
+)
 from glassraft.gui.narration import phrases
 from glassraft.gui.scene import glyphs
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 from glassraft.gui.scene.timeline import ticks
 from glassraft.gui.state import event_history
 from glassraft.gui.state.causality import Arrow, arrows, led_to
@@ -67,38 +78,38 @@ class Frame:
         return round(TOP + self.pitch * (self.rows[id] + 0.5))
 
 
-def picture(stage: Stage) -> Picture:
+def picture(context: RenderContext) -> DisplayList:
     """The tab's body."""
-    frame = _frame(stage)
+    frame = _frame(context)
     beyond = frame.end + (frame.end - frame.start) * BEYOND  # where what is sent in sight may arrive
-    things = _things(stage, frame.start, beyond)
+    things = _things(context, frame.start, beyond)
     messages = [each for each in arrows(things).values() if {each.src, each.dst} <= frame.rows.keys()]
-    chosen = stage.view.cause
+    chosen = context.view.cause
     past = None if chosen is None else led_to(*chosen, messages)
     shown = messages[-MOST_ARROWS:]
-    shapes = [*_lanes(stage, frame), *_axis(stage, frame)]
+    shapes = [*_lanes(context, frame), *_axis(context, frame)]
     spots: list[Spot] = []
     for at, event in things:
         if at <= frame.end and _is_done(event) and event["node"] in frame.rows:
-            shapes += _event(stage, frame, at, event, past)
+            shapes += _event(context, frame, at, event, past)
             x, y = frame.x(at), frame.y(event["node"])
             spots.append(Spot(("cause", event["node"], event["clock"]), Box(x - 5, y - 6, x + 5, y + 6)))
     for each in shown:
         line = _way(frame, each)
         if line is not None:
-            shapes += _arrow(stage, each, line, past, is_roomy=len(shown) <= ROOMY)
+            shapes += _arrow(context, each, line, past, is_roomy=len(shown) <= ROOMY)
             spots.append(Spot(("cause", *_whose(each), each.event["id"]), Stretch(*line[0], *line[1], REACH)))
-    shapes += _words(stage, things, messages, len(shown) < len(messages) or len(things) == MOST_THINGS)
-    return Picture(tuple(shapes), tuple(spots))
+    shapes += _words(context, things, messages, len(shown) < len(messages) or len(things) == MOST_THINGS)
+    return DisplayList(tuple(shapes), tuple(spots))
 
 
-def ended(stage: Stage, message: str) -> float:
+def ended(context: RenderContext, message: str) -> float:
     """When it was known what became of a message that is in sight: once its answer had come, if there was one."""
-    frame = _frame(stage)
-    found = arrows(_things(stage, frame.start, frame.end + (frame.end - frame.start)))
+    frame = _frame(context)
+    found = arrows(_things(context, frame.start, frame.end + (frame.end - frame.start)))
     asked = found.get(message)
     if asked is None:
-        return stage.model.now
+        return context.model.now
     end = asked.sent if asked.ended is None else asked.ended
     back = asked.dst, asked.src, f"{asked.event['kind']}Reply"
     answers = [
@@ -110,27 +121,27 @@ def ended(stage: Stage, message: str) -> float:
     return first.sent if first.ended is None else first.ended
 
 
-def _frame(stage: Stage) -> Frame:
-    now, zero = stage.model.now, stage.present.zero
-    span = stage.view.messages_s or _fitting(stage, now)
-    if stage.offer.live and stage.is_present:
+def _frame(context: RenderContext) -> Frame:
+    now, zero = context.model.now, context.present.zero
+    span = context.view.messages_s or _fitting(context, now)
+    if context.offer.live and context.is_present:
         step = span / SHIFTS
         start = math.ceil(now / step) * step - span
     else:
-        usual = now - span * (0.97 if stage.is_present else 0.8)
+        usual = now - span * (0.97 if context.is_present else 0.8)
         usual = usual if zero is None else max(usual, zero - span * 0.02)
-        start = stage.view.messages_window.begins(usual, span, now)
-    ids = stage.present.ids
-    pitch = (stage.height - TOP - BELOW) / max(len(ids), 1)
-    return Frame(start, start + span, stage.width - 18, pitch, {id: row for row, id in enumerate(ids)})
+        start = context.view.messages_window.begins(usual, span, now)
+    ids = context.present.ids
+    pitch = (context.height - TOP - BELOW) / max(len(ids), 1)
+    return Frame(start, start + span, context.width - 18, pitch, {id: row for row, id in enumerate(ids)})
 
 
-def _fitting(stage: Stage, now: float) -> float:
+def _fitting(context: RenderContext, now: float) -> float:
     """So much time that as many messages are in sight as can be told apart; kept once there are so many."""
-    sent = [at for at, event in _things(stage, now - USUAL_S, now) if _is(event, "send")][-TOLD_APART:]
+    sent = [at for at, event in _things(context, now - USUAL_S, now) if _is(event, "send")][-TOLD_APART:]
     span = max(LEAST_S, (now - sent[0]) * 1.25) if sent else 1.0
-    if len(sent) == TOLD_APART or not stage.offer.live:
-        stage.view.messages_s = span
+    if len(sent) == TOLD_APART or not context.offer.live:
+        context.view.messages_s = span
     return span
 
 
@@ -138,19 +149,19 @@ def _is(what: event_history.What, name: str) -> bool:
     return isinstance(what, dict) and what["event"] == name
 
 
-def _things(stage: Stage, start: float, end: float) -> list[Thing]:
+def _things(context: RenderContext, start: float, end: float) -> list[Thing]:
     """What happened in that time, the last of it where it is too much."""
-    if stage.here is not None:
-        events = (event for step in stage.here.path for event in step.events)
+    if context.here is not None:
+        events = (event for step in context.here.path for event in step.events)
         return [Thing(each["ts"], each) for each in events if start <= each["ts"] <= end]
-    return [] if stage.playback is None else stage.playback.happened(start, end, MOST_THINGS)
+    return [] if context.playback is None else context.playback.happened(start, end, MOST_THINGS)
 
 
-def _lanes(stage: Stage, frame: Frame) -> Iterator[Shape]:
+def _lanes(context: RenderContext, frame: Frame) -> Iterator[Shape]:
     """Each node's line, while it was there: thick while it led."""
-    theme, known = stage.theme, min(stage.present.now, frame.end)
+    theme, known = context.theme, min(context.present.now, frame.end)
     for id in frame.rows:
-        y, lane = frame.y(id), stage.present.lanes.get(id) or Lane()
+        y, lane = frame.y(id), context.present.lanes.get(id) or Lane()
         yield Text(f"lane {id}", 16, y, f"n{id}", theme.ink, "strong")
         for each in lane.spans:
             start, end = max(each.start, frame.start), min(known if each.end is None else each.end, known)
@@ -160,31 +171,31 @@ def _lanes(stage: Stage, frame: Frame) -> Iterator[Shape]:
                 yield Rect(
                     f"span {id} {each.serial}", frame.x(start), y - half, frame.x(end), y + half, colour
                 )
-    x = round(frame.x(stage.model.now))
+    x = round(frame.x(context.model.now))
     if LEFT <= x <= frame.right:
-        yield Line("now", ((x, TOP), (x, stage.height - BELOW)), theme.faint, 1)
+        yield Line("now", ((x, TOP), (x, context.height - BELOW)), theme.faint, 1)
 
 
-def _axis(stage: Stage, frame: Frame) -> Iterator[Shape]:
-    zero = stage.present.zero if stage.present.zero is not None else frame.start
-    y = stage.height - BELOW + 9
+def _axis(context: RenderContext, frame: Frame) -> Iterator[Shape]:
+    zero = context.present.zero if context.present.zero is not None else frame.start
+    y = context.height - BELOW + 9
     for moment, label in ticks(frame.start, frame.end, zero, (frame.right - LEFT) / TICK_PX):
         x = frame.x(moment)
         if LEFT + 10 <= x <= frame.right - 20:
-            yield Text(f"tick {label}", x, y, label, stage.theme.muted, "mono", "center")
+            yield Text(f"tick {label}", x, y, label, context.theme.muted, "mono", "center")
 
 
 # What nodes did
 
 
 def _event(
-    stage: Stage, frame: Frame, at: float, event: Event, past: Mapping[int, int] | None
+    context: RenderContext, frame: Frame, at: float, event: Event, past: Mapping[int, int] | None
 ) -> Iterator[Shape]:
-    theme, id, clock = stage.theme, event["node"], event["clock"]
+    theme, id, clock = context.theme, event["node"], event["clock"]
     x, y, key = round(frame.x(at)), frame.y(id), f"did {id} {clock}"
     is_lit = past is None or clock <= past.get(id, 0)
     colour = theme.term(event["term"]) if is_lit else theme.tint(event["term"], PALE)
-    if stage.view.cause == (id, clock) or stage.view.over == ("cause", id, clock):
+    if context.view.cause == (id, clock) or context.view.over == ("cause", id, clock):
         yield Circle(f"{key} chosen", x, y, 8, theme.panel, theme.ink, 1.5, layer=Layer.TEXT)
     if event["event"] == "role" and event["role"] == "leader":
         yield glyphs.crown(key, x, y - 1, 7, colour, Layer.MESSAGE_TEXT)
@@ -249,10 +260,15 @@ def _way(frame: Frame, arrow: Arrow) -> tuple[Point, Point] | None:
 
 
 def _arrow(
-    stage: Stage, arrow: Arrow, way: tuple[Point, Point], past: Mapping[int, int] | None, *, is_roomy: bool
+    context: RenderContext,
+    arrow: Arrow,
+    way: tuple[Point, Point],
+    past: Mapping[int, int] | None,
+    *,
+    is_roomy: bool,
 ) -> Iterator[Shape]:
-    theme, event, whose = stage.theme, arrow.event, _whose(arrow)
-    is_chosen = whose == stage.view.cause or (stage.view.over or ())[:3] == ("cause", *whose)
+    theme, event, whose = context.theme, arrow.event, _whose(arrow)
+    is_chosen = whose == context.view.cause or (context.view.over or ())[:3] == ("cause", *whose)
     is_lit = past is None or is_chosen or (whose[0] != arrow.src and whose[1] <= past.get(whose[0], 0))
     term = _term(event)
     colour = theme.timer if event.get("pre_vote") else theme.term(term)
@@ -268,7 +284,7 @@ def _arrow(
     if arrow.received_clock is not None:
         turn = round(math.atan2(y1 - y0, x1 - x0) / math.tau * DIRECTIONS) / DIRECTIONS * math.tau
         yield Polygon(f"{key} tip", x1, y1, _tip(turn), colour, layer=Layer.TEXT)
-    yield from _kind(stage, f"{key} kind", round((x0 + x1) / 2), round((y0 + y1) / 2), event, colour)
+    yield from _kind(context, f"{key} kind", round((x0 + x1) / 2), round((y0 + y1) / 2), event, colour)
 
 
 def _term(event: Event) -> int:
@@ -282,9 +298,9 @@ def _tip(turn: float) -> tuple[Point, ...]:
     return tuple((x * cos - y * sin, x * sin + y * cos) for x, y in ((0, 0), (-8, -3.5), (-8, 3.5)))
 
 
-def _kind(stage: Stage, key: str, x: float, y: float, event: Event, colour: str) -> Iterator[Shape]:
+def _kind(context: RenderContext, key: str, x: float, y: float, event: Event, colour: str) -> Iterator[Shape]:
     """The figure of its kind, as in the cluster's panel but small: filled for a request, outlined for a reply."""
-    kind, panel = event["kind"], stage.theme.panel
+    kind, panel = event["kind"], context.theme.panel
     is_reply = kind.endswith("Reply")
     fill, outline, width = (panel, colour, 1.5) if is_reply else (colour, "", 0)
     if kind.startswith("RequestVote"):
@@ -292,9 +308,9 @@ def _kind(stage: Stage, key: str, x: float, y: float, event: Event, colour: str)
         yield Polygon(key, x, y, corners, fill, outline, width, layer=Layer.MESSAGES)
     elif kind == "AppendEntries" and event["count"]:
         text = f"+{event['count']}"
-        half = stage.measure(text, "tiny") / 2 + 2
+        half = context.measure(text, "tiny") / 2 + 2
         yield Rect(key, x - half, y - 6, x + half, y + 6, colour, radius=3, layer=Layer.MESSAGES)
-        ink = stage.theme.on_term(_term(event))
+        ink = context.theme.on_term(_term(event))
         yield Text(f"{key} text", x, y, text, ink, "tiny", "center", layer=Layer.MESSAGE_TEXT)
     else:
         yield Circle(key, x, y, 3, fill, outline, width, layer=Layer.MESSAGES)
@@ -303,31 +319,35 @@ def _kind(stage: Stage, key: str, x: float, y: float, event: Event, colour: str)
 # Words
 
 
-def _words(stage: Stage, things: list[Thing], messages: list[Arrow], is_cut: bool) -> Iterator[Shape]:
+def _words(
+    context: RenderContext, things: list[Thing], messages: list[Arrow], is_cut: bool
+) -> Iterator[Shape]:
     """About what is pointed at, or chosen; else what can be done."""
-    over, colour = stage.view.over, stage.theme.ink
-    text = _about(stage, over[1:3], things, messages) if over is not None and over[0] == "cause" else ""
-    text = text or _about(stage, stage.view.cause, things, messages)
+    over, colour = context.view.over, context.theme.ink
+    text = _about(context, over[1:3], things, messages) if over is not None and over[0] == "cause" else ""
+    text = text or _about(context, context.view.cause, things, messages)
     if not text:
-        colour = stage.theme.muted
+        colour = context.theme.muted
         text = "click a message or a mark: what led to it? ↑ ↓ zoom"
         if is_cut:
             text = "too many messages to draw them all: ↑ zooms in"
-    yield Text("words", 16, stage.height - 12, stage.fit(text, "label", stage.width - 32), colour, "label")
+    yield Text(
+        "words", 16, context.height - 12, context.fit(text, "label", context.width - 32), colour, "label"
+    )
 
 
-def _about(stage: Stage, whose: What | None, things: list[Thing], messages: list[Arrow]) -> str:
+def _about(context: RenderContext, whose: What | None, things: list[Thing], messages: list[Arrow]) -> str:
     """What an event is, by its node and its clock; nothing where it is out of sight."""
     if whose is None:
         return ""
     for each in messages:
         if _whose(each) == whose:
-            return _sent(stage, each)
+            return _sent(context, each)
     done = (event for _, event in things if _is_done(event) and (event["node"], event["clock"]) == whose)
     return next((f"n{event['node']} {_done(event)}" for event in done), "")
 
 
-def _sent(stage: Stage, arrow: Arrow) -> str:
+def _sent(context: RenderContext, arrow: Arrow) -> str:
     event = arrow.event
     entries = f" with {event['count']} entries" if event["kind"] == "AppendEntries" and event["count"] else ""
     said = f"{event['kind']}{entries} of term {_term(event)}"
@@ -337,4 +357,4 @@ def _sent(stage: Stage, arrow: Arrow) -> str:
         became = "lost"
     else:
         became = f"took {(arrow.ended - arrow.sent) * 1000:,.1f} ms"
-    return f"n{arrow.src} to n{arrow.dst} at {stage.clock(arrow.sent)}: {said}, {became}"
+    return f"n{arrow.src} to n{arrow.dst} at {context.clock(arrow.sent)}: {said}, {became}"

@@ -3,11 +3,11 @@
 from collections.abc import Callable, Mapping, Sequence
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import Layer, Line, Picture, Rect, Shape, Spot, Text
+from glassraft.gui.drawing.shapes import DisplayList, Layer, Line, Rect, Shape, Spot, Text
 from glassraft.gui.scene import event_list, jobs, lesson, node, rules, script, spacetime
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 
-BODIES: Mapping[str, Callable[[Stage], Picture]] = {
+BODIES: Mapping[str, Callable[[RenderContext], DisplayList]] = {
     "lesson": lesson.picture,
     "story": event_list.picture,
     "jobs": jobs.picture,
@@ -27,35 +27,35 @@ BACK = ("scrolled back: End returns", "End ↓")
 """Of a list that is scrolled; the shorter where there is less room."""
 
 
-def picture(stage: Stage) -> Picture:
+def picture(context: RenderContext) -> DisplayList:
     """The tabs and the body of the chosen one."""
-    theme = stage.theme
-    shapes: list[Shape] = [Line("tabs rule", ((1, RULE), (stage.width - 1, RULE)), theme.border)]
+    theme = context.theme
+    shapes: list[Shape] = [Line("tabs rule", ((1, RULE), (context.width - 1, RULE)), theme.border)]
     spots: list[Spot] = []
-    tabs = stage.view.tabs
-    widths, gap = _spread(stage, tabs)
+    tabs = context.view.tabs
+    widths, gap = _spread(context, tabs)
     if gap < LEAST_GAP:
         tabs = [(name, words.partition(" and ")[0]) for name, words in tabs]
-        widths, gap = _spread(stage, tabs)
+        widths, gap = _spread(context, tabs)
     x = 15.0
     for (name, words), width in zip(tabs, widths, strict=True):
-        chosen = stage.view.tab == name
-        over = stage.view.over == ("tab", name)
+        chosen = context.view.tab == name
+        over = context.view.over == ("tab", name)
         colour = theme.ink if chosen or over else theme.muted
         shapes.append(Text(f"tab {name}", x, 21, words, colour, "panel" if chosen else "label"))
         if chosen:
             shapes.append(Rect("tab bar", x, 36, x + width, 38, fill=theme.ink, layer=Layer.TOP))
         spots.append(Spot(("tab", name), Box(x - gap / 2, 4, x + width + gap / 2, 38)))
         x += width + gap
-    if stage.view.story_back and stage.view.tab in ("story", "script"):
-        room = stage.width - 17 - x
-        back = next((words for words in BACK if stage.measure(words, "label") <= room), "")
-        shapes.append(Text("story back", stage.width - 17, 20, back, theme.muted, "label", "e"))
-    body = BODIES[stage.view.tab](stage)
-    return Picture((*shapes, *body.shapes), (*spots, *body.spots))
+    if context.view.story_back and context.view.tab in ("story", "script"):
+        room = context.width - 17 - x
+        back = next((words for words in BACK if context.measure(words, "label") <= room), "")
+        shapes.append(Text("story back", context.width - 17, 20, back, theme.muted, "label", "e"))
+    body = BODIES[context.view.tab](context)
+    return DisplayList((*shapes, *body.shapes), (*spots, *body.spots))
 
 
-def _spread(stage: Stage, tabs: Sequence[tuple[str, str]]) -> tuple[Sequence[float], float]:
+def _spread(context: RenderContext, tabs: Sequence[tuple[str, str]]) -> tuple[Sequence[float], float]:
     """How wide each is, and the gap between them; none moves when another is chosen."""
-    widths = [stage.measure(words, "panel") for _, words in tabs]
-    return widths, min(GAP, (stage.width - 30 - sum(widths)) / max(1, len(widths) - 1))
+    widths = [context.measure(words, "panel") for _, words in tabs]
+    return widths, min(GAP, (context.width - 30 - sum(widths)) / max(1, len(widths) - 1))

@@ -9,10 +9,10 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from glassraft.gui.drawing.layout import Box, Strip, strip
-from glassraft.gui.drawing.shapes import Layer, Line, Picture, Polygon, Rect, Shape, Spot, Text
+from glassraft.gui.drawing.shapes import DisplayList, Layer, Line, Polygon, Rect, Shape, Spot, Text
 from glassraft.gui.drawing.theme import mix
 from glassraft.gui.scene import glyphs, playback_controls
-from glassraft.gui.scene.context import Stage
+from glassraft.gui.scene.context import RenderContext
 from glassraft.gui.state.role_timeline import Lane, Mark, Span
 
 SPAN_S = 30.0
@@ -42,70 +42,70 @@ class Times:
         return self.strip.x(time, self.start, self.end)
 
 
-def picture(stage: Stage) -> Picture:
+def picture(context: RenderContext) -> DisplayList:
     """The time strip."""
-    ids = stage.present.ids
-    times = _times(stage)
-    controls = playback_controls.picture(stage)
-    shapes: list[Shape] = [Text("title", 20, 22, "Time", stage.theme.ink, "panel"), *controls.shapes]
+    ids = context.present.ids
+    times = _times(context)
+    controls = playback_controls.picture(context)
+    shapes: list[Shape] = [Text("title", 20, 22, "Time", context.theme.ink, "panel"), *controls.shapes]
     for row, id in enumerate(ids):
         y = times.strip.lane_middle(row)
-        there = stage.present.state(id) in ("running", "paused", "stopped")
+        there = context.present.state(id) in ("running", "paused", "stopped")
         font = "strong" if times.strip.pitch >= 13 else "cell"
         shapes.append(
-            Text(f"lane {id}", 20, y, f"n{id}", stage.theme.ink if there else stage.theme.faint, font)
+            Text(f"lane {id}", 20, y, f"n{id}", context.theme.ink if there else context.theme.faint, font)
         )
-        shapes += _lane(stage, times, stage.present.lanes.get(id) or Lane(), id, y)
-    if _has_calls(stage):
-        shapes += _calls(stage, times, times.strip.lane_middle(len(ids)))
-    shapes += _axis(stage, times)
-    shapes += _shown(stage, times)
+        shapes += _lane(context, times, context.present.lanes.get(id) or Lane(), id, y)
+    if _has_calls(context):
+        shapes += _calls(context, times, times.strip.lane_middle(len(ids)))
+    shapes += _axis(context, times)
+    shapes += _shown(context, times)
     lanes = times.strip
     spot = Spot(("moment",), Box(lanes.left - 12, lanes.top - 10, lanes.right + 12, lanes.axis + 8))
-    return Picture(tuple(shapes), (*controls.spots, spot))
+    return DisplayList(tuple(shapes), (*controls.spots, spot))
 
 
-def moment_at(stage: Stage, x: float) -> float:
+def moment_at(context: RenderContext, x: float) -> float:
     """The moment that is at that place of the strip (wall clock, seconds)."""
-    times = _times(stage)
+    times = _times(context)
     share = (x - times.strip.left) / (times.strip.right - times.strip.left)
     return times.start + (times.end - times.start) * min(1.0, max(0.0, share))
 
 
-def _times(stage: Stage) -> Times:
-    present = stage.present
-    rows = len(present.ids) + _has_calls(stage)
-    return Times(strip(stage.width, stage.height, rows), *span(stage), present.now)
+def _times(context: RenderContext) -> Times:
+    present = context.present
+    rows = len(present.ids) + _has_calls(context)
+    return Times(strip(context.width, context.height, rows), *span(context), present.now)
 
 
-def _has_calls(stage: Stage) -> bool:
+def _has_calls(context: RenderContext) -> bool:
     """Whether there is a lane of clients' calls: a scenario has none."""
-    return stage.offer.live or bool(stage.present.calls)
+    return context.offer.live or bool(context.present.calls)
 
 
-def span(stage: Stage) -> tuple[float, float]:
+def span(context: RenderContext) -> tuple[float, float]:
     """From when to when the strip shows: half a minute of a live run, all of a recorded one."""
-    now, zero = stage.present.now, stage.present.zero
-    if not stage.offer.live:
+    now, zero = context.present.now, context.present.zero
+    if not context.offer.live:
         return min(now - 1.0, now if zero is None else zero), now
     start = now - SPAN_S * NOW_AT
     start = start if zero is None else max(start, min(zero, now))
-    past = None if stage.is_present else stage.model.now
-    start = stage.view.time_window.begins(start, SPAN_S, past)
+    past = None if context.is_present else context.model.now
+    start = context.view.time_window.begins(start, SPAN_S, past)
     return start, start + SPAN_S
 
 
-def _lane(stage: Stage, times: Times, lane: Lane, id: int, y: float) -> Iterator[Shape]:
+def _lane(context: RenderContext, times: Times, lane: Lane, id: int, y: float) -> Iterator[Shape]:
     for each in lane.spans:
         if each.start <= times.now and (each.end is None or each.end >= times.start):
-            yield from _span(stage, times, each, id, y)
+            yield from _span(context, times, each, id, y)
     for mark in lane.marks:
         if times.start <= mark.ts <= times.now:
-            yield from _mark(stage, times, lane, mark, id, y)
+            yield from _mark(context, times, lane, mark, id, y)
 
 
-def _span(stage: Stage, times: Times, each: Span, id: int, y: float) -> Iterator[Shape]:
-    theme, lanes = stage.theme, times.strip
+def _span(context: RenderContext, times: Times, each: Span, id: int, y: float) -> Iterator[Shape]:
+    theme, lanes = context.theme, times.strip
     x0, x1 = times.x(each.start), times.x(times.now if each.end is None else min(each.end, times.now))
     if x1 - x0 < 0.4:
         return
@@ -121,8 +121,8 @@ def _span(stage: Stage, times: Times, each: Span, id: int, y: float) -> Iterator
         yield Text(f"{key} word", x0 + 10, y, "paused", theme.muted, "label")
 
 
-def _mark(stage: Stage, times: Times, lane: Lane, mark: Mark, id: int, y: float) -> Iterator[Shape]:
-    theme, x, key = stage.theme, times.x(mark.ts), f"mark {id} {mark.serial}"
+def _mark(context: RenderContext, times: Times, lane: Lane, mark: Mark, id: int, y: float) -> Iterator[Shape]:
+    theme, x, key = context.theme, times.x(mark.ts), f"mark {id} {mark.serial}"
     if mark.kind == "candidate":
         size = min(8.0, times.strip.pitch * 0.36)
         yield Polygon(key, x, y, glyphs.scaled(glyphs.DIAMOND, size), theme.term(mark.term), layer=Layer.TOP)
@@ -132,16 +132,16 @@ def _mark(stage: Stage, times: Times, lane: Lane, mark: Mark, id: int, y: float)
     size = min(5.5, times.strip.pitch * 0.32)
     yield Polygon(key, x + 8, y, glyphs.scaled(glyphs.CROSS, size), fill=theme.muted, layer=Layer.TOP)
     back = next((each.start for each in lane.spans if each.start > mark.ts), times.now)
-    width, left, shown = stage.measure(mark.kind, "label"), x + 16, times.x(stage.model.now)
+    width, left, shown = context.measure(mark.kind, "label"), x + 16, times.x(context.model.now)
     if left - 3 < shown < left + width + 3:
         left = shown + 6  # the mark of the moment that is shown would cross it out
     if times.x(back) - left - 6 >= width:
         yield Text(f"{key} word", left, y, mark.kind, theme.muted, "label")
 
 
-def _calls(stage: Stage, times: Times, y: float) -> Iterator[Shape]:
+def _calls(context: RenderContext, times: Times, y: float) -> Iterator[Shape]:
     """How long commands took, the longest the highest, each step of ten alike; shaded while nobody was served."""
-    theme, lanes, calls = stage.theme, times.strip, stage.present.calls
+    theme, lanes, calls = context.theme, times.strip, context.present.calls
     yield Text("calls", 20, y, "clients", theme.muted, "label")
     half = lanes.pitch * 0.42
     for number, outage in enumerate(calls.outages):
@@ -163,23 +163,23 @@ def _height(ms: float) -> float:
     return min(1.0, max(0.1, 0.2 + 0.2 * math.log10(max(ms, 0.001))))
 
 
-def _axis(stage: Stage, times: Times) -> Iterator[Shape]:
+def _axis(context: RenderContext, times: Times) -> Iterator[Shape]:
     lanes = times.strip
-    zero = stage.present.zero if stage.present.zero is not None else times.start
+    zero = context.present.zero if context.present.zero is not None else times.start
     for moment, words in ticks(times.start, times.end, zero, (lanes.right - lanes.left) / TICK_PX):
         x = times.x(moment)
         if lanes.left <= x <= lanes.right - 14:
-            yield Text(f"tick {words}", x, lanes.axis, words, stage.theme.muted, "mono", "center")
+            yield Text(f"tick {words}", x, lanes.axis, words, context.theme.muted, "mono", "center")
 
 
-def _shown(stage: Stage, times: Times) -> Iterator[Shape]:
+def _shown(context: RenderContext, times: Times) -> Iterator[Shape]:
     """The mark of the moment that is shown; and of the present, where that is another."""
-    lanes, ink = times.strip, stage.theme.ink
-    x = round(times.x(stage.model.now))
+    lanes, ink = times.strip, context.theme.ink
+    x = round(times.x(context.model.now))
     bottom = lanes.top + lanes.rows * lanes.pitch + 2
-    if not stage.is_present and times.now <= times.end:
+    if not context.is_present and times.now <= times.end:
         end = round(times.x(times.now))
-        yield Line("present", ((end, lanes.top - 4), (end, bottom)), stage.theme.live, 1, (3, 3), Layer.TOP)
+        yield Line("present", ((end, lanes.top - 4), (end, bottom)), context.theme.live, 1, (3, 3), Layer.TOP)
     yield Line("now", ((x, lanes.top - 4), (x, bottom)), ink, 2, layer=Layer.TOP)
     yield Polygon("now head", x, lanes.top - 5, ((-6, -4), (6, -4), (0, 4)), fill=ink, layer=Layer.TOP)
 

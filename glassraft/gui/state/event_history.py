@@ -84,7 +84,7 @@ class Piece(NamedTuple):
     things: bytes = b""
 
 
-class Tape:
+class EventHistory:
     """Things in the order of their time, whenever they came in."""
 
     def __init__(self, lead_s: float = LEAD_S) -> None:

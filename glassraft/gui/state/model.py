@@ -14,7 +14,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from glassraft.events import Event, Flight, Fold, Invariants, NodeFold
-from glassraft.events.link_faults import WHOLE, Way
+from glassraft.events.link_faults import WHOLE, LinkFault
 from glassraft.gui.event_sources.base import Item, Overview, Standing
 from glassraft.gui.event_sources.end_of_run import Endings
 from glassraft.gui.event_sources.fast_scan import Skimmed, gist
@@ -27,7 +27,7 @@ from glassraft.gui.state.role_timeline import Lane
 from glassraft.gui.state.traffic import Traffic
 
 if TYPE_CHECKING:
-    from glassraft.gui.state.event_history import Tape, What
+    from glassraft.gui.state.event_history import EventHistory, What
 
 DELAY_S = 0.18
 SETTLE_S = 0.4
@@ -53,8 +53,8 @@ _LOOK_EVERY = 64
 class Model:
     """What is known of a cluster. `now` is the moment that is drawn (wall clock, seconds)."""
 
-    def __init__(self, members: Sequence[int], tape: "Tape | None" = None) -> None:
-        self._tape = tape
+    def __init__(self, members: Sequence[int], history: "EventHistory | None" = None) -> None:
+        self._history = history
         self._position = BEGINNING
         """Where on the tape that stands which happens now."""
         self._members = self.voters = tuple(members)
@@ -149,11 +149,11 @@ class Model:
         """Whether anything is in force on the link between the two nodes, one way at least."""
         return self.way(one, other) != WHOLE or self.way(other, one) != WHOLE
 
-    def way(self, src: int, dst: int) -> Way:
+    def way(self, src: int, dst: int) -> LinkFault:
         """What befalls messages from the one node to the other on purpose: the worst that either end has in force."""
         ends = [id for id in (src, dst) if (src, dst) in self.node(id).ways]
         ways = [self.node(id).ways[src, dst] for id in ends if self.state(id) in ("running", "paused")]
-        return Way(*map(max, zip(*ways, strict=True))) if ways else WHOLE
+        return LinkFault(*map(max, zip(*ways, strict=True))) if ways else WHOLE
 
     def links_of(self, id: int) -> list[tuple[int, int]]:
         """The node's links to all other members, but for those between two that do not run: nobody could be told."""
@@ -243,8 +243,8 @@ class Model:
 
     def happens(self, at: float, what: "What | Skimmed", *, following: bool) -> None:
         """Take in the next thing, of the moment `at`; messages are shown on their way where they are `following`."""
-        if self._tape is not None and self.now:  # before the first moment there is nothing to go back to
-            self._position = self._tape.add(at, what, self)
+        if self._history is not None and self.now:  # before the first moment there is nothing to go back to
+            self._position = self._history.add(at, what, self)
         if isinstance(what, Standing):
             self._stands(what)
         elif isinstance(what, Overview):
@@ -269,7 +269,7 @@ class Model:
 
     def forget_past(self) -> None:
         """Keep only what the next moments follow from."""
-        self._tape = self.invariants = None
+        self._history = self.invariants = None
         self.lanes, self.sentences, self.alarms = {}, deque(maxlen=0), []
         self.calls = Calls()
         self.traffic, self._narrator = Traffic(), Narrator()

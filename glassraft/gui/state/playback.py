@@ -8,7 +8,7 @@ from typing import Final
 
 from glassraft.gui.event_sources.base import Standing, State
 from glassraft.gui.narration.narrator import Sentence
-from glassraft.gui.state.event_history import BEGINNING, Place, Tape, Thing, end_of
+from glassraft.gui.state.event_history import BEGINNING, EventHistory, Place, Thing, end_of
 from glassraft.gui.state.model import Model
 from glassraft.gui.state.traffic import NOT_KNOWN, Traffic
 
@@ -23,14 +23,14 @@ class Playback:
     """The person's place in time. `model` is what is to be drawn."""
 
     def __init__(
-        self, present: Model, tape: Tape, *, live: bool, arrivals: Mapping[str, float] = NOT_KNOWN
+        self, present: Model, history: EventHistory, *, live: bool, arrivals: Mapping[str, float] = NOT_KNOWN
     ) -> None:
         """`arrivals` as Traffic has them."""
         self.present = present
         self.model = present
         self.plays = False
         self.speed = SPEEDS[0]
-        self._tape, self._live = tape, live
+        self._history, self._live = history, live
         self._arrivals = arrivals
         self._position = BEGINNING
         self._reading_s = 0.0
@@ -59,13 +59,13 @@ class Playback:
 
     def happened(self, start: float, end: float, most: int) -> list[Thing]:
         """What happened between two moments, up to the one that is shown or later; the last of it if it is too much."""
-        return self._tape.between(end_of(start), end_of(end), most)
+        return self._history.between(end_of(start), end_of(end), most)
 
     def then(self, position: Place) -> Model:
         """The cluster as it was there, to be asked about; what is shown stays."""
-        if self._tape.begins is None:
+        if self._history.begins is None:
             return self.model
-        model, things = self._tape.again(position)
+        model, things = self._history.again(position)
         self._go_on(model, things, position.at)
         return model
 
@@ -83,12 +83,12 @@ class Playback:
         elif self._live:
             self.go_to(self.present.now)
         else:
-            self.go_to(self._tape.begins or self.present.now)
+            self.go_to(self._history.begins or self.present.now)
             self.plays = True
 
     def go_to(self, moment: float) -> None:
         """Show that moment (wall clock, seconds), or the nearest that is remembered. Time stands still there."""
-        earliest = self._tape.begins
+        earliest = self._history.begins
         if earliest is None:
             return
         self.plays = False
@@ -97,9 +97,9 @@ class Playback:
 
     def step(self, by: int, *, turns: bool = False) -> None:
         """To the next sentence (`by` 1) or the one before (-1); or only to those with which things took a turn."""
-        if self._tape.begins is None:
+        if self._history.begins is None:
             return
-        here, first = self._tape.last if self.is_present else self._position, self._tape.first
+        here, first = self._history.last if self.is_present else self._position, self._history.first
         told = {each.position for each in self.present.sentences if each.is_turn or not turns}
         on = [each for each in told if each > here]
         back = [each for each in told if first <= each < here]
@@ -114,7 +114,7 @@ class Playback:
         """Stand still where something has just happened, and what was `told` before is past."""
         self.plays = False
         self._show(position)
-        before = max((each for each in told if each < position), default=self._tape.first)
+        before = max((each for each in told if each < position), default=self._history.first)
         self.model.traffic.stand_between(before.at, position.at)
 
     def slower(self) -> None:
@@ -147,18 +147,18 @@ class Playback:
         model = self.model
         if self.is_present:
             model.end_sentences()  # what is seen in the list stays as it is
-        if self.is_present or position < self._position or position.at > model.now + self._tape.lead_s:
-            model, things = self._tape.again(position)
+        if self.is_present or position < self._position or position.at > model.now + self._history.lead_s:
+            model, things = self._history.again(position)
             model.traffic = Traffic(self._arrivals)
         else:
-            things = self._tape.between(self._position, position)
+            things = self._history.between(self._position, position)
         self._go_on(model, things, position.at)
         self.model, self._position = model, position
 
     def _go_on(self, model: Model, things: Iterable[Thing], moment: float) -> None:
         """This happened next to a model of the past, up to that moment."""
         for at, what in things:
-            follows = at > moment - self._tape.lead_s
+            follows = at > moment - self._history.lead_s
             if follows:
                 model.stand_at(at)
             model.happens(at, what, following=follows)

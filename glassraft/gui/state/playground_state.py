@@ -4,7 +4,7 @@ import math
 from typing import Final
 
 from glassraft.gui.event_sources.base import Standing
-from glassraft.gui.state.event_history import Tape
+from glassraft.gui.state.event_history import EventHistory
 from glassraft.gui.state.model import Model
 from glassraft.gui.state.playback import Playback
 from glassraft.gui.state.traffic import arrivals_in
@@ -34,8 +34,8 @@ class Watching:
         here = self.playground.here
         goes_on = here.before is not None and here.before is self.here
         if not goes_on:
-            self._tape = Tape(lead_s=math.inf)  # a message may have waited for as long as anything
-            self.model = Model(tuple(here.path[0].states), self._tape)
+            self._history = EventHistory(lead_s=math.inf)  # a message may have waited for as long as anything
+            self.model = Model(tuple(here.path[0].states), self._history)
         for step in (here,) if goes_on else here.path:
             at = step.events[-1]["ts"] if step.events else self.model.now
             known = self.model.standings
@@ -46,12 +46,12 @@ class Watching:
             ]
             self.model.go_on(step.events, changed)
         self.here = here
-        self.playback = Playback(self.model, self._tape, live=True)  # who runs is known
+        self.playback = Playback(self.model, self._history, live=True)  # who runs is known
 
     def replay(self, since: float) -> None:
         """Let it be seen how one came here from that moment on."""
         arrivals = arrivals_in(self.playground.events)
-        self.playback = Playback(self.model, self._tape, live=True, arrivals=arrivals)
+        self.playback = Playback(self.model, self._history, live=True, arrivals=arrivals)
         self.playback.go_to(since)
         self.playback.speed = max(SPEED, (self.model.now - since) / LONGEST_S)
         self.playback.plays = True

@@ -13,7 +13,7 @@ from types import TracebackType
 
 from glassraft.events import Event
 from glassraft.explain import known_by
-from glassraft.gui.controllers.actions import Doer
+from glassraft.gui.controllers.actions import ActionRunner
 from glassraft.gui.controllers.base import Controls
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.layout import Box
@@ -22,9 +22,9 @@ from glassraft.gui.event_sources.base import NOT_ALL, RecordedSource, Source, wa
 from glassraft.gui.event_sources.live import LiveSource
 from glassraft.gui.lesson_catalog import NO_LESSONS, Lessons
 from glassraft.gui.narration import explanations
-from glassraft.gui.scene import Stage
+from glassraft.gui.scene import RenderContext
 from glassraft.gui.scene.context import Offer
-from glassraft.gui.state.event_history import Tape
+from glassraft.gui.state.event_history import EventHistory
 from glassraft.gui.state.model import BUDGET_S, DELAY_S, Model
 from glassraft.gui.state.playback import Playback
 from glassraft.gui.state.traffic import NOT_KNOWN, arrivals_in
@@ -52,7 +52,7 @@ class FramedWindow:
 
     model: Model
     playback: Playback
-    doer: Doer
+    runner: ActionRunner
 
     def __init__(
         self,
@@ -98,10 +98,10 @@ class FramedWindow:
 
     def _begin(self, source: Source, arrivals: Mapping[str, float] = NOT_KNOWN) -> None:
         """Know nothing yet but what this source will tell; `arrivals` as Traffic has them."""
-        tape = Tape()
-        self._source, self.model = source, Model(self._members, tape)
-        self.playback = Playback(self.model, tape, live=source.live, arrivals=arrivals)
-        self.doer = Doer(self._controls, self.model)
+        history = EventHistory()
+        self._source, self.model = source, Model(self._members, history)
+        self.playback = Playback(self.model, history, live=source.live, arrivals=arrivals)
+        self.runner = ActionRunner(self._controls, self.model)
 
     def run(self) -> None:
         """Show the window until it is closed. Ctrl-C closes it too, and is raised again."""
@@ -177,7 +177,7 @@ class FramedWindow:
             self.model.advance(self._wall_clock())
             yield
         if self.root.winfo_viewable():
-            yield from self.panels.paint(now, self._stage, moves=self._moves)
+            yield from self.panels.paint(now, self._context, moves=self._moves)
         self.frames += 1
 
     def _attend(self) -> None:
@@ -216,10 +216,10 @@ class FramedWindow:
         if len(self.model.ids) != self._rows:  # a node has joined
             self._lay_out()
         self._play()
-        for words in self.doer.said():
+        for words in self.runner.said():
             self._say(words)
-        for job, answer in self.doer.answered():
-            self.panels.open_card(explanations.Card(answer), "tabs", ("job", job), self._stage)
+        for job, answer in self.runner.answered():
+            self.panels.open_card(explanations.Card(answer), "tabs", ("job", job), self._context)
         if self.view.forget_notice(time.monotonic()):
             self.panels.redraw("cluster")
 
@@ -263,7 +263,7 @@ class FramedWindow:
             self.playback.hold()
         self.panels.redraw()
 
-    def _stage(self, box: Box) -> Stage:
+    def _context(self, box: Box) -> RenderContext:
         """What a panel in this box is drawn by."""
         submits, cuts, adds = (self._controls.can(what, 0)[0] for what in ("submit", "set_links", "add_node"))
         tries = self._lessons.try_out is not None
@@ -271,7 +271,7 @@ class FramedWindow:
         size = box.width, box.height
         shown, measure = self.playback.model, self.panels.fonts.measure
         eyes, card = self.view.eyes, self.panels.card
-        return Stage(
+        return RenderContext(
             shown,
             self.view,
             self.theme,

@@ -18,7 +18,18 @@ from glassraft.gui import DisplayMissing
 from glassraft.gui.controllers.menus import Entry
 from glassraft.gui.drawing import raster
 from glassraft.gui.drawing.layout import MINIMUM, WISHED
-from glassraft.gui.drawing.shapes import Arc, Circle, Layer, Line, Picture, Polygon, Rect, Shape, Text, fitted
+from glassraft.gui.drawing.shapes import (
+    Arc,
+    Circle,
+    DisplayList,
+    Layer,
+    Line,
+    Polygon,
+    Rect,
+    Shape,
+    Text,
+    fitted,
+)
 from glassraft.gui.drawing.theme import FAMILIES, FONTS, Font, Theme
 
 MAX_IMAGES = 800
@@ -202,7 +213,7 @@ class Painter:
         """From the next picture on, the panel has another colour: every soft edge changes with it."""
         self._ground, self._all_anew = ground, True
 
-    def paint(self, picture: Picture) -> None:
+    def paint(self, picture: DisplayList) -> None:
         """Make the canvas show the picture."""
         self.touched = 0
         anew, self._all_anew = self._all_anew, False

@@ -17,7 +17,7 @@ from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.theme import LIGHT, Theme
 from glassraft.gui.lesson_catalog import NO_LESSONS, Lessons
-from glassraft.gui.scene import Stage
+from glassraft.gui.scene import RenderContext
 from glassraft.gui.windows.main import Window
 from glassraft.gui.windows.playground import PlaygroundWindow
 from glassraft.learning.playground_runner import Guide
@@ -40,7 +40,7 @@ def with_lesson(keys: Sequence[Key]) -> Sequence[Key]:
     )
 
 
-class Taught(Window, ABC):
+class LessonWindowBase(Window, ABC):
     """What a window with a lesson adds to another."""
 
     guide: Way
@@ -60,8 +60,8 @@ class Taught(Window, ABC):
         self.view.tabs = (("lesson", "Lesson"), *self.view.tabs)
         self.view.tab = "lesson"
 
-    def _stage(self, box: Box) -> Stage:
-        return replace(super()._stage(box), guide=self.guide)
+    def _context(self, box: Box) -> RenderContext:
+        return replace(super()._context(box), guide=self.guide)
 
     def _clicked(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
         match self.panels.what_at(name, event):
@@ -85,7 +85,7 @@ class Taught(Window, ABC):
         super()._key(event)
 
 
-class LessonWindow(Taught, PlaygroundWindow):
+class LessonWindow(LessonWindowBase, PlaygroundWindow):
     """One window on one lesson in playgrounds. Raises DisplayMissing where there is no display."""
 
     keys = with_lesson(PlaygroundWindow.keys)

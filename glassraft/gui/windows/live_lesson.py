@@ -14,7 +14,7 @@ from glassraft.gui.controllers.base import Controls
 from glassraft.gui.controllers.live import ProcessControls
 from glassraft.gui.drawing.theme import LIGHT, Theme
 from glassraft.gui.event_sources.live import LiveSource
-from glassraft.gui.windows.lesson import Taught, with_lesson
+from glassraft.gui.windows.lesson import LessonWindowBase, with_lesson
 from glassraft.gui.windows.main import Window
 from glassraft.learning.course import LIVE, parts_of
 from glassraft.learning.live_commands import RealCluster
@@ -43,7 +43,7 @@ def teach(folder: Path, number: int, theme: Theme = LIGHT, say: Texts = ENGLISH)
         ProcessLessonWindow(OnProcesses(part, cluster, say), cluster.config, controls, theme).run()
 
 
-class ProcessLessonWindow(Taught):
+class ProcessLessonWindow(LessonWindowBase):
     """One window on a lesson with real processes, which it shows live."""
 
     keys = with_lesson(Window.keys)

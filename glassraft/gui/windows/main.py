@@ -10,11 +10,11 @@ from functools import partial
 
 from glassraft.errors import GlassraftError
 from glassraft.events import INVARIANTS
-from glassraft.explain import Moment, why_not_leading
+from glassraft.explain import ClusterState, why_not_leading
 from glassraft.gui.controllers import menus
 from glassraft.gui.controllers.keys import KEYS, NAMED, Key, named
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import Measure, Picture
+from glassraft.gui.drawing.shapes import DisplayList, Measure
 from glassraft.gui.export.screenshot import write
 from glassraft.gui.narration import explanations
 from glassraft.gui.narration.source_code import source_of
@@ -90,7 +90,7 @@ class Window(FramedWindow):
 
     def _clicked(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
         self.panels.close_list()
-        self.doer.asked = ""
+        self.runner.asked = ""
         what = self.panels.what_at(name, event)
         match what:
             case ("node", int(id)):
@@ -101,26 +101,28 @@ class Window(FramedWindow):
                 self.panels.open_menu([*acts, *asks], name, what, self._key)
             case ("link", int(one), int(other)) if event.num == 3:
                 if self._is_now():
-                    self.doer.change_link(one, other)
+                    self.runner.change_link(one, other)
             case ("link", *_):
                 self.view.line = [self._place(event)]
             case ("cell", int(id), int(index), _):
                 card = explanations.of_entry(self.beginning, id, index, self.play_on)
-                self.panels.open_card(card, name, what, self._stage)
-            case ("job", str(job)) if self._live and self.playback.is_present and self.doer.can_ask:
-                self.doer.ask_why(job)
+                self.panels.open_card(card, name, what, self._context)
+            case ("job", str(job)) if self._live and self.playback.is_present and self.runner.can_ask:
+                self.runner.ask_why(job)
             case ("job", str(job)):
-                self.panels.open_card(explanations.of_job(self.playback.model, job), name, what, self._stage)
+                self.panels.open_card(
+                    explanations.of_job(self.playback.model, job), name, what, self._context
+                )
             case ("tab", str(tab)):
                 self.view.tab = next(known for known, _ in self.view.tabs if known == tab)
             case ("next", int(id)):
-                self.panels.open_card(explanations.of_next_index(self.moment, id), name, what, self._stage)
+                self.panels.open_card(explanations.of_next_index(self.moment, id), name, what, self._context)
             case ("said", int(serial)):
                 self._ask_why_said(serial, what)
             case ("cause", int(id), int(clock), *message):
                 self.view.ask_about(id, clock)
                 if message and (about := self._about_message(str(message[0]))):
-                    self.panels.open_card(about, name, what, self._stage)
+                    self.panels.open_card(about, name, what, self._context)
             case ("source", str(function)):
                 self._show_source(function)
             case ("invariants",):
@@ -142,16 +144,16 @@ class Window(FramedWindow):
     # Questions
 
     @property
-    def moment(self) -> Moment:
+    def moment(self) -> ClusterState:
         """What is shown, for who asks why."""
         return explanations.moment_of(self.playback.model)
 
     @property
-    def beginning(self) -> Moment:
+    def beginning(self) -> ClusterState:
         """What is shown, as `play_on` goes on from it."""
         return as_printed(that_go_along(self.moment))
 
-    def _then(self, position: Place) -> Moment:
+    def _then(self, position: Place) -> ClusterState:
         """What was so there, for who asks why it happened."""
         return explanations.moment_of(self.playback.then(position))
 
@@ -159,19 +161,19 @@ class Window(FramedWindow):
         """Why that happened which a sentence of the list tells."""
         said = next((each for each in self.playback.sentences() if each.serial == serial), None)
         if said is not None and said.ask is not None:
-            stage = self._stage(self.panels.boxes["tabs"])
-            when = f"So it was at {stage.clock(said.position.at)} s."
+            context = self._context(self.panels.boxes["tabs"])
+            when = f"So it was at {context.clock(said.position.at)} s."
             card = explanations.Card(said.ask(self._then(said.position)), when)
-            self.panels.open_card(card, "tabs", what, self._stage)
+            self.panels.open_card(card, "tabs", what, self._context)
 
     def _about_message(self, message: str) -> explanations.Card | None:
         """Of a message in the tab of messages, as it was once its answer had come."""
-        ended = spacetime.ended(self._stage(self.panels.boxes["tabs"]), message)
+        ended = spacetime.ended(self._context(self.panels.boxes["tabs"]), message)
         return explanations.of_message(self._then(end_of(ended)), message)
 
     def _acts_on(self, id: int) -> Sequence[menus.Entry]:
         """What can be done to a node."""
-        return menus.of_node(id, self.doer)
+        return menus.of_node(id, self.runner)
 
     def ask_about_chosen(self) -> None:
         """Why the chosen node does not lead."""
@@ -181,7 +183,7 @@ class Window(FramedWindow):
     def _answer(self, card: explanations.Card) -> None:
         """Beside the chosen node."""
         what = ("node", self.view.selected) if self.view.selected is not None else None
-        self.panels.open_card(card, "cluster", what, self._stage)
+        self.panels.open_card(card, "cluster", what, self._context)
 
     def see_as_chosen(self) -> None:
         """Show what the chosen node can know, or everything again."""
@@ -213,7 +215,7 @@ class Window(FramedWindow):
         script = [*lines_of(moment, self._jobs()), *lines]
         if any(node.settings.get("pre_vote") for node in moment.nodes.values()):
             script.insert(len(script) - len(lines), NO_PRE_VOTES)
-        self.doer.open("open a playground", partial(self._lessons.try_out, script, len(lines), self.theme))
+        self.runner.open("open a playground", partial(self._lessons.try_out, script, len(lines), self.theme))
         self._say("a playground opens, which takes some seconds: what you do there harms nobody")
 
     # A line around nodes
@@ -228,13 +230,13 @@ class Window(FramedWindow):
 
     def _let_go(self, event: "tkinter.Event[tkinter.Misc]") -> None:
         """The nodes that a line was drawn around are parted from the others; a link that was clicked has a menu."""
-        within = links.drawn_around(self._stage(self.panels.boxes["cluster"]))
+        within = links.drawn_around(self._context(self.panels.boxes["cluster"]))
         line, self.view.line = self.view.line, []
         what = self.panels.what_at("cluster", event)
         if len(line) > 1 and self._is_now():
-            self.doer.part(within)
+            self.runner.part(within)
         elif len(line) == 1 and what is not None and what[0] == "link" and self._is_now():
-            entries = menus.of_link(int(what[1]), int(what[2]), self.doer)
+            entries = menus.of_link(int(what[1]), int(what[2]), self.runner)
             self.panels.open_menu(entries, "cluster", what, self._key)
         self.panels.redraw("cluster")
 
@@ -250,7 +252,7 @@ class Window(FramedWindow):
     def _dragged(self, event: "tkinter.Event[tkinter.Misc]") -> None:
         """The pointer is on the time strip: that moment is shown with the next frame."""
         self._dragged_to = timeline.moment_at(
-            self._stage(self.panels.boxes["time"]), event.x / self.panels.scale
+            self._context(self.panels.boxes["time"]), event.x / self.panels.scale
         )
         self.view.story_back = 0
 
@@ -266,21 +268,21 @@ class Window(FramedWindow):
 
     def _wheel_in_logs(self, event: "tkinter.Event[tkinter.Misc]") -> None:
         """Earlier entries, or later ones."""
-        most = logs.most_back(self._stage(self.panels.boxes["logs"]))
+        most = logs.most_back(self._context(self.panels.boxes["logs"]))
         self.view.logs_back = max(0, min(most, self.view.logs_back + (3 if is_up(event) else -3)))
         self.panels.redraw("logs")
 
     def scroll(self, rows: int) -> None:
         """Go up so many rows in the list that is shown; down with a negative number."""
-        stage, view = self._stage(self.panels.boxes["tabs"]), self.view
+        context, view = self._context(self.panels.boxes["tabs"]), self.view
         if view.tab == "jobs":
-            view.jobs_down = max(0, min(jobs.most_down(stage), view.jobs_down - rows))
+            view.jobs_down = max(0, min(jobs.most_down(context), view.jobs_down - rows))
         elif view.tab == "rules":
-            view.rules_down = max(0, min(rules.most_down(stage), view.rules_down - rows))
+            view.rules_down = max(0, min(rules.most_down(context), view.rules_down - rows))
         elif view.tab == "messages":
             view.show_less(1 if rows > 0 else -1)
         else:
-            most = (script if view.tab == "script" else event_list).most_back(stage)
+            most = (script if view.tab == "script" else event_list).most_back(context)
             view.story_back = max(0, min(most, view.story_back + rows))
         self.panels.redraw("tabs")
 
@@ -305,7 +307,7 @@ class Window(FramedWindow):
         if not key.node:
             key.acts[name](self)
         elif (id := self._chosen()) is not None:
-            self.doer.do_either(key.node, id)
+            self.runner.do_either(key.node, id)
         self.panels.redraw()
 
     def choose(self, id: int | None) -> None:
@@ -316,7 +318,7 @@ class Window(FramedWindow):
     def learn(self) -> None:
         """Open the lessons."""
         if self._lessons.learn is not None:
-            self.doer.open("open the lessons", partial(self._lessons.learn, self.theme))
+            self.runner.open("open the lessons", partial(self._lessons.learn, self.theme))
             self._say("the lessons open in a window of their own, which takes a second or two")
 
     def turn_tab(self, by: int) -> None:
@@ -342,10 +344,10 @@ class Window(FramedWindow):
         else:
             self._say(f"written to {file}")
 
-    def _pictures(self, measure: Measure) -> Sequence[tuple[Box, Picture]]:
+    def _pictures(self, measure: Measure) -> Sequence[tuple[Box, DisplayList]]:
         """All panels as they are now."""
         boxes = self.panels.boxes.items()
-        return [(box, framed(name, replace(self._stage(box), measure=measure))) for name, box in boxes]
+        return [(box, framed(name, replace(self._context(box), measure=measure))) for name, box in boxes]
 
     def open_keys(self) -> None:
         """List the keys."""
@@ -356,7 +358,7 @@ class Window(FramedWindow):
     def _list(self, title: str, rows: Sequence[tuple[str, str]], alarms: Sequence[str] = ()) -> None:
         """Lay a list over the panels."""
         size = help.size(rows, self.panels.fonts.measure)
-        self.panels.open_list(*size, lambda box: help.picture(self._stage(box), title, rows, alarms))
+        self.panels.open_list(*size, lambda box: help.picture(self._context(box), title, rows, alarms))
 
     def _show_source(self, function: str) -> None:
         """Lay the lines of a rule over the panels."""
@@ -365,7 +367,7 @@ class Window(FramedWindow):
             return self._say("its source is not on this machine")
         title, lines = f"raft/{found.file.name}, line {found.line}", found.lines
         size = help.source_size(title, lines, self.panels.fonts.measure)
-        self.panels.open_list(*size, lambda box: help.source(self._stage(box), title, lines))
+        self.panels.open_list(*size, lambda box: help.source(self._context(box), title, lines))
 
     def _invariants(self) -> tuple[Sequence[tuple[str, str]], Sequence[str]]:
         """Each with its section of the paper; and the words for those that do not hold."""

@@ -11,9 +11,9 @@ from dataclasses import replace
 from typing import Final, Protocol
 
 from glassraft.gui.drawing.layout import MINIMUM, Box
-from glassraft.gui.drawing.shapes import Layer, Line, Picture, Spot
+from glassraft.gui.drawing.shapes import DisplayList, Layer, Line, Spot
 from glassraft.gui.drawing.theme import LARGE, LIGHT, Theme
-from glassraft.gui.pages.context import HEADER, Sheet
+from glassraft.gui.pages.context import HEADER, PageContext
 from glassraft.gui.state.view_state import What
 from glassraft.gui.windows.canvas import (
     Fonts,
@@ -45,10 +45,10 @@ ARROWS: Final = {"Left": (-1, 0), "Right": (1, 0), "Up": (0, -1), "Down": (0, 1)
 class Page(Protocol):
     """One page: a header that stays, and a body of any height."""
 
-    def header(self, sheet: Sheet) -> Picture:
+    def header(self, context: PageContext) -> DisplayList:
         """What stands above."""
 
-    def body(self, sheet: Sheet) -> tuple[Picture, float]:
+    def body(self, context: PageContext) -> tuple[DisplayList, float]:
         """What is scrolled, and its height."""
 
     def choose(self, what: What) -> None:
@@ -138,9 +138,9 @@ class PageWindow:
     def draw(self) -> None:
         """Show what has changed."""
         width, height = self.size[0] / self.scale, self._room / self.scale
-        sheet = Sheet(self.theme, self.fonts.measure, width, height, self.over, self.notice, self.say)
-        header = self.page.header(sheet)
-        body, self._height = self.page.body(sheet)
+        context = PageContext(self.theme, self.fonts.measure, width, height, self.over, self.notice, self.say)
+        header = self.page.header(context)
+        body, self._height = self.page.body(context)
         for name, picture in (("header", header), ("body", body)):
             self.spots[name] = picture.spots
             marks = [_ring_around(spot, self.theme) for spot in picture.spots if spot.what == self._reached]

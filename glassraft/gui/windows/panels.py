@@ -12,10 +12,10 @@ from tkinter import filedialog, simpledialog
 from glassraft.gui.controllers.menus import Entry
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.layout import Around, Box, Stretch
-from glassraft.gui.drawing.shapes import Picture, Spot
+from glassraft.gui.drawing.shapes import DisplayList, Spot
 from glassraft.gui.drawing.theme import Theme
 from glassraft.gui.narration.explanations import Card
-from glassraft.gui.scene import Stage, framed
+from glassraft.gui.scene import RenderContext, framed
 from glassraft.gui.scene import explanation_card as answers
 from glassraft.gui.state.view_state import What
 from glassraft.gui.windows.canvas import Fonts, Painter, Sprites, new_menu, zoomed
@@ -23,7 +23,7 @@ from glassraft.gui.windows.canvas import Fonts, Painter, Sprites, new_menu, zoom
 SLOWER = {"header": 0.2, "logs": 0.1, "tabs": 0.1, "time": 1 / 30, "cluster": 0.0}
 """How long a panel may stay as it is when nothing was clicked, seconds."""
 
-MakeStage = Callable[[Box], Stage]
+MakeStage = Callable[[Box], RenderContext]
 OnKey = Callable[["tkinter.Event[tkinter.Misc]"], None]
 
 APART = 6
@@ -90,14 +90,14 @@ class Panels:
         for name in names or tuple(self.painters):
             self.drawn_at.pop(name, None)
 
-    def paint(self, now: float, stage: MakeStage, *, moves: bool) -> Iterator[None]:
+    def paint(self, now: float, context: MakeStage, *, moves: bool) -> Iterator[None]:
         """Paint those whose turn it is, in steps. `moves`: whether what is shown changes by itself."""
         for name, painter in self.painters.items():
             last = self.drawn_at.get(name)
             if last is not None and (now - last < SLOWER[name] or (not moves and name != "header")):
                 continue
             self.drawn_at[name] = now
-            picture = framed(name, stage(self.boxes[name]))
+            picture = framed(name, context(self.boxes[name]))
             yield
             self.spots[name] = picture.spots
             painter.paint(picture)
@@ -174,7 +174,7 @@ class Panels:
         on_key(event)
         return "break"
 
-    def open_list(self, width: float, height: float, draw: Callable[[Box], Picture]) -> None:
+    def open_list(self, width: float, height: float, draw: Callable[[Box], DisplayList]) -> None:
         """Lay a picture of this size over their middle, until it is clicked."""
         self.close_list()
         theme, scale = self._theme, self.scale
@@ -189,11 +189,13 @@ class Panels:
         self.spots["list"] = picture.spots
         Painter(self.list, self.fonts, self._images, scale, theme.panel).paint(picture)
 
-    def open_card(self, card: Card, name: str, what: What | None, stage: MakeStage) -> None:
+    def open_card(self, card: Card, name: str, what: What | None, context: MakeStage) -> None:
         """Lay an answer beside a place of a panel; a click on a button does what it says, any other takes it away."""
         words = [words for words, _ in card.buttons]
         width, height = answers.size(card.answer, card.also, words, self.fonts.measure)
-        self.open_list(width, height, lambda box: answers.picture(stage(box), card.answer, card.also, words))
+        self.open_list(
+            width, height, lambda box: answers.picture(context(box), card.answer, card.also, words)
+        )
         assert self.list is not None
         self.card = card
         self.redraw("cluster", "logs")

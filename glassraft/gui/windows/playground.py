@@ -10,7 +10,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from glassraft.errors import GlassraftError
-from glassraft.explain import Moment
+from glassraft.explain import ClusterState
 from glassraft.gui.controllers import menus
 from glassraft.gui.controllers.keys import KEYS, Key
 from glassraft.gui.controllers.playground import AtOnce, PlaygroundControls
@@ -19,7 +19,7 @@ from glassraft.gui.drawing.theme import LIGHT, Theme
 from glassraft.gui.event_sources.base import Item
 from glassraft.gui.lesson_catalog import NO_LESSONS, Lessons
 from glassraft.gui.narration import explanations
-from glassraft.gui.scene import Stage, held_messages
+from glassraft.gui.scene import RenderContext, held_messages
 from glassraft.gui.state.playground_state import Watching
 from glassraft.gui.state.view_state import TABS
 from glassraft.gui.windows.main import Window
@@ -100,7 +100,7 @@ class PlaygroundWindow(Window):
         return self._watching.playground
 
     def _advance(self) -> None:
-        for words in self.doer.said():
+        for words in self.runner.said():
             self._say(words)
         if self.playground.here is not self._watching.here:
             self._watching.look()
@@ -110,22 +110,22 @@ class PlaygroundWindow(Window):
     def _show(self) -> None:
         """Draw the step that one stands at."""
         self.model, self.playback = self._watching.model, self._watching.playback
-        self.doer = AtOnce(self._table, self.model)
+        self.runner = AtOnce(self._table, self.model)
         self.view.story_back = self.view.logs_back = self.view.runs_down = 0
         if self.view.over and self.view.over[0] == "message":
             self.view.over = None  # it may be gone, and another in its place
         self.panels.redraw()
 
-    def _stage(self, box: Box) -> Stage:
-        return replace(super()._stage(box), here=self.playground.here)
+    def _context(self, box: Box) -> RenderContext:
+        return replace(super()._context(box), here=self.playground.here)
 
     @property
-    def moment(self) -> Moment:
+    def moment(self) -> ClusterState:
         """What is shown; here it is known which messages may still arrive."""
         return explanations.moment_of(self.model, [each.id for each in self.playground.here.waiting])
 
     @property
-    def beginning(self) -> Moment:
+    def beginning(self) -> ClusterState:
         """It goes on itself."""
         return self.moment
 
@@ -141,7 +141,7 @@ class PlaygroundWindow(Window):
                 self.fire(id)
             case ("step", int(serial)) if event.num == RIGHT:
                 answer = compared(self.playground.here, self.playground.steps[serial])
-                return self.panels.open_card(explanations.Card(answer), name, what, self._stage)
+                return self.panels.open_card(explanations.Card(answer), name, what, self._context)
             case ("step", int(serial)):
                 self.playground.go_to(self.playground.steps[serial])
             case _:
@@ -169,7 +169,7 @@ class PlaygroundWindow(Window):
         about = explanations.of_message(self.moment, message.id)
         if about is not None:
             acts[about.answer.question] = partial(
-                self.panels.open_card, about, "cluster", ("message", at), self._stage
+                self.panels.open_card, about, "cluster", ("message", at), self._context
             )
         said, arguments = (
             held_messages.words(self.model, message),

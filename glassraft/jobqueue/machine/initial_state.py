@@ -12,7 +12,7 @@ import hashlib
 import secrets
 from typing import Final
 
-from glassraft.jobqueue.machine.versions import SECOND, VERSION
+from glassraft.jobqueue.machine.versions import V2, VERSION
 
 FIRST_ENTRIES: Final = 2**51
 """From so many entries on, and among so many, a cluster's ids begin. That leaves room for as many, and all are equally
@@ -33,7 +33,7 @@ def restored_cluster_id(old: str, name: str = "", seed: str = "") -> str:
 def first_version(cluster_id: str) -> int:
     """The version of the machine with which the cluster's queue began."""
     version, dash, _ = cluster_id.partition("-")
-    return int(version.partition(".")[0]) if dash else SECOND
+    return int(version.partition(".")[0]) if dash else V2
 
 
 def first_entry(cluster_id: str) -> int:

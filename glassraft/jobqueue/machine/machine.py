@@ -25,7 +25,7 @@ from glassraft.jobqueue.machine.jobs import admin, attempts, bulk, submit
 from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS
 from glassraft.jobqueue.machine.retention import pruning
 from glassraft.jobqueue.machine.schedules import Schedule
-from glassraft.jobqueue.machine.store import Book, Refusal, ScheduleEvent
+from glassraft.jobqueue.machine.store import Rejection, ScheduleEvent, Store
 from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.jobqueue.machine.workflows import batches
 
@@ -52,7 +52,7 @@ class Outcome:
     """
 
     answer: dict[str, Any] | None
-    refusal: Refusal | None
+    refusal: Rejection | None
     transitions: list[tuple[int, str, str]]
     schedule_events: Sequence[ScheduleEvent] = ()
     events: Sequence[tuple[str, dict[str, Any]]] = ()
@@ -73,14 +73,14 @@ def _ids_needed(op: str, arguments: Mapping[str, Any]) -> int:
     return len(arguments["items"]) if op in ("Fail", "Release") else 1
 
 
-def _tick(_book: Book, _arguments: dict[str, Any]) -> dict[str, Any]:
+def _tick(_store: Store, _arguments: dict[str, Any]) -> dict[str, Any]:
     """Time has advanced already. Answers {}."""
     return {}
 
 
-_Operation = Callable[[Book, dict[str, Any]], "dict[str, Any] | Refusal"]
+_Operation = Callable[[Store, dict[str, Any]], "dict[str, Any] | Rejection"]
 
-# One that is added here also goes into REPERTOIRE.since, or nodes of the version before would stop at it.
+# One that is added here also goes into CAPABILITIES.since, or nodes of the version before would stop at it.
 OPERATIONS: Final[Mapping[str, _Operation]] = {
     "Submit": submit.submit,
     "Take": attempts.take,
@@ -107,7 +107,7 @@ OPERATIONS: Final[Mapping[str, _Operation]] = {
 
 
 @dataclass(frozen=True, slots=True)
-class Repertoire:
+class Capabilities:
     """What a program can apply: its operations, and the highest version of the machine that it knows.
 
     A later version keeps all operations of the earlier ones. What an operation does may differ between
@@ -124,10 +124,10 @@ class Repertoire:
         return self.since.get(op, 1)
 
 
-REPERTOIRE: Final = Repertoire(VERSION, OPERATIONS, since={})
+CAPABILITIES: Final = Capabilities(VERSION, OPERATIONS, since={})
 
 
-class Machine:
+class StateMachine:
     """The queue of one node, in the tables behind `connection`.
 
     The caller owns the transactions: any number of `apply`, then `flush`, then commit. All that
@@ -138,19 +138,19 @@ class Machine:
     def __init__(
         self,
         connection: sqlite3.Connection,
-        book: type[Book] = Book,
-        repertoire: Repertoire = REPERTOIRE,
+        store: type[Store] = Store,
+        capabilities: Capabilities = CAPABILITIES,
     ) -> None:
         """Raises UnknownCommand where the tables are those of a newer version than this program knows."""
-        self.repertoire = repertoire
-        self._open_book = partial(book, connection)
+        self.capabilities = capabilities
+        self._open_book = partial(store, connection)
         self.read_again()
 
     def read_again(self) -> None:
         """Forgets all that is kept in memory, and reads it from the tables."""
-        self._book = self._open_book()
+        self._store = self._open_book()
         self._check_version()
-        self.matching = Matching(self._book)
+        self.matching = Matching(self._store)
         """For leaders: which jobs are for a worker that does not know all tasks."""
         self._tick_known_at = -1
         self._tick_ms: int | None = None
@@ -158,37 +158,37 @@ class Machine:
     @property
     def version(self) -> int:
         """The version that a command has raised the machine to: what leaders may use."""
-        return self._book.machine_version
+        return self._store.machine_version
 
     @property
     def cluster(self) -> ClusterSettings:
         """What the cluster allows."""
-        return self._book.cluster
+        return self._store.cluster
 
     @property
     def applied_index(self) -> int:
         """The index of the last entry applied; 0 in the beginning."""
-        return self._book.index
+        return self._store.index
 
     @property
     def applied_term(self) -> int:
         """The term of the last entry applied."""
-        return self._book.term
+        return self._store.term
 
     @property
     def digest(self) -> str:
         """The chain of SHA-256 over all that was written, in hex; "" in the beginning."""
-        return self._book.digest
+        return self._store.digest
 
     @property
     def now_ms(self) -> int:
         """Cluster time: the last stamp, UTC in ms. It never goes back."""
-        return self._book.now_ms
+        return self._store.now_ms
 
     @property
     def lease_now_ms(self) -> int:
         """Lease time: cluster time less the gaps at changes of leader."""
-        return self._book.lease_now_ms
+        return self._store.lease_now_ms
 
     def apply(self, index: int, term: int, kind: str, command: str) -> Outcome:
         """Applies the next entry. Raises UnknownCommand, WrongOrder: then the node must stop."""
@@ -202,82 +202,82 @@ class Machine:
         written: the tables hold them after `drain`, or `flush`.
         """
         outcomes = [self._apply(*entry) for entry in entries]
-        self._book.drain_if_many()
+        self._store.drain_if_many()
         return outcomes
 
     def drain(self) -> None:
         """Brings the rows that wait into the tables, for whoever reads them beside the machine."""
-        self._book.drain()
+        self._store.drain()
 
     def _apply(self, index: int, term: int, kind: str, command: str) -> Outcome:
-        book = self._book
-        if index != book.index + 1:
-            raise WrongOrder(f"entry {index} cannot be applied: the last one applied is {book.index}")
-        book.begin(index, term)
+        store = self._store
+        if index != store.index + 1:
+            raise WrongOrder(f"entry {index} cannot be applied: the last one applied is {store.index}")
+        store.begin(index, term)
         if kind == "noop":
             self._open_term(commands.stamp_of(command))
-            answer: dict[str, Any] | Refusal | None = None
+            answer: dict[str, Any] | Rejection | None = None
         elif kind == "configuration":
             # Who belongs to the cluster is Raft's; a snapshot of the queue carries it along.
-            book.now_ms = max(book.now_ms, commands.stamp_of(command))
-            book.keep_configuration(command)
+            store.now_ms = max(store.now_ms, commands.stamp_of(command))
+            store.keep_configuration(command)
             answer = None
         elif kind == "command":
             answer = self._run(self._read(index, command), command)
-            batches.settle(book)
+            batches.settle(store)
             self._check_version()
         else:
             raise UnknownCommand(f"entry {index} is of the unknown kind {kind!r}: update this node's program")
-        if book.partitions.changes:
-            partitions.settle(book)
-        book.seal()
-        self.matching.applied(book.transitions)
-        refusal = answer if isinstance(answer, Refusal) else None
-        answer = None if isinstance(answer, Refusal) else answer
-        happened = (book.transitions, book.schedule_events, book.events)
-        return Outcome(answer, refusal, *happened, book.rows_read, book.done_at, book.removed)
+        if store.partitions.changes:
+            partitions.settle(store)
+        store.seal()
+        self.matching.applied(store.transitions)
+        refusal = answer if isinstance(answer, Rejection) else None
+        answer = None if isinstance(answer, Rejection) else answer
+        happened = (store.transitions, store.schedule_events, store.events)
+        return Outcome(answer, refusal, *happened, store.rows_read, store.done_at, store.removed)
 
     def flush(self) -> None:
         """Writes what is kept in memory to the tables: once a transaction, before it is committed."""
-        self._book.flush()
+        self._store.flush()
 
     # What the leader asks
 
     def ready_count(self, queues: Sequence[str]) -> int:
         """How many jobs of these queues could be taken now."""
-        return sum(may_start(self._book, queue) for queue in queues)
+        return sum(may_start(self._store, queue) for queue in queues)
 
     def is_free(self, queue: str) -> bool:
         """Whether nothing keeps the queue's ready jobs from being taken."""
-        return not self._book.cluster.paused and queue not in self._book.settings
+        return not self._store.cluster.paused and queue not in self._store.settings
 
     def counts(self) -> dict[str, int]:
         """Each state with its number of jobs."""
-        return self._book.counts.by_state()
+        return self._store.counts.by_state()
 
     def why_waiting(self, job: int, seen: wait_reasons.Seen) -> Answer | None:
         """Why a job is not taken, or that it does not wait; None where there is none, as find_missing explains."""
-        return wait_reasons.why_waiting(self._book, self.matching, job, seen)
+        return wait_reasons.why_waiting(self._store, self.matching, job, seen)
 
     def find_missing(self, job: int, last_index: int) -> str:
         """Why there is no job of this id, where the log ends at `last_index`."""
-        return wait_reasons.find_missing(self._book, job, last_index)
+        return wait_reasons.find_missing(self._store, job, last_index)
 
     def was_answered(self, session: str, number: int) -> bool:
         """Whether a command of this session would be answered, or refused, without being run."""
-        return sessions.is_settled(self._book, session, number)
+        return sessions.is_settled(self._store, session, number)
 
     def next_firing_ms(self) -> int | None:
         """The cluster time at which a schedule is due; None where none will be."""
-        return self._book.first_schedule_ms()
+        return self._store.first_schedule_ms()
 
     def due_schedules(self, now_ms: int, limit: int) -> list[Schedule]:
         """The schedules that are due by `now_ms`, the earliest first."""
-        return schedules.due(self._book, now_ms, limit)
+        return schedules.due(self._store, now_ms, limit)
 
     def next_due_ms(self) -> int | None:
         """The cluster time at which something comes due; None where nothing will."""
-        return self._book.first_due_ms()
+        return self._store.first_due_ms()
 
     def next_tick_ms(self) -> int | None:
         """The cluster time at which a Tick is wanted, if nothing else comes by; None where none is.
@@ -287,13 +287,13 @@ class Machine:
         stamps a lease would not run out under leaders that change all the time. And when finished jobs have
         been kept for long enough. A leader asks several times a turn, so it is worked out once an entry.
         """
-        if self._tick_known_at != self._book.index:
-            self._tick_known_at, self._tick_ms = self._book.index, self._find_next_tick_ms()
+        if self._tick_known_at != self._store.index:
+            self._tick_known_at, self._tick_ms = self._store.index, self._find_next_tick_ms()
         return self._tick_ms
 
     def _find_next_tick_ms(self) -> int | None:
-        soon_ms = self.now_ms + LEASE_TICK_MS if self._book.counts.running else None
-        times = (self.next_due_ms(), soon_ms, pruning.wanted_ms(self._book))
+        soon_ms = self.now_ms + LEASE_TICK_MS if self._store.counts.running else None
+        times = (self.next_due_ms(), soon_ms, pruning.wanted_ms(self._store))
         return min((ms for ms in times if ms is not None), default=None)
 
     def wants_tick(self, now_ms: int) -> bool:
@@ -305,31 +305,31 @@ class Machine:
 
     def _open_term(self, stamp_ms: int) -> None:
         """A term's empty entry moves time on, but not lease time: without a leader no lease grows old."""
-        book = self._book
-        if stamp_ms > book.now_ms:
-            if book.now_ms:
-                book.add_lease_gap(stamp_ms - book.now_ms)
-            book.now_ms = stamp_ms
+        store = self._store
+        if stamp_ms > store.now_ms:
+            if store.now_ms:
+                store.add_lease_gap(stamp_ms - store.now_ms)
+            store.now_ms = stamp_ms
 
-    def _run(self, command: dict[str, Any], text: str) -> dict[str, Any] | Refusal:
-        book = self._book
+    def _run(self, command: dict[str, Any], text: str) -> dict[str, Any] | Rejection:
+        store = self._store
         op, session = command["op"], command["s"]
         if op == "Tick" and command["a"]:
-            book.add_lease_gap(min(command["a"]["slept_ms"], max(0, command["t"] - book.now_ms)))
-        book.now_ms = max(book.now_ms, command["t"])
-        book.counts.minute = book.now_ms // MINUTE_MS
+            store.add_lease_gap(min(command["a"]["slept_ms"], max(0, command["t"] - store.now_ms)))
+        store.now_ms = max(store.now_ms, command["t"])
+        store.counts.minute = store.now_ms // MINUTE_MS
         ids_needed = _ids_needed(op, command["a"])
-        timers.advance(book, ids_needed)
-        sessions.expire(book)
-        pruning.prune(book, ids_needed if op == "Submit" else 0, is_tick=op == "Tick")
+        timers.advance(store, ids_needed)
+        sessions.expire(store)
+        pruning.prune(store, ids_needed if op == "Submit" else 0, is_tick=op == "Tick")
         if not session:
-            return self.repertoire.operations[op](book, command["a"])
+            return self.capabilities.operations[op](store, command["a"])
         mark = sessions.mark_of(op, text)
-        known = sessions.recall(book, op, session, command["n"], command["low"], mark)
+        known = sessions.recall(store, op, session, command["n"], command["low"], mark)
         if known is not None:
             return known
-        answer = self.repertoire.operations[op](book, command["a"])
-        sessions.remember(book, op, session, command["n"], answer, mark)
+        answer = self.capabilities.operations[op](store, command["a"])
+        sessions.remember(store, op, session, command["n"], answer, mark)
         return answer
 
     def _read(self, index: int, text: str) -> dict[str, Any]:
@@ -338,7 +338,7 @@ class Machine:
             op, version = command["op"], command["v"]
         except (ValueError, KeyError, TypeError) as error:
             raise UnknownCommand(f"entry {index} holds no command: {text[:60]!r} ({error!r})") from None
-        known = self.repertoire
+        known = self.capabilities
         if op not in known.operations or version not in range(1, known.version + 1):
             raise UnknownCommand(
                 f"entry {index} holds {op!r} version {version}, and this program applies"
@@ -353,8 +353,8 @@ class Machine:
         return command
 
     def _check_version(self) -> None:
-        if self.version > self.repertoire.version:
+        if self.version > self.capabilities.version:
             raise UnknownCommand(
                 f"the queue is at version {self.version} of the machine, and this program knows up to"
-                f" {self.repertoire.version}: update this node's program"
+                f" {self.capabilities.version}: update this node's program"
             )

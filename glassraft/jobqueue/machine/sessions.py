@@ -11,8 +11,8 @@ from typing import Any, Final
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.fields import HOUR_MS, SECOND_MS
-from glassraft.jobqueue.machine.store import Book, Refusal
-from glassraft.jobqueue.machine.versions import THIRD
+from glassraft.jobqueue.machine.store import Rejection, Store
+from glassraft.jobqueue.machine.versions import V3
 from glassraft.util.json_encoder import make_encoder
 
 MARKS_KEPT: Final = 10_000
@@ -48,24 +48,24 @@ def mark_of(op: str, command: str) -> int:
 
 
 def recall(
-    book: Book, op: str, session: str, number: int, low: int, mark: int
-) -> dict[str, Any] | Refusal | None:
+    store: Store, op: str, session: str, number: int, low: int, mark: int
+) -> dict[str, Any] | Rejection | None:
     """The answer that this number already has, or why it gets none; None when it is to be run now."""
-    marks = _marks(book, session)
+    marks = _marks(store, session)
     if marks is None:
-        return _open(book, op, session, number, low)
+        return _open(store, op, session, number, low)
     known_low, highest = marks
     new_low = max(known_low, low)
-    book.session_marks[session] = (new_low, highest)
-    book.write("session used", [(book.now_ms, new_low, session)])
+    store.session_marks[session] = (new_low, highest)
+    store.write("session used", [(store.now_ms, new_low, session)])
     if new_low > known_low:
-        book.write("answers below", [(session, new_low)])
-    if book.rules.number_is_over(number, new_low):
+        store.write("answers below", [(session, new_low)])
+    if store.rules.number_is_over(number, new_low):
         message = f"number {number} of the session is below {new_low}, the lowest that its client awaits"
-        return Refusal("stale_number", message, {"number": number, "low": new_low})
+        return Rejection("stale_number", message, {"number": number, "low": new_low})
     if number > highest:
         return None
-    stored = book.read(ANSWER, (session, number)).fetchone()
+    stored = store.read(ANSWER, (session, number)).fetchone()
     if stored is None:
         return None
     first_op, answer, refusal, *first = json.loads(stored[0])
@@ -73,115 +73,117 @@ def recall(
         message = (
             f"number {number} of the session was a {first_op}, so it cannot be a {op}: number commands anew"
         )
-        return Refusal("bad_argument", message, {"number": number})
+        return Rejection("bad_argument", message, {"number": number})
     if first:  # the machine was at THIRD
-        book.done_at, first_mark = first
+        store.done_at, first_mark = first
         if first_mark != mark:
             message = f"number {number} of the session was another {op}, which is done: number commands anew"
-            return Refusal("stale_number", message, {"number": number, "low": new_low})
+            return Rejection("stale_number", message, {"number": number, "low": new_low})
     if refusal is not None:
-        return Refusal(*refusal)
+        return Rejection(*refusal)
     told: dict[str, Any] = answer
     if op != "Take" or not told["jobs"]:
         return told
-    kept = _still_leased(book, told)
+    kept = _still_leased(store, told)
     if kept["jobs"]:
         return kept
     message = (
         f"number {number} of the session was a Take, whose leases are all over: take under the next number"
     )
-    return Refusal("stale_number", message, {"number": number, "low": new_low})
+    return Rejection("stale_number", message, {"number": number, "low": new_low})
 
 
-def is_settled(book: Book, session: str, number: int) -> bool:
+def is_settled(store: Store, session: str, number: int) -> bool:
     """Whether `recall` has an answer for this number, so that it need not wait for anything."""
     if not session:
         return False
-    row = book.read(SESSION, (session,)).fetchone()
+    row = store.read(SESSION, (session,)).fetchone()
     if row is None:
         return number > 1
     if number < row[0]:
         return True
-    return book.read(ANSWER, (session, number)).fetchone() is not None
+    return store.read(ANSWER, (session, number)).fetchone() is not None
 
 
 def remember(
-    book: Book, op: str, session: str, number: int, answer: dict[str, Any] | Refusal, mark: int
+    store: Store, op: str, session: str, number: int, answer: dict[str, Any] | Rejection, mark: int
 ) -> None:
     """Stores the answer of a command that was run, or refused for what it asked: [op, answer, refusal, index, mark]."""
-    stored: list[Any] = [op, None, list(answer)] if isinstance(answer, Refusal) else [op, answer, None]
-    if book.since(THIRD):
-        if op == "Take" and not isinstance(answer, Refusal) and not answer["jobs"]:
+    stored: list[Any] = [op, None, list(answer)] if isinstance(answer, Rejection) else [op, answer, None]
+    if store.since(V3):
+        if op == "Take" and not isinstance(answer, Rejection) and not answer["jobs"]:
             return
-        stored += [book.index, mark]
-    book.write("answer", [(session, number, _encode(stored))])
-    low, highest = book.session_marks[session]
-    book.session_marks[session] = (low, max(highest, number))
+        stored += [store.index, mark]
+    store.write("answer", [(session, number, _encode(stored))])
+    low, highest = store.session_marks[session]
+    store.session_marks[session] = (low, max(highest, number))
 
 
-def expire(book: Book) -> None:
+def expire(store: Store) -> None:
     """Looks at the sessions whose time to look has come: ends those unused for their ttl, puts off the rest.
 
     A session in use is not touched on the way, so using it costs no write to the index.
     """
-    if book.first_session_check_ms is None or book.first_session_check_ms > book.now_ms:
+    if store.first_session_check_ms is None or store.first_session_check_ms > store.now_ms:
         return
-    for session, used_ms in book.read(TO_CHECK, (book.now_ms, EXPIRY_BUDGET)).fetchall():
+    for session, used_ms in store.read(TO_CHECK, (store.now_ms, EXPIRY_BUDGET)).fetchall():
         ends_ms = used_ms + ttl_ms(session)
-        if ends_ms > book.now_ms:
-            book.write("session checked", [(ends_ms, session)])
+        if ends_ms > store.now_ms:
+            store.write("session checked", [(ends_ms, session)])
         else:
-            book.write("session expired", [(session,)])
-            book.write("answers of", [(session,)])
-            book.session_marks.pop(session, None)
-            book.sessions -= 1
-    book.find_first_session_check()
+            store.write("session expired", [(session,)])
+            store.write("answers of", [(session,)])
+            store.session_marks.pop(session, None)
+            store.sessions -= 1
+    store.find_first_session_check()
 
 
-def _marks(book: Book, session: str) -> tuple[int, int] | None:
+def _marks(store: Store, session: str) -> tuple[int, int] | None:
     """The session's low and the highest number that has an answer; None where there is no such session.
 
     Remembered, since nearly every command of a session is its newest: that one needs no look into the tables.
     """
-    marks = book.session_marks.get(session)
+    marks = store.session_marks.get(session)
     if marks is None:
-        row = book.read(SESSION, (session,)).fetchone()
+        row = store.read(SESSION, (session,)).fetchone()
         if row is None:
             return None
-        if len(book.session_marks) >= MARKS_KEPT:
-            book.session_marks.clear()
-        highest = book.read(HIGHEST, (session,)).fetchone()[0] or 0
-        marks = book.session_marks[session] = (row[0], highest)
+        if len(store.session_marks) >= MARKS_KEPT:
+            store.session_marks.clear()
+        highest = store.read(HIGHEST, (session,)).fetchone()[0] or 0
+        marks = store.session_marks[session] = (row[0], highest)
     return marks
 
 
-def _open(book: Book, op: str, session: str, number: int, low: int) -> Refusal | None:
+def _open(store: Store, op: str, session: str, number: int, low: int) -> Rejection | None:
     if number > 1:
         message = (
             f"no command 1 of this session is known, so its command {number} was not run: it has expired, or never"
             " begun; begin a new one with number 1"
         )
-        return Refusal("session_expired", message, {"session": session, "number": number})
-    most = book.cluster.max_sessions
+        return Rejection("session_expired", message, {"session": session, "number": number})
+    most = store.cluster.max_sessions
     if op == "Submit":
         most -= most // RESERVED_SHARE
-    if book.sessions >= most:
-        message = f"there are {book.sessions:,} sessions, as many as may be: try again when some have expired"
-        return Refusal("full", message, {"sessions": book.sessions})
-    check_ms = book.now_ms + ttl_ms(session)
-    book.write("session", [(session, book.now_ms, low, check_ms)])
-    book.sessions += 1
-    book.session_marks[session] = (low, 0)
-    if book.first_session_check_ms is None or check_ms < book.first_session_check_ms:
-        book.first_session_check_ms = check_ms
+    if store.sessions >= most:
+        message = (
+            f"there are {store.sessions:,} sessions, as many as may be: try again when some have expired"
+        )
+        return Rejection("full", message, {"sessions": store.sessions})
+    check_ms = store.now_ms + ttl_ms(session)
+    store.write("session", [(session, store.now_ms, low, check_ms)])
+    store.sessions += 1
+    store.session_marks[session] = (low, 0)
+    if store.first_session_check_ms is None or check_ms < store.first_session_check_ms:
+        store.first_session_check_ms = check_ms
     return None
 
 
-def _still_leased(book: Book, answer: dict[str, Any]) -> dict[str, Any]:
+def _still_leased(store: Store, answer: dict[str, Any]) -> dict[str, Any]:
     """A Take asked again gets the same jobs, less those whose token is no longer valid."""
     kept = []
     for text, token in answer["jobs"]:
-        job = book.job(ids.from_text(text))
-        if job is not None and book.rules.token_is_valid(job.state, job.token, token):
+        job = store.job(ids.from_text(text))
+        if job is not None and store.rules.token_is_valid(job.state, job.token, token):
             kept.append([text, token])
     return {"jobs": kept}

@@ -1,8 +1,8 @@
 """The machine's book: its tables, the little that is kept of them in memory, and the only way to write.
 
-Every change of a command goes through `Book.write`, which also records it for the digest: a
+Every change of a command goes through `Store.write`, which also records it for the digest: a
 chain of SHA-256 over the rows written, by which two nodes that differ are found at once.
-`Book.move` takes a job along a line of the table of transitions, with its count and history.
+`Store.move` takes a job along a line of the table of transitions, with its count and history.
 Who decides what to write: submitting.py, running.py, by_hand.py, due.py and sessions.py.
 """
 
@@ -23,7 +23,7 @@ from glassraft.jobqueue.machine.jobs import history
 from glassraft.jobqueue.machine.jobs.counts import Counts
 from glassraft.jobqueue.machine.rules import QueueRules
 from glassraft.jobqueue.machine.schema import KIND_CASCADE, KIND_COMES_DUE, KIND_DEADLINE, REMOVALS
-from glassraft.jobqueue.machine.versions import THIRD
+from glassraft.jobqueue.machine.versions import V3
 from glassraft.jobqueue.machine.write_behind import WriteBehind
 from glassraft.jobqueue.states import RUNNING, SCHEDULED
 from glassraft.util.json_encoder import make_encoder
@@ -43,7 +43,7 @@ ScheduleEvent: TypeAlias = tuple[str, int | None, str, str, str]
 """What became of a schedule: its name, when it was or is due, the event (see schedules.py), the job and the reason."""
 
 
-class Refusal(NamedTuple):
+class Rejection(NamedTuple):
     """A command that changed nothing but the time: the fault's name, a sentence, and details in data."""
 
     code_name: str
@@ -128,7 +128,7 @@ FIRST_SCHEDULE: Final = (
 FIRST_SESSION_CHECK: Final = "SELECT min(check_ms) FROM sessions"
 
 
-class Book:
+class Store:
     """The tables behind one connection, whose transactions are the caller's."""
 
     rules = QueueRules()
@@ -261,7 +261,7 @@ class Book:
         if not rows:
             return
         self._tables.write(name, rows)
-        if name in PAYLOADS and self.since(THIRD):
+        if name in PAYLOADS and self.since(V3):
             self._payloads += [text for _, *texts in rows for text in texts]
             rows = [row[:1] for row in rows]
         self._written.append((name, rows))
@@ -270,7 +270,7 @@ class Book:
         """Takes jobs out of all tables that have rows for each."""
         if jobs:
             ranges = self._tables.remove(jobs)
-            if self.since(THIRD):
+            if self.since(V3):
                 self._written.append(("job gone", ranges))
             else:
                 self._written += [(name, [(job,) for job in jobs]) for name in REMOVALS]
@@ -301,7 +301,7 @@ class Book:
                 self.partitions.moved(job.queue, job.partition, job.state, after)
             self.transitions.append((job.id, job.state, after))
             numbers.append(job.history_n + 1)
-        if event not in history.TOLD_BY_THE_JOB or not self.since(THIRD):
+        if event not in history.TOLD_BY_THE_JOB or not self.since(V3):
             self._write_history(jobs, event, after, error, token, worker)
         for job, n in zip(jobs, numbers, strict=True):
             if n > history.HISTORY_KEPT:
@@ -318,7 +318,7 @@ class Book:
         token: int | None,
         worker: str | None,
     ) -> None:
-        if self.since(THIRD):
+        if self.since(V3):
             self.write("history of taking", [(job.id,) for job in jobs if job.state == RUNNING])
         rows = []
         for job in jobs:

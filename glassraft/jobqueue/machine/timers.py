@@ -13,8 +13,8 @@ from glassraft.jobqueue.machine.dispatch import partitions
 from glassraft.jobqueue.machine.jobs import unique_keys
 from glassraft.jobqueue.machine.jobs.attempts import deadline_passed, lease_ran_out
 from glassraft.jobqueue.machine.schema import KIND_CASCADE, KIND_COMES_DUE, KIND_DEADLINE, KIND_KEY
-from glassraft.jobqueue.machine.store import Book, BrokenQueue
-from glassraft.jobqueue.machine.versions import THIRD
+from glassraft.jobqueue.machine.store import BrokenQueue, Store
+from glassraft.jobqueue.machine.versions import V3
 from glassraft.jobqueue.machine.workflows import cascade
 from glassraft.jobqueue.states import READY, RUNNING, SCHEDULED, WAITING
 
@@ -29,29 +29,29 @@ LEASES_OVER: Final = (
 ROWS_DUE: Final = "SELECT at_ms, kind, id FROM due WHERE at_ms <= ? ORDER BY at_ms, kind, id LIMIT ?"
 
 
-def advance(book: Book, ids_needed: int = 0) -> None:
+def advance(store: Store, ids_needed: int = 0) -> None:
     """Handles up to DUE_BUDGET rows whose time has come by the book's time.
 
     Fewer where the command itself needs so many of its entry's ids: what dies may submit a job each.
     """
-    if not book.is_due(book.now_ms):
+    if not store.is_due(store.now_ms):
         return
     budget = min(DUE_BUDGET, ids.POSITIONS - ids_needed)
     handled: set[tuple[int, int]] = set()
-    budget = _handle(book, budget, handled)
-    while book.since(THIRD) and budget > 0 and (left := _handle(book, budget, handled)) < budget:
+    budget = _handle(store, budget, handled)
+    while store.since(V3) and budget > 0 and (left := _handle(store, budget, handled)) < budget:
         budget = left
-    if book.partitions.told_apart or book.partitions.swept:
-        partitions.advance(book)
-    book.expect_less()
+    if store.partitions.told_apart or store.partitions.swept:
+        partitions.advance(store)
+    store.expect_less()
 
 
-def _handle(book: Book, budget: int, handled: set[tuple[int, int]]) -> int:
+def _handle(store: Store, budget: int, handled: set[tuple[int, int]]) -> int:
     """Handles what is due now, each once a command: a bulk operation goes on with the next. Returns what is left."""
     most = budget + len(handled)
-    leases = book.read(LEASES_OVER, (book.lease_now_ms, most)).fetchall()
-    rows = book.read(ROWS_DUE, (book.now_ms, most)).fetchall()
-    steps = sorted([(until_ms + book.lease_gap_ms, KIND_LEASE, job) for until_ms, job in leases] + rows)
+    leases = store.read(LEASES_OVER, (store.lease_now_ms, most)).fetchall()
+    rows = store.read(ROWS_DUE, (store.now_ms, most)).fetchall()
+    steps = sorted([(until_ms + store.lease_gap_ms, KIND_LEASE, job) for until_ms, job in leases] + rows)
     steps = [step for step in steps if (step[1], step[2]) not in handled]
     for at_ms, kind, job in steps[:budget]:
         if budget <= 0:
@@ -59,42 +59,42 @@ def _handle(book: Book, budget: int, handled: set[tuple[int, int]]) -> int:
         handled.add((kind, job))
         budget -= 1
         if kind == KIND_LEASE:
-            _end_lease(book, job)
+            _end_lease(store, job)
             continue
-        book.write("due done", [(at_ms, kind, job)])
+        store.write("due done", [(at_ms, kind, job)])
         if kind == KIND_CASCADE:
-            used = cascade.step(book, job, budget + 1)
+            used = cascade.step(store, job, budget + 1)
             if used > budget:
-                book.cascade(job)  # behind what came due meanwhile
+                store.cascade(job)  # behind what came due meanwhile
             budget -= max(used - 1, 0)
         elif kind == KIND_DEADLINE:
-            _end_at_deadline(book, at_ms, job)
+            _end_at_deadline(store, at_ms, job)
         elif kind == KIND_KEY:
-            unique_keys.come_free(book, at_ms, job)
+            unique_keys.come_free(store, at_ms, job)
         elif kind == KIND_COMES_DUE:
-            _come_due(book, at_ms, job)
+            _come_due(store, at_ms, job)
         else:
             raise BrokenQueue(f"a row of kind {kind} is due, which this version of the machine does not know")
     return budget
 
 
-def _end_lease(book: Book, number: int) -> None:
-    job = book.job(number)
+def _end_lease(store: Store, number: int) -> None:
+    job = store.job(number)
     if job is not None and job.state == RUNNING:
-        lease_ran_out(book, job)
+        lease_ran_out(store, job)
 
 
-def _end_at_deadline(book: Book, at_ms: int, number: int) -> None:
-    job = book.job(number)
+def _end_at_deadline(store: Store, at_ms: int, number: int) -> None:
+    job = store.job(number)
     if job is None or job.state not in (WAITING, SCHEDULED, READY) or job.deadline_ms != at_ms:
         return
-    if book.rules.deadline_has_passed(at_ms, book.now_ms):
-        deadline_passed(book, job)
+    if store.rules.deadline_has_passed(at_ms, store.now_ms):
+        deadline_passed(store, job)
 
 
-def _come_due(book: Book, at_ms: int, number: int) -> None:
+def _come_due(store: Store, at_ms: int, number: int) -> None:
     """A row's state decides: a job that moved on since, or waits for a later time, is left alone."""
-    job = book.job(number)
+    job = store.job(number)
     if job is not None and job.state == SCHEDULED and job.at_ms <= at_ms:
-        [n] = book.move([job], "came_due", READY)
-        book.write("job ready", [(n, number)])
+        [n] = store.move([job], "came_due", READY)
+        store.write("job ready", [(n, number)])

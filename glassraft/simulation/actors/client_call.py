@@ -10,8 +10,8 @@ from functools import partial
 from typing import TYPE_CHECKING, Any
 
 from glassraft.errors import OutcomeUnknown
-from glassraft.jobqueue.machine.store import Refusal
-from glassraft.replica.inputs import Applied, Arrival, Confirmed, NothingReady, Result, Settles, Unserved
+from glassraft.jobqueue.machine.store import Rejection
+from glassraft.replica.inputs import Applied, Confirmed, Input, NothingReady, NotServed, Resolvable, Result
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.leader_search import KnownNodes, LeaderSearch
 
@@ -31,13 +31,13 @@ class Answer:
     """What a call ended with: a value, or a refusal, or neither where nobody knows what came of it."""
 
     value: Any = None
-    refusal: Refusal | None = None
+    refusal: Rejection | None = None
     in_doubt: bool = False
     repeated: bool = False
     """Whether it was asked for more than once, so that an earlier try may have been served, too."""
 
 
-MakeArrival = Callable[["Node", Settles], Arrival]
+MakeArrival = Callable[["Node", Resolvable], Input]
 """The arrival that a try is, for the node that is asked."""
 
 Look = Callable[["Node"], Any]
@@ -156,7 +156,7 @@ class Call:
         if tried != self._tries:
             self._answer_lost = True
             return
-        if isinstance(value, Unserved):
+        if isinstance(value, NotServed):
             return self._refused(self._fault(node, value.why))
         if isinstance(value, Applied) and (refusal := value.outcome.refusal) is not None:
             return self._refused(Fault.named(refusal.code_name, refusal.message, refusal.detail), refusal)
@@ -165,7 +165,7 @@ class Call:
             value = value.outcome.answer
         self._end(Answer(None if isinstance(value, NothingReady) else value))
 
-    def _refused(self, fault: Fault, refusal: Refusal | None = None) -> None:
+    def _refused(self, fault: Fault, refusal: Rejection | None = None) -> None:
         """Raised again, it is the answer."""
         self._tries += 1
         try:
@@ -173,7 +173,7 @@ class Call:
         except OutcomeUnknown:
             self._end(Answer(in_doubt=True))
         except Fault:
-            self._end(Answer(refusal=refusal or Refusal(fault.name, fault.message, {})))
+            self._end(Answer(refusal=refusal or Rejection(fault.name, fault.message, {})))
         else:
             self._go_on(self._tries)
 
@@ -203,7 +203,7 @@ class Call:
         self._done(replace(answer, repeated=self._asked > 1))
 
 
-NO_QUORUM = Refusal("no_quorum", "no node serves", {})
+NO_QUORUM = Rejection("no_quorum", "no node serves", {})
 
 
 class _Ticket:
@@ -217,7 +217,7 @@ class _Ticket:
         self._tried = tried
         self._is_settled = False
 
-    def settle(self, result: Result) -> None:
+    def resolve(self, result: Result) -> None:
         """Once, from within the turn."""
         if self._is_settled:
             raise RuntimeError("a ticket was settled twice")

@@ -14,7 +14,7 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.commands.commands import MAX_OPEN
 from glassraft.jobqueue.states import FINISHED
-from glassraft.replica.inputs import CommandArrived, ReadArrived, Settles
+from glassraft.replica.inputs import CommandArrived, ReadArrived, Resolvable
 from glassraft.simulation.actors.client_call import Answer, Call
 from glassraft.simulation.actors.workload import enrich, link
 from glassraft.simulation.settings import TASKS
@@ -58,10 +58,12 @@ class Session:
         self._open.add(self._last)
         return self._last, min(self._open)
 
-    def command(self, op: str, arguments: str) -> "tuple[int, Callable[[Node, Settles], CommandArrived]]":
+    def command(self, op: str, arguments: str) -> "tuple[int, Callable[[Node, Resolvable], CommandArrived]]":
         """The next number, and what arrives at a node that is asked for this under it."""
         number, low = self.open()
-        return number, lambda node, ticket: CommandArrived(op, arguments, ticket, self.id, number, low)
+        return number, lambda node, completion: CommandArrived(
+            op, arguments, completion, self.id, number, low
+        )
 
     def close(self, number: int, *, was_answered: bool) -> None:
         """Nobody waits for this number any longer."""
@@ -149,8 +151,8 @@ class Client:
 
     def _send(self, items: Sequence[dict[str, Any]], called_at: float) -> None:
         session = self._session
-        number, arrival = session.command("Submit", commands.check_submit(list(items)))
-        Call(self._world, self._known, arrival, partial(self._submitted, session, number, items, called_at))
+        number, item = session.command("Submit", commands.check_submit(list(items)))
+        Call(self._world, self._known, item, partial(self._submitted, session, number, items, called_at))
 
     def _submitted(
         self, session: Session, number: int, items: Sequence[dict[str, Any]], called_at: float, answer: Answer
@@ -214,9 +216,9 @@ class Client:
         self._pause()
 
 
-def read_arrival(node: "Node", ticket: Any) -> ReadArrived:
+def read_arrival(node: "Node", completion: Any) -> ReadArrived:
     """A linearizable read."""
-    return ReadArrived(ticket)
+    return ReadArrived(completion)
 
 
 def _state_of(job: str, node: "Node") -> str | None:

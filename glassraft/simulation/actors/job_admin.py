@@ -78,7 +78,7 @@ LET_GO: Final[dict[str, Any]] = {
 }
 
 
-class Steward:
+class JobAdmin:
     """Keeps an eye on all jobs and queues."""
 
     def __init__(self, world: "World", random: Random) -> None:
@@ -192,8 +192,8 @@ class Steward:
 
     def _call(self, op: str, arguments: str, done: Callable[[Answer], None]) -> None:
         session = self._session
-        number, arrival = session.command(op, arguments)
-        Call(self._world, self._known, arrival, partial(self._answered, session, number, done))
+        number, item = session.command(op, arguments)
+        Call(self._world, self._known, item, partial(self._answered, session, number, done))
 
     def _answered(
         self, session: Session, number: int, done: Callable[[Answer], None], answer: Answer

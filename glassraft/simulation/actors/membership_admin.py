@@ -6,12 +6,12 @@ from typing import TYPE_CHECKING, Literal
 
 from glassraft.replica.inputs import (
     Applied,
-    Arrival,
     ChangeArrived,
-    HandedOver,
+    Input,
+    NotServed,
     Result,
     TransferArrived,
-    Unserved,
+    TransferCompleted,
 )
 
 if TYPE_CHECKING:
@@ -36,26 +36,26 @@ class Operator:
         if leader is not None:
             self.ask(change, server, Ticket(partial(self._changed, leader, change, server)))
 
-    def ask(self, change: Change, server: int, ticket: "Ticket") -> None:
+    def ask(self, change: Change, server: int, completion: "Ticket") -> None:
         """As change(), and the ticket is told what comes of it, if anything does."""
         leader = self._leader()
         if leader is not None:
             address = self._world.addresses[server] if change == "add" else None
-            self._ask(leader, f"{change} n{server}", ChangeArrived(change, server, ticket, address))
+            self._ask(leader, f"{change} n{server}", ChangeArrived(change, server, completion, address))
 
     def transfer(self, target: int) -> None:
         """Let another server lead: this one, or with 0 any."""
         leader = self._leader()
         if leader is not None:
-            arrival = TransferArrived(Ticket(self._transferred), target or None)
-            self._ask(leader, f"hand over to {f'n{target}' if target else 'any'}", arrival)
+            item = TransferArrived(Ticket(self._transferred), target or None)
+            self._ask(leader, f"hand over to {f'n{target}' if target else 'any'}", item)
 
     def _leader(self) -> "Node | None":
         return max(self._world.leaders, key=lambda node: node.server.current_term, default=None)
 
-    def _ask(self, leader: "Node", what: str, arrival: Arrival) -> None:
+    def _ask(self, leader: "Node", what: str, item: Input) -> None:
         self._world.tell(f"the operator asks n{leader.id} to {what}")
-        self._world.after(self._world.client_delay_s(), partial(leader.arrive, arrival))
+        self._world.after(self._world.client_delay_s(), partial(leader.arrive, item))
 
     def _changed(self, leader: "Node", change: str, server: int, result: Result) -> None:
         saw = self._world.coverage.saw
@@ -65,11 +65,11 @@ class Operator:
                 saw("leaders_removed")
             if self._world.network.cut_links:
                 saw("changes_during_a_partition")
-        elif isinstance(result, Unserved):
+        elif isinstance(result, NotServed):
             saw("changes_in_doubt" if result.why in IN_DOUBT else "changes_refused")
 
     def _transferred(self, result: Result) -> None:
-        is_done = isinstance(result, HandedOver)
+        is_done = isinstance(result, TransferCompleted)
         self._world.coverage.saw("leads_handed_over" if is_done else "transfers_failed")
 
 
@@ -79,6 +79,6 @@ class Ticket:
     def __init__(self, tell: Callable[[Result], None]) -> None:
         self._tell = tell
 
-    def settle(self, result: Result) -> None:
+    def resolve(self, result: Result) -> None:
         """What came of it."""
         self._tell(result)

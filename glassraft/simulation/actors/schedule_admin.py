@@ -68,8 +68,8 @@ class Planner:
 
     def _call(self, op: str, arguments: str) -> None:
         session = self._session
-        number, arrival = session.command(op, arguments)
-        Call(self._world, self._known, arrival, partial(self._answered, session, number))
+        number, item = session.command(op, arguments)
+        Call(self._world, self._known, item, partial(self._answered, session, number))
 
     def _answered(self, session: Session, number: int, answer: Answer) -> None:
         refusal = answer.refusal

@@ -64,12 +64,14 @@ class Worker:
         arguments = commands.check_take(self.name, self._queues, count, self._lease_ms)
         number, command = session.command("Take", arguments)
 
-        def arrival(node: "Node", ticket: Any) -> TakeArrived:
+        def item(node: "Node", completion: Any) -> TakeArrived:
             until = node.clock.monotonic() + WAIT_S
-            return TakeArrived(command(node, ticket), tuple(self._queues), count, until, knows=self._knows)
+            return TakeArrived(
+                command(node, completion), tuple(self._queues), count, until, knows=self._knows
+            )
 
         done = partial(self._took, session, number, self._world.time.now)
-        Call(self._world, self._known, arrival, done, wait_s=WAIT_S)
+        Call(self._world, self._known, item, done, wait_s=WAIT_S)
 
     def _knows(self) -> Knows | None:
         """What the leader has heard of it, where it does not know all tasks."""
@@ -109,7 +111,12 @@ class Worker:
                 own = answer.value and {"jobs": [answer.value["jobs"][position]]}
                 self._ended("Complete", job, token, token, called_at, replace(answer, value=own))
 
-        Call(self._world, self._known, lambda _, ticket: CommandArrived("Complete", arguments, ticket), ended)
+        Call(
+            self._world,
+            self._known,
+            lambda _, completion: CommandArrived("Complete", arguments, completion),
+            ended,
+        )
 
     def _begin(self, job: str, token: int) -> None:
         self.held.add(job)
@@ -165,8 +172,8 @@ class Worker:
     ) -> None:
         """These need no session: the token makes them safe to repeat. `done` is told the answer, too."""
 
-        def arrival(node: "Node", ticket: Any) -> CommandArrived:
-            return CommandArrived(op, arguments, ticket)
+        def item(node: "Node", completion: Any) -> CommandArrived:
+            return CommandArrived(op, arguments, completion)
 
         called_at = self._world.time.now
 
@@ -175,7 +182,7 @@ class Worker:
             if done is not None:
                 done(answer)
 
-        Call(self._world, self._known, arrival, ended)
+        Call(self._world, self._known, item, ended)
 
     def _ended(self, op: str, job: str, token: int, argument: Any, called_at: float, answer: Answer) -> None:
         world = self._world

@@ -6,7 +6,7 @@ from glassraft.jobqueue import states
 from glassraft.jobqueue.commands.commands import op_of
 from glassraft.jobqueue.machine.machine import Outcome
 from glassraft.raft.messages import Entry, InstallSnapshot, InstallSnapshotReply, SnapshotMeta
-from glassraft.raft.ready import Note
+from glassraft.raft.ready import TraceEvent
 
 if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
@@ -43,13 +43,13 @@ class Situations:
         self._applied_before: dict[int, int] = {}
         """What each node had applied when its last life ended."""
 
-    def noted(self, node: "Node", note: Note) -> None:
+    def noted(self, node: "Node", note: TraceEvent) -> None:
         """A server noted something."""
         see = _NOTES.get(note.event)
         if see is not None:
             see(self, node, note)
 
-    def _role(self, node: "Node", note: Note) -> None:
+    def _role(self, node: "Node", note: TraceEvent) -> None:
         role = note.fields["role"]
         if role == "leader":
             self._leads(node, note.term)
@@ -73,17 +73,17 @@ class Situations:
         if node.server.log.last_index > world.checks.commit_index:
             self._saw("leaders_with_older_entries")
 
-    def _commit(self, node: "Node", note: Note) -> None:
+    def _commit(self, node: "Node", note: TraceEvent) -> None:
         if "holders" in note.fields:
             first = note.fields["was"] + 1
             if node.server.log.term_at(first) < note.term and note.fields["index"] > first:
                 self._saw("older_entries_committed")
 
-    def _vote(self, node: "Node", note: Note) -> None:
+    def _vote(self, node: "Node", note: TraceEvent) -> None:
         if note.why == "candidate_log_is_up_to_date" and not note.fields["granted"]:
             self._saw("refused_votes_for_the_log")
 
-    def _pre_vote(self, node: "Node", note: Note) -> None:
+    def _pre_vote(self, node: "Node", note: TraceEvent) -> None:
         if note.fields["granted"]:
             return
         if note.why == "leader_is_alive":
@@ -91,26 +91,26 @@ class Situations:
         elif note.why == "candidate_log_is_up_to_date":
             self._saw("pre_votes_refused_for_the_log")
 
-    def _membership(self, node: "Node", note: Note) -> None:
+    def _membership(self, node: "Node", note: TraceEvent) -> None:
         if note.why == "entry_conflicts":
             self._saw("configurations_truncated")
 
-    def _compact(self, node: "Node", note: Note) -> None:
+    def _compact(self, node: "Node", note: TraceEvent) -> None:
         self._saw("strides_compacted")
 
-    def _snapshot(self, node: "Node", note: Note) -> None:
+    def _snapshot(self, node: "Node", note: TraceEvent) -> None:
         self._saw("snapshots_made")
 
-    def _install(self, node: "Node", note: Note) -> None:
+    def _install(self, node: "Node", note: TraceEvent) -> None:
         self._saw("snapshots_installed")
         if note.fields["keeps_log"]:
             self._saw("snapshots_with_log_kept")
 
-    def _truncate(self, node: "Node", note: Note) -> None:
+    def _truncate(self, node: "Node", note: TraceEvent) -> None:
         self._saw("logs_repaired")
         self._saw("entries_truncated", note.fields["last"] - note.fields["first"] + 1)
 
-    def _progress(self, node: "Node", note: Note) -> None:
+    def _progress(self, node: "Node", note: TraceEvent) -> None:
         if note.why == "log_holds_previous_entry":
             self._saw("refused_appends")
 

@@ -1,7 +1,7 @@
 """No lease is lost to an outage: over one of all nodes it lasts, by the world's time, for what was left of it."""
 
 from glassraft.jobqueue.states import RUNNING
-from glassraft.simulation.checks.raft_invariants import Broken
+from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.queue_model.attempts import LEASE_OVER
 from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.model import QueueModel
@@ -34,7 +34,7 @@ class OutageChecks:
             del self._last_until_s[job]
             is_over = any((event, of) == (LEASE_OVER, token) for event, of, _ in job.history)
             if is_over and at_s < until_s:
-                raise Broken(
+                raise PropertyViolation(
                     "No lease is lost to an outage",
                     f"{index} at {at_s:.3f} s ends that of {job.name}, not {until_s}",
                 )

@@ -13,7 +13,7 @@ from glassraft.jobqueue import ids, states
 from glassraft.jobqueue.machine.machine import Outcome
 from glassraft.raft.messages import Entry
 from glassraft.simulation.checks.outages import OutageChecks
-from glassraft.simulation.checks.raft_invariants import Broken
+from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.checks.schedules import ScheduleChecks
 from glassraft.simulation.checks.task_routing import TaskChecks
 from glassraft.simulation.queue_model.job import Job
@@ -67,12 +67,12 @@ class QueueChecks:
             self.first_applied(node.world.time.now, entry, outcome)
             return
         if known != digest:
-            raise Broken(
+            raise PropertyViolation(
                 "All nodes hold the same queue",
                 f"after {entry.index} n{node.id} has another digest than the others",
             )
         if self.answers[entry.index] != outcome.answer:
-            raise Broken(
+            raise PropertyViolation(
                 "All nodes hold the same queue",
                 f"n{node.id} answers {entry.index} with {outcome.answer}, another with {self.answers[entry.index]}",
             )
@@ -81,7 +81,7 @@ class QueueChecks:
         """A snapshot is the queue as it was after its index, nothing else (§7)."""
         index = node.machine.applied_index
         if self.digests.get(index) != node.machine.digest:
-            raise Broken(
+            raise PropertyViolation(
                 "All nodes hold the same queue", f"n{node.id} installs a snapshot that differs at {index}"
             )
 
@@ -107,12 +107,14 @@ class QueueChecks:
         if self._states != (theirs := {number: job.state for number, job in self.jobs.items()}):
             number = min(set(self._states.items()) ^ set(theirs.items()))[0]
             text = f"leaves {ids.to_text(number)} {self._states.get(number) or 'nowhere'}"
-            raise Broken(
+            raise PropertyViolation(
                 AS_PROMISED, f"{entry.index}, a {op}, {text}; it should be {self.jobs.get(number, 'nowhere')}"
             )
         if not is_answered(outcome, expected):
             answer = outcome.refusal or outcome.answer
-            raise Broken(AS_PROMISED, f"{entry.index}, a {op}, is answered {answer}; it should be {expected}")
+            raise PropertyViolation(
+                AS_PROMISED, f"{entry.index}, a {op}, is answered {answer}; it should be {expected}"
+            )
         if op == "Take" and (started := [job for job in taken if job.token == entry.index]):
             self.takes[command["s"], command["n"]] = started
             self._tasks.taken(entry.index, command["a"]["worker"], started)
@@ -124,7 +126,7 @@ class QueueChecks:
     def _is(self, submission: Any, number: int) -> None:
         first = self._submitted.setdefault(submission or number, number)
         if first != number:
-            raise Broken(
+            raise PropertyViolation(
                 "Exactly once", f"{submission} is there as {ids.to_text(first)} and as {ids.to_text(number)}"
             )
 
@@ -133,7 +135,7 @@ class QueueChecks:
     def told_submitted(self, submission: Any, job: str) -> None:
         """A client was told that its submission is this job: it must be applied somewhere, as this very job."""
         if self._submitted.get(submission) != ids.from_text(job):
-            raise Broken(
+            raise PropertyViolation(
                 "What was acknowledged is there", f"{submission} was acknowledged as {job}, and is not there"
             )
 
@@ -145,7 +147,7 @@ class QueueChecks:
         """A worker was told that its completion stands."""
         seen = self.jobs[ids.from_text(job)]
         if seen.state not in (states.SUCCEEDED, states.NOWHERE) or seen.token != token:
-            raise Broken(
+            raise PropertyViolation(
                 "A completion stands",
                 f"{job} was completed under {token}, but is {seen.state} under {seen.token}",
             )
@@ -169,15 +171,17 @@ class QueueChecks:
         expected = {number: (job.state, job.queue, job.args) for number, job in self.model.jobs.items()}
         if held != expected:
             number = min(set(held.items()) ^ set(expected.items()))[0]
-            raise Broken(
+            raise PropertyViolation(
                 "What was acknowledged is there",
                 f"n{node.id} holds {held.get(number)} as {ids.to_text(number)}, which is {expected.get(number)}",
             )
         unfinished = [ids.to_text(number) for number, row in held.items() if row[0] not in states.FINISHED]
         if unfinished:
-            raise Broken(
+            raise PropertyViolation(
                 "Every job is finished", f"n{node.id} still holds {', '.join(unfinished[:5])} unfinished"
             )
         counts = node.machine.counts()
         if sum(counts.values()) != len(rows):
-            raise Broken("Counts are right", f"n{node.id} counts {counts}, and holds {len(rows)} jobs")
+            raise PropertyViolation(
+                "Counts are right", f"n{node.id} counts {counts}, and holds {len(rows)} jobs"
+            )

@@ -16,7 +16,7 @@ from glassraft.raft.messages import (
     RequestVote,
     RequestVoteReply,
 )
-from glassraft.raft.ready import HardState, Note
+from glassraft.raft.ready import HardState, TraceEvent
 from glassraft.simulation.trace_text import entry_text
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.world import World
 
 
-class Broken(AssertionError):
+class PropertyViolation(AssertionError):
     """A property does not hold: its name, and what was seen."""
 
     def __init__(self, name: str, text: str) -> None:
@@ -95,10 +95,10 @@ class Checks:
         # Who asks for a pre-vote names the term that would be next (diss. §9.6).
         term = message.term - (is_pre_vote and isinstance(message, RequestVote))
         if term < self.told_term.get(node.id, 0):
-            raise Broken("Terms", f"n{node.id} says term {term} after {self.told_term[node.id]}")
+            raise PropertyViolation("Terms", f"n{node.id} says term {term} after {self.told_term[node.id]}")
         self.told_term[node.id] = term
         if on_disk.term < term:
-            raise Broken("Terms", f"n{node.id} says term {term}, its disk has {on_disk.term}")
+            raise PropertyViolation("Terms", f"n{node.id} says term {term}, its disk has {on_disk.term}")
         if is_pre_vote:
             return
         if isinstance(message, RequestVote):
@@ -117,9 +117,11 @@ class Checks:
         told = self.told_vote.setdefault((node, term), candidate)
         voted = self._voted_before.get((node, term), told)
         if voted != candidate:
-            raise Broken("One vote a term", f"n{node} votes for n{voted} and n{candidate} in term {term}")
+            raise PropertyViolation(
+                "One vote a term", f"n{node} votes for n{voted} and n{candidate} in term {term}"
+            )
         if on_disk.term == term and on_disk.voted_for != candidate:
-            raise Broken(
+            raise PropertyViolation(
                 "Votes are durable", f"n{node} votes for n{candidate} in term {term}, its disk says {on_disk}"
             )
 
@@ -127,7 +129,7 @@ class Checks:
         """What is acknowledged is on disk (§5.3), unless a later leader has overwritten it."""
         disk = node.disk
         if reply.match_index > disk.last_index and disk.hard_state.term == reply.term:
-            raise Broken(
+            raise PropertyViolation(
                 "Acknowledged entries are durable",
                 f"n{node.id} acknowledges {reply.match_index}, its disk ends at {disk.last_index}",
             )
@@ -148,7 +150,7 @@ class Checks:
     def truncated(self, node: "Node", committed: LogPosition) -> None:
         """A log was cut, and written on; that had been its last committed entry (§5.4)."""
         if node.disk.term_at(committed.index) != committed.term:
-            raise Broken(
+            raise PropertyViolation(
                 "Committed entries stay", f"n{node.id} no longer has {committed}, which is committed"
             )
 
@@ -161,7 +163,7 @@ class Checks:
             if known is None:
                 self.entries[place] = (entry, before)
             elif known[0] != entry or known[1] != before:
-                raise Broken(
+                raise PropertyViolation(
                     "Log Matching",
                     f"n{node.id} holds {entry_text(entry)} after one of term {before}, "
                     f"another holds {entry_text(known[0])} after one of term {known[1]}",
@@ -171,12 +173,12 @@ class Checks:
         """A process begins: what it ever said of term and vote must be on its disk (§5.1)."""
         on_disk = node.disk.hard_state
         if on_disk.term < self.told_term.get(node.id, 0):
-            raise Broken(
+            raise PropertyViolation(
                 "Terms", f"n{node.id} restarts in term {on_disk.term} after it said {self.told_term[node.id]}"
             )
         voted = self.told_vote.get((node.id, on_disk.term), on_disk.voted_for)
         if on_disk.voted_for != voted:
-            raise Broken(
+            raise PropertyViolation(
                 "Votes are durable",
                 f"n{node.id} restarts with {on_disk}, but said that it votes for n{voted}",
             )
@@ -194,7 +196,7 @@ class Checks:
 
     # Elections and commits, as the servers note them
 
-    def noted(self, node: "Node", note: Note) -> None:
+    def noted(self, node: "Node", note: TraceEvent) -> None:
         """A server changed its role, or calls more committed."""
         if note.event == "role" and note.fields["role"] == "leader":
             self._leads(node, note.term)
@@ -211,7 +213,7 @@ class Checks:
         elif note.event == "progress":
             self._counts_on(node, note.fields["peer"], note.fields["match"], note.term)
 
-    def _stands_by_its_leader(self, node: "Node", note: Note) -> None:
+    def _stands_by_its_leader(self, node: "Node", note: TraceEvent) -> None:
         """Who has heard a leader within the shortest election timeout votes for no other (diss. §4.2.3, §9.6)."""
         raft, candidate = self._world.settings.raft, note.fields["candidate"]
         is_bound = raft.check_quorum or note.event == "pre_vote"
@@ -223,7 +225,7 @@ class Checks:
             heard_at = max(heard_at, answered_at)
         heard_s = node.clock.monotonic() - heard_at
         if heard_s < raft.election_shortest_s:
-            raise Broken(
+            raise PropertyViolation(
                 "Voters stand by their leader",
                 f"n{node.id} would have n{candidate}, {heard_s:.3f} s after it heard its leader",
             )
@@ -233,14 +235,16 @@ class Checks:
         leader = (node.id, node.life)
         first = self.leaders.setdefault(term, leader)
         if first != leader:
-            raise Broken("Election Safety", f"n{first[0]} and n{node.id} are elected in term {term}")
+            raise PropertyViolation(
+                "Election Safety", f"n{first[0]} and n{node.id} are elected in term {term}"
+            )
         self._is_elected(node, term)
         log = node.server.log
         runs = self.elected_with[term] = list(log.terms)
         for index in range(log.first_index, self.commit_index + 1):
             entry_term, committed_in = self.committed.get(index, (0, term))
             if committed_in < term and term_in(runs, index) != entry_term:
-                raise Broken(
+                raise PropertyViolation(
                     "Leader Completeness", f"n{node.id} leads term {term} without {index}, which is committed"
                 )
 
@@ -250,7 +254,7 @@ class Checks:
         votes = self._voted_before | self.told_vote
         cast = [id for id in voters if id == node.id or votes.get((id, term)) == node.id]
         if len(cast) <= len(voters) // 2:
-            raise Broken(
+            raise PropertyViolation(
                 "Elected by a majority",
                 f"n{node.id} leads term {term}, in which of {voters} only {cast} voted for it",
             )
@@ -260,7 +264,7 @@ class Checks:
         disk, log = self._world.nodes[peer].disk, node.server.log
         own = log.term_at(match)
         if disk.hard_state.term == term and match > log.base.index and not disk.holds(match, own):
-            raise Broken(
+            raise PropertyViolation(
                 "Acknowledged entries are durable",
                 f"n{node.id} takes n{peer} to hold {match} of term {own}, which its disk does not",
             )
@@ -272,7 +276,7 @@ class Checks:
             entry_term = log.term_at(index)
             known, committed_in = self.committed.get(index, (entry_term, term))
             if known != entry_term:
-                raise Broken(
+                raise PropertyViolation(
                     "State Machine Safety",
                     f"{index} is committed with term {entry_term} and with term {known}",
                 )
@@ -286,7 +290,7 @@ class Checks:
         voters = self._world.voters(node)
         holders = [id for id in voters if self._world.nodes[id].disk.holds(index, term)]
         if len(holders) <= len(voters) // 2:
-            raise Broken(
+            raise PropertyViolation(
                 "Committed entries are on a majority of disks",
                 f"n{node.id} calls {index} of term {term} committed, but it is on disk at {holders} of {voters} alone",
             )
@@ -294,14 +298,16 @@ class Checks:
     def _later_leaders_have(self, index: int, entry_term: int, term: int) -> None:
         for later, runs in self.elected_with.items():
             if later > term and runs and index >= runs[0][0] and term_in(runs, index) != entry_term:
-                raise Broken("Leader Completeness", f"the leader of term {later} was elected without {index}")
+                raise PropertyViolation(
+                    "Leader Completeness", f"the leader of term {later} was elected without {index}"
+                )
 
     # Reads (§8)
 
     def read(self, node: "Node", committed_before: int) -> None:
         """A read shows nothing older than what was committed when it was asked for (§8, diss. §6.4)."""
         if node.machine.applied_index < committed_before:
-            raise Broken(
+            raise PropertyViolation(
                 "Reads are not stale",
                 f"n{node.id} answers from {node.machine.applied_index}, {committed_before} was committed before",
             )
@@ -312,13 +318,15 @@ class Checks:
         """State Machine Safety (§5.4): what is applied at an index is the same everywhere, committed and on disk."""
         first = self.applied_entries.setdefault(entry.index, entry)
         if first is not entry and first != entry:
-            raise Broken("State Machine Safety", f"n{node.id} applies {entry}, another applied {first}")
+            raise PropertyViolation(
+                "State Machine Safety", f"n{node.id} applies {entry}, another applied {first}"
+            )
         if entry.index > self.commit_index or self.committed[entry.index][0] != entry.term:
-            raise Broken(
+            raise PropertyViolation(
                 "Only what is committed is applied", f"n{node.id} applies {entry}, which nobody committed"
             )
         if node.disk.term_at(entry.index) != entry.term:
-            raise Broken(
+            raise PropertyViolation(
                 "Only what is durable is applied",
                 f"n{node.id} applies {entry.index}, which its disk does not have",
             )
@@ -326,7 +334,7 @@ class Checks:
     def compacted(self, node: "Node", base: LogPosition) -> None:
         """What is gone from the log cannot be lost with the queue either (§7)."""
         if node.queue.synced_index < base.index:
-            raise Broken(
+            raise PropertyViolation(
                 "Only what is durable is compacted",
                 f"n{node.id} forgets its log up to {base.index}, its queue is synced up to {node.queue.synced_index}",
             )
@@ -334,7 +342,7 @@ class Checks:
     def installed(self, node: "Node", applied_before: int) -> None:
         """A snapshot took the queue's place: lastApplied only rises (Figure 2, §7)."""
         if node.machine.applied_index < applied_before:
-            raise Broken(
+            raise PropertyViolation(
                 "Applied never goes back",
                 f"n{node.id} had applied {applied_before} and goes on from a snapshot of "
                 f"{node.machine.applied_index}",
@@ -351,26 +359,26 @@ class Checks:
         was = self._seen.get(node.id)
         self._seen[node.id] = now
         if now.term not in self.begun_terms:
-            raise Broken(
+            raise PropertyViolation(
                 "Somebody stands in each term", f"n{node.id} is in term {now.term}, in which nobody stood"
             )
         if was is None or was.life != now.life:
             return
         if now.term < was.term:
-            raise Broken("Terms", f"n{node.id} goes back from term {was.term} to {now.term}")
+            raise PropertyViolation("Terms", f"n{node.id} goes back from term {was.term} to {now.term}")
         if now.commit_index < was.commit_index:
-            raise Broken(
+            raise PropertyViolation(
                 "Commit never goes back",
                 f"n{node.id} goes back from {was.commit_index} to {now.commit_index}",
             )
         if now.role == was.role == "leader" and now.term == was.term and not server.log.matches(was.last):
-            raise Broken("Leader Append-Only", f"n{node.id} no longer has {was.last}")
+            raise PropertyViolation("Leader Append-Only", f"n{node.id} no longer has {was.last}")
 
     def _newest_configuration_counts(self, node: "Node") -> None:
         """A server uses the newest configuration in its log, committed or not (diss. §4.1)."""
         index, newest = node.disk.history(self._world.first_configuration(node.id))[-1]
         if node.server.configuration != newest:
-            raise Broken(
+            raise PropertyViolation(
                 "The newest configuration counts",
                 f"n{node.id} goes by {node.server.configuration}, its log has {newest} at {index}",
             )

@@ -6,7 +6,7 @@ Their times are worked out here again, for schedules that go by seconds. What co
 from collections.abc import Mapping
 from typing import Any, Final
 
-from glassraft.simulation.checks.raft_invariants import Broken
+from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.queue_model.model import QueueModel, Schedule
 
 CAUGHT_UP: Final = 100
@@ -33,7 +33,9 @@ class ScheduleChecks:
         else:
             return
         if not is_right:
-            raise Broken("A schedule keeps its times", f"{index} is {command}; the schedule is {schedule}")
+            raise PropertyViolation(
+                "A schedule keeps its times", f"{index} is {command}; the schedule is {schedule}"
+            )
 
 
 def _expected_times(schedule: Schedule, now_ms: int) -> tuple[int | None, int]:

@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping
 from typing import Final
 
 from glassraft.jobqueue import states
-from glassraft.simulation.checks.raft_invariants import Broken
+from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.model import QueueModel
 
@@ -29,7 +29,7 @@ class TaskChecks:
         known = self._known.get(worker)
         strange = [job for job in started if known is not None and job.task not in known]
         if strange:
-            raise Broken(
+            raise PropertyViolation(
                 "A job goes to who knows its task",
                 f"{index} gives {strange[0].name} to {worker}, which knows {known}",
             )
@@ -47,7 +47,7 @@ class TaskChecks:
         self._model.saw["left_to_others"] += any(job.task not in known for job in waiting)
         for job in waiting:
             if job.task in known and max(self.ready_at_s[job.number], calm_since_s) < before_s:
-                raise Broken(
+                raise PropertyViolation(
                     "No job starves beside a worker that knows its task",
                     f"{worker} is told at {at_s:.3f} s that there is none, and {job.name} is ready",
                 )

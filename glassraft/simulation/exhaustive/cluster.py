@@ -15,7 +15,7 @@ from glassraft.simulation.exhaustive.server_state import Frozen, Kind
 from glassraft.simulation.exhaustive.symmetry import Look, Names
 from glassraft.simulation.exhaustive.transitions import Steps
 from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
-from glassraft.simulation.world.components import REAL, Parts
+from glassraft.simulation.world.components import REAL, Components
 
 
 class Bounds(NamedTuple):
@@ -49,7 +49,11 @@ class Cluster:
     """One cluster of real servers, or of servers with a broken rule."""
 
     def __init__(
-        self, bounds: Bounds, parts: Parts, watched: Collection[str], ask: Sequence[Ask | None] = (None,) * 4
+        self,
+        bounds: Bounds,
+        parts: Components,
+        watched: Collection[str],
+        ask: Sequence[Ask | None] = (None,) * 4,
     ) -> None:
         """`watched`: the properties that count as broken. `ask`: who numbers things, where others search, too."""
         self.bounds = bounds
@@ -83,7 +87,7 @@ class Cluster:
             broken = broken or step.broken or found
         return server, past, broken
 
-    def settle(
+    def resolve(
         self, what: What, servers: Servers, past: int, mail: int, broken: str, changed: Iterable[int]
     ) -> Next[What]:
         """Compare what has changed, by place, with all that was, and leave out what cannot matter any more."""

@@ -58,7 +58,7 @@ def _alone(cluster: Cluster, state: State, move: Move, event: int, past: Past) -
     place = move.node - 1
     server, _, broken, _ = cluster.steps.take(state[place], event)
     servers = (*state[:place], server, *state[place + 1 : -2])
-    return cluster.settle(move, servers, cluster.pasts.of(past), state[-1], broken, (place,))
+    return cluster.resolve(move, servers, cluster.pasts.of(past), state[-1], broken, (place,))
 
 
 def _timer(cluster: Cluster, state: State, past: Past, event: int, move: Move) -> Iterator[Next[Move]]:
@@ -111,13 +111,13 @@ def _round(
     came_to = tuple(servers), past
     if came_to not in done or broken:
         done.add(came_to)
-        yield cluster.settle(move, tuple(servers), past, state[-1], broken, changed)
+        yield cluster.resolve(move, tuple(servers), past, state[-1], broken, changed)
     then = cluster.pasts[past]
     if then.late < cluster.bounds.late:
         past = cluster.pasts.of(then._replace(late=then.late + 1))
         for message in sent:
             keeps = move._replace(message=cluster.said[message])
-            yield cluster.settle(keeps, tuple(servers), past, state[-1] | 1 << message, broken, changed)
+            yield cluster.resolve(keeps, tuple(servers), past, state[-1] | 1 << message, broken, changed)
 
 
 def _late(cluster: Cluster, state: State, number: int) -> Iterator[Next[Move]]:
@@ -127,11 +127,11 @@ def _late(cluster: Cluster, state: State, number: int) -> Iterator[Next[Move]]:
     place, back = message.receiver - 1, message.sender - 1
     servers[place], replies, broken, _ = cluster.steps.take(servers[place], number)
     move = Move(message.receiver, "late", message=message)
-    yield cluster.settle(move, tuple(servers), state[-2], mail, broken, (place,))
+    yield cluster.resolve(move, tuple(servers), state[-2], mail, broken, (place,))
     if replies:
         servers[back], past, found = cluster.hear(servers[back], state[-2], replies)
         move = move._replace(answers=(message.receiver,))
-        yield cluster.settle(move, tuple(servers), past, mail, broken or found, (place, back))
+        yield cluster.resolve(move, tuple(servers), past, mail, broken or found, (place, back))
 
 
 @cache

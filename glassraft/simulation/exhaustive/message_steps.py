@@ -51,7 +51,7 @@ def _step(cluster: Cluster, state: State, past: Past, id: int, event: int) -> Ne
     server, then, broken = cluster.hear(state[place], cluster.pasts.of(past), (event,))
     mail = state[-1] | together(cluster.steps.take(state[place], event).sent)
     servers = (*state[:place], server, *state[place + 1 : -2])
-    return cluster.settle(_told(cluster, id, event), servers, then, mail, broken, (place,))
+    return cluster.resolve(_told(cluster, id, event), servers, then, mail, broken, (place,))
 
 
 def _told(cluster: Cluster, id: int, event: int) -> Small:

@@ -10,11 +10,11 @@ from typing import Final, NamedTuple
 from glassraft.raft.log import Log
 from glassraft.raft.messages import Entry
 from glassraft.raft.progress import Progress
-from glassraft.raft.ready import NEVER_STARTED, HardState
+from glassraft.raft.ready import INITIAL_HARD_STATE, HardState
 from glassraft.raft.server import Role, Server
 from glassraft.raft.settings import Settings
 from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
-from glassraft.simulation.world.components import REAL, Parts
+from glassraft.simulation.world.components import REAL, Components
 
 ALL: Final = 1 << 30
 """More than any log here has, in entries and in bytes."""
@@ -34,7 +34,7 @@ class Frozen(NamedTuple):
     id: int
     term: int = 0
     voted_for: int | None = None
-    saved: HardState = NEVER_STARTED
+    saved: HardState = INITIAL_HARD_STATE
     """Term and vote as the disk has them; only a broken rule lets these differ from what the server goes by."""
     log: tuple[Entry, ...] = ()
     commit_index: int = 0
@@ -65,7 +65,7 @@ class Kind(NamedTuple):
     """What all servers of a cluster have in common."""
 
     members: tuple[int, ...]
-    parts: Parts = REAL
+    parts: Components = REAL
     settings: Settings = AS_PRINTED
 
 

@@ -8,7 +8,7 @@ from collections.abc import Collection
 from random import Random
 from typing import Final, NamedTuple
 
-from glassraft.raft.inputs import Event, Persisted, Propose, TimeIs
+from glassraft.raft.inputs import Persisted, Propose, RaftInput, TimerTick
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Message, RequestVoteReply
 from glassraft.raft.ready import HardState
 from glassraft.raft.server import Server
@@ -78,9 +78,9 @@ class Steps:
             event, is_cut_short = apart(event)
             if event == EMPTY:
                 for progress in server.progress.values():
-                    progress.round_under_way = server.round
+                    progress.round_in_flight = server.round
             happens = self._event(event)
-            server.step(happens, server.next_deadline if isinstance(happens, TimeIs) else server.now)
+            server.step(happens, server.next_deadline if isinstance(happens, TimerTick) else server.now)
             if is_cut_short:
                 sent += server.ready().messages_now
                 was = self.servers.of(freeze(server, before.saved)._replace(applied=before.applied))
@@ -91,10 +91,10 @@ class Steps:
         broken = _broken_by(before, after)
         return Step(self.servers.of(after), numbers, broken if broken in self._watched else "", was)
 
-    def _event(self, event: int) -> Event:
+    def _event(self, event: int) -> RaftInput:
         if event >= 0:
             return self.said[event]
-        return TimeIs() if event in (TIMER, EMPTY) else Propose(None, f"x{PROPOSE - event + 1}")
+        return TimerTick() if event in (TIMER, EMPTY) else Propose(None, f"x{PROPOSE - event + 1}")
 
     def _shown(self, message: Message) -> Message:
         """What there is to see of it: messages that differ in nothing else are alike."""
@@ -133,7 +133,7 @@ def _do_what_comes_of_it(server: Server, saved: HardState, sent: list[Message]) 
             saved = ready.hard_state or saved
             server.step(Persisted(saved, server.log.last), server.now)
         sent += ready.messages_after
-        leads_on = ready.leads_on
+        leads_on = ready.may_trigger_more
     return saved
 
 

@@ -8,7 +8,7 @@ joins as a new one. Until then its node is down, and the old disk says what had 
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final, Literal
 
-from glassraft.replica.inputs import Applied, Result, Unserved
+from glassraft.replica.inputs import Applied, NotServed, Result
 from glassraft.simulation.actors.membership_admin import Ticket
 
 if TYPE_CHECKING:
@@ -83,7 +83,7 @@ class Emptied:
 
     def _answered(self, result: Result) -> None:
         """The operator is told what came of it; whatever is in doubt is asked again."""
-        why = result.why if isinstance(result, Unserved) else ""
+        why = result.why if isinstance(result, NotServed) else ""
         if self._step == "remove" and (isinstance(result, Applied) or why == "not_member"):
             self._world.join_anew(self.id)
             self._step = "add"

@@ -13,7 +13,7 @@ from random import Random
 from typing import TYPE_CHECKING, ClassVar, Final
 
 from glassraft.simulation.faults.targeted import STORIES, snapshots
-from glassraft.simulation.faults.targeted.base import Coup, Story
+from glassraft.simulation.faults.targeted.base import FaultScript, TargetedFault
 from glassraft.simulation.world.network import Weather
 from glassraft.simulation.world.node import ArmedCut
 
@@ -521,15 +521,15 @@ class BeginCoup(Fault):
     def happen(self, world: "World") -> None:
         """One is under way at a time, around the leader; the number says who plays which part."""
         node = node_meant(world, "leader")
-        if node is not None and world.coup is None and Coup.has_its_cast(world, node):
-            world.coup = Coup(world, node, self.number, STORIES[self.story])
-            world.coup.begin()
+        if node is not None and world.fault is None and TargetedFault.has_its_cast(world, node):
+            world.fault = TargetedFault(world, node, self.number, STORIES[self.story])
+            world.fault.begin()
 
 
 DrawFault = Callable[[Random, float], Fault]
 """Draws one that comes at this time."""
 
 
-def aimed(story: Callable[[Coup], Story]) -> DrawFault:
+def aimed(story: Callable[[TargetedFault], FaultScript]) -> DrawFault:
     """This coup."""
     return lambda random, at: BeginCoup(at, story.__name__, random.randrange(1 << 16))

@@ -10,12 +10,12 @@ from dataclasses import dataclass, field
 from typing import Any, Final, TypeVar
 
 from glassraft.jobqueue.machine.rules import QueueRules
-from glassraft.jobqueue.machine.store import Book
+from glassraft.jobqueue.machine.store import Store
 from glassraft.raft.assertions import NoAssertions
 from glassraft.raft.rules import Rules
 from glassraft.raft.server import Server
 from glassraft.simulation.faults.kinds import DrawFault
-from glassraft.simulation.world.components import Parts
+from glassraft.simulation.world.components import Components
 from glassraft.simulation.world.raft_disk import RaftDisk
 from glassraft.simulation.world.tunables import Values
 
@@ -30,7 +30,7 @@ class BrokenRule:
     misreading: str
     breaks: str
     """The property that does not hold any longer."""
-    parts: Parts
+    parts: Components
     """The cluster's parts, one of which is broken."""
     where: "Where"
 
@@ -64,11 +64,11 @@ ALL: Final[dict[str, BrokenRule]] = {}
 """By name: broken.py fills it."""
 
 Override = TypeVar(
-    "Override", bound=type[Rules] | type[Server] | type[QueueRules] | type[Book] | type[RaftDisk]
+    "Override", bound=type[Rules] | type[Server] | type[QueueRules] | type[Store] | type[RaftDisk]
 )
 
 
-def misreading(section: str, breaks: str, where: Where = EVERYWHERE) -> Callable[[Override], Override]:
+def mutant(section: str, breaks: str, where: Where = EVERYWHERE) -> Callable[[Override], Override]:
     """Puts a class with one override into the zoo; its docstring says what was misread."""
 
     def put(override: Override) -> Override:
@@ -80,15 +80,15 @@ def misreading(section: str, breaks: str, where: Where = EVERYWHERE) -> Callable
     return put
 
 
-def _parts_with(override: type) -> Parts:
+def _parts_with(override: type) -> Components:
     """The real parts but for this one, and without assertions."""
     if issubclass(override, Rules):
-        return Parts(assertions=NoAssertions(), rules=override())
+        return Components(assertions=NoAssertions(), rules=override())
     if issubclass(override, Server):
-        return Parts(assertions=NoAssertions(), server=override)
+        return Components(assertions=NoAssertions(), server=override)
     if issubclass(override, QueueRules):
-        override = type(override.__name__, (Book,), {"rules": override()})
-    if issubclass(override, Book):
-        return Parts(assertions=NoAssertions(), book=override)
+        override = type(override.__name__, (Store,), {"rules": override()})
+    if issubclass(override, Store):
+        return Components(assertions=NoAssertions(), store=override)
     assert issubclass(override, RaftDisk)
-    return Parts(assertions=NoAssertions(), make_disk=override)
+    return Components(assertions=NoAssertions(), make_disk=override)

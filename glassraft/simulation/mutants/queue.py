@@ -15,10 +15,10 @@ from glassraft.jobqueue.machine.dispatch.partition_cache import PartitionMarks
 from glassraft.jobqueue.machine.dispatch.partitions import Partition
 from glassraft.jobqueue.machine.jobs.counts import Counts
 from glassraft.jobqueue.machine.rules import QueueRules
-from glassraft.jobqueue.machine.store import Book, Job
+from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.states import RUNNING
 from glassraft.simulation.faults.kinds import UnheardRefusals
-from glassraft.simulation.mutants.base import Where, misreading
+from glassraft.simulation.mutants.base import Where, mutant
 
 Rows = Sequence[tuple[Any, ...]]
 """What a book writes at once, in the order of the statement in schema.WRITES."""
@@ -31,12 +31,12 @@ DARK: Final = Where(mixed=True, blackout=True)
 # Sessions
 
 
-@misreading(
+@mutant(
     PAGE,
     "A repeated call gets the first answer",
     Where(mixed=True, faults=(UnheardRefusals.draw,), only=True),
 )
-class RefusalsAreNotKept(Book):
+class RefusalsAreNotKept(Store):
     """Only what was done is remembered: a refused command that is repeated is run again."""
 
     def write(self, name: str, rows: Rows) -> None:
@@ -45,7 +45,7 @@ class RefusalsAreNotKept(Book):
         super().write(name, rows)
 
 
-@misreading(PAGE, "Numbers below the lowest never run", MIXED)
+@mutant(PAGE, "Numbers below the lowest never run", MIXED)
 class OldNumbersRun(QueueRules):
     """A number without a stored answer is new, though its client has long gone on."""
 
@@ -56,14 +56,14 @@ class OldNumbersRun(QueueRules):
 # Attempts
 
 
-@misreading(PAGE, "A lease lasts", DARK)
-class LeasesAgeWithoutALeader(Book):
+@mutant(PAGE, "A lease lasts", DARK)
+class LeasesAgeWithoutALeader(Store):
     """Leases run on cluster time, so an outage costs every running job its lease."""
 
     def add_lease_gap(self, gap_ms: int) -> None: ...
 
 
-@misreading(PAGE, "Cancelled means cancelled", MIXED)
+@mutant(PAGE, "Cancelled means cancelled", MIXED)
 class CancelForgottenWhenTheLeaseEnds(QueueRules):
     """A job that was told to stop and whose worker is gone is tried again."""
 
@@ -71,7 +71,7 @@ class CancelForgottenWhenTheLeaseEnds(QueueRules):
         return cancel_requested_ms is not None and event != "lease_expired"
 
 
-@misreading(PAGE, "Cancelled means cancelled", MIXED)
+@mutant(PAGE, "Cancelled means cancelled", MIXED)
 class FailedAfterCancelIsTriedAgain(QueueRules):
     """A job that was told to stop, and says that it failed, is scheduled again."""
 
@@ -79,7 +79,7 @@ class FailedAfterCancelIsTriedAgain(QueueRules):
         return cancel_requested_ms is not None and event != "failed"
 
 
-@misreading(PAGE, "Cancelled means cancelled", MIXED)
+@mutant(PAGE, "Cancelled means cancelled", MIXED)
 class ReleasedAfterCancelIsReady(QueueRules):
     """A job that was told to stop, and is given back, is ready for the next worker."""
 
@@ -87,8 +87,8 @@ class ReleasedAfterCancelIsReady(QueueRules):
         return cancel_requested_ms is not None and event != "released"
 
 
-@misreading(PAGE, "A lease ends in time", MIXED)
-class GraceWithoutEnd(Book):
+@mutant(PAGE, "A lease ends in time", MIXED)
+class GraceWithoutEnd(Store):
     """A job that was told to stop goes on for as long as its worker extends."""
 
     def write(self, name: str, rows: Rows) -> None:
@@ -99,7 +99,7 @@ class GraceWithoutEnd(Book):
         super().write(name, rows)
 
 
-@misreading(PAGE, "No start after the deadline", MIXED)
+@mutant(PAGE, "No start after the deadline", MIXED)
 class DeadlineLookedAtBySubmittersAlone(QueueRules):
     """A deadline that lay ahead when the job was submitted is not looked at again."""
 
@@ -110,8 +110,8 @@ class DeadlineLookedAtBySubmittersAlone(QueueRules):
 # Keys
 
 
-@misreading(PAGE, "One unfinished job a key", MIXED)
-class KeyFreedAtTheStart(Book):
+@mutant(PAGE, "One unfinished job a key", MIXED)
+class KeyFreedAtTheStart(Store):
     """A key is for jobs that wait: once its job runs it is free."""
 
     def move(self, jobs: Sequence[Job], event: str, after: str, **attempt: Any) -> list[int]:
@@ -120,8 +120,8 @@ class KeyFreedAtTheStart(Book):
         return super().move(jobs, event, after, **attempt)
 
 
-@misreading(PAGE, "One unfinished job a key", MIXED)
-class RetryForgetsTheKey(Book):
+@mutant(PAGE, "One unfinished job a key", MIXED)
+class RetryForgetsTheKey(Store):
     """A job that is tried again by hand runs without its key, which the next submission gets."""
 
     def move(self, jobs: Sequence[Job], event: str, after: str, **attempt: Any) -> list[int]:
@@ -133,7 +133,7 @@ class RetryForgetsTheKey(Book):
 # Dependencies, and what is kept
 
 
-@misreading(PAGE, "A job waits for those before it", MIXED)
+@mutant(PAGE, "A job waits for those before it", MIXED)
 class FirstEndIsEnough(QueueRules):
     """A job begins when the first of those that it comes after is done: dependents run early."""
 
@@ -141,7 +141,7 @@ class FirstEndIsEnough(QueueRules):
         return False
 
 
-@misreading(PAGE, "A job waits for those before it", MIXED)
+@mutant(PAGE, "A job waits for those before it", MIXED)
 class AnyEndWillDo(QueueRules):
     """A job begins when what it comes after has ended, though it ended badly."""
 
@@ -149,7 +149,7 @@ class AnyEndWillDo(QueueRules):
         return False
 
 
-@misreading(PAGE, "What others come after is kept", MIXED)
+@mutant(PAGE, "What others come after is kept", MIXED)
 class RemovesWhatOthersNeed(QueueRules):
     """A finished job is purged, whoever still comes after it."""
 
@@ -157,8 +157,8 @@ class RemovesWhatOthersNeed(QueueRules):
         return True
 
 
-@misreading(PAGE, "A job is kept for its retention", MIXED)
-class PrunedAtOnce(Book):
+@mutant(PAGE, "A job is kept for its retention", MIXED)
+class PrunedAtOnce(Store):
     """What is finished is in the way: the next command removes it."""
 
     def expect_pruning(self, prune_ms: int) -> None:
@@ -173,8 +173,8 @@ class PrunedAtOnce(Book):
 # Queues
 
 
-@misreading(PAGE, "All nodes hold the same queue", MIXED)
-class SettingsKeptInMemory(Book):
+@mutant(PAGE, "All nodes hold the same queue", MIXED)
+class SettingsKeptInMemory(Store):
     """A node that starts anew, or from a snapshot, knows of no pause and no limit."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
@@ -184,8 +184,8 @@ class SettingsKeptInMemory(Book):
         self.expect_less()
 
 
-@misreading(PAGE, "Limits hold", MIXED)
-class LimitOfEachTake(Book):
+@mutant(PAGE, "Limits hold", MIXED)
+class LimitOfEachTake(Store):
     """`max_running` is how many jobs one Take may lease, whatever runs already."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
@@ -201,8 +201,8 @@ class NothingRuns(Counts):
         return 0 if state == RUNNING else super().of(queue, state)
 
 
-@misreading(PAGE, "Limits hold", MIXED)
-class RateOfTakes(Book):
+@mutant(PAGE, "Limits hold", MIXED)
+class RateOfTakes(Store):
     """A Take costs one token of the rate, however many jobs it starts."""
 
     def set_settings(self, queue: str, settings: QueueSettings) -> None:
@@ -212,8 +212,8 @@ class RateOfTakes(Book):
         super().set_settings(queue, settings)
 
 
-@misreading(PAGE, "Limits of partitions hold", MIXED)
-class LimitOfAPartitionsTake(Book):
+@mutant(PAGE, "Limits of partitions hold", MIXED)
+class LimitOfAPartitionsTake(Store):
     """A partition's `max_running` is how many of its jobs one Take may lease, whatever runs already."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
@@ -229,8 +229,8 @@ class NothingRunsThere(PartitionMarks):
         super().moved(queue, partition, before.replace(RUNNING, ""), after.replace(RUNNING, ""))
 
 
-@misreading(PAGE, "Partitions take turns", MIXED)
-class TurnsForgotten(Book):
+@mutant(PAGE, "Partitions take turns", MIXED)
+class TurnsForgotten(Store):
     """Within a Take partitions take turns; the next one begins with the same partition again."""
 
     def write(self, name: str, rows: Rows) -> None:

@@ -12,9 +12,9 @@ from random import Random
 from typing import Any, Final
 
 from glassraft.jobqueue.machine.rules import QueueRules
-from glassraft.jobqueue.machine.store import Book
+from glassraft.jobqueue.machine.store import Store
 from glassraft.raft.configuration import Configuration, ConfigurationHistory
-from glassraft.raft.inputs import Event, Persisted
+from glassraft.raft.inputs import Persisted, RaftInput
 from glassraft.raft.log import Log
 from glassraft.raft.messages import (
     AppendEntries,
@@ -39,7 +39,7 @@ from glassraft.simulation.faults.kinds import (
 )
 from glassraft.simulation.faults.targeted import elections, leases, membership, reads, replication, snapshots
 from glassraft.simulation.mutants import queue
-from glassraft.simulation.mutants.base import ALL, BrokenRule, Where, misreading
+from glassraft.simulation.mutants.base import ALL, BrokenRule, Where, mutant
 from glassraft.simulation.mutants.queue import Rows
 from glassraft.simulation.world.raft_disk import RaftDisk
 
@@ -68,7 +68,7 @@ CHANGES: Final = (AddServer.draw, RemoveServer.draw, Split.draw, Isolate.draw)
 # Terms (§5.1)
 
 
-@misreading("§5.1", "Election Safety")
+@mutant("§5.1", "Election Safety")
 class StaleTermsAccepted(Rules):
     """Requests of older terms are served: a leader that was deposed is obeyed."""
 
@@ -76,7 +76,7 @@ class StaleTermsAccepted(Rules):
         return False
 
 
-@misreading("§5.1", "Terms")
+@mutant("§5.1", "Terms")
 class NewerTermsIgnored(Rules):
     """Nobody steps down for a larger term, nor takes it over."""
 
@@ -84,7 +84,7 @@ class NewerTermsIgnored(Rules):
         return False
 
 
-@misreading("Figure 2", "Terms")
+@mutant("Figure 2", "Terms")
 class TermForgottenAtACrash(RaftDisk):
     """The current term is kept in memory alone."""
 
@@ -96,7 +96,7 @@ class TermForgottenAtACrash(RaftDisk):
 # Elections (§5.2)
 
 
-@misreading("§5.2", "One vote a term")
+@mutant("§5.2", "One vote a term")
 class VotesTwice(Rules):
     """A vote for whoever asks, several in a term."""
 
@@ -104,7 +104,7 @@ class VotesTwice(Rules):
         return True
 
 
-@misreading("Figure 2", "Votes are durable")
+@mutant("Figure 2", "Votes are durable")
 class VoteForgottenAtACrash(RaftDisk):
     """The vote is kept in memory alone: after a restart another one is given in the same term."""
 
@@ -113,7 +113,7 @@ class VoteForgottenAtACrash(RaftDisk):
         self.contents.hard_state = self.hard_state._replace(voted_for=None)
 
 
-@misreading("Figure 2", "Votes are durable")
+@mutant("Figure 2", "Votes are durable")
 class OwnVoteNotSaved(Server):
     """Only votes for others are saved: a candidate surely knows for whom it has voted."""
 
@@ -123,7 +123,7 @@ class OwnVoteNotSaved(Server):
         return saved._replace(voted_for=None) if saved.voted_for == self.id else saved
 
 
-@misreading("§5.2", "One vote a term")
+@mutant("§5.2", "One vote a term")
 class VoteClearedInTheSameTerm(Server):
     """Stepping down within a term forgets the vote."""
 
@@ -132,7 +132,7 @@ class VoteClearedInTheSameTerm(Server):
         self.voted_for = None
 
 
-@misreading(
+@mutant(
     "§5.2", "Elected by a majority", Where(raft=DISTURBED, faults=(aimed(elections.late_votes),), only=True)
 )
 class OldVotesCount(Rules):
@@ -142,20 +142,18 @@ class OldVotesCount(Rules):
         return True
 
 
-@misreading(
-    "§5.2", "Elected by a majority", Where(5, DISTURBED, (aimed(elections.doubled_votes),), only=True)
-)
+@mutant("§5.2", "Elected by a majority", Where(5, DISTURBED, (aimed(elections.doubled_votes),), only=True))
 class VotesCountedTwice(Server):
     """Votes are counted, not voters: a reply that arrives twice counts twice."""
 
-    def step(self, event: Event, now: float) -> None:
+    def step(self, event: RaftInput, now: float) -> None:
         if isinstance(event, RequestVoteReply) and event.sender in self.votes:
             silent = (peer for peer in self.peers if peer not in self.votes)
             event = event._replace(sender=next(silent, event.sender))
         super().step(event, now)
 
 
-@misreading("§5.2", "Election Safety")
+@mutant("§5.2", "Election Safety")
 class CampaignsInTheSameTerm(Rules):
     """A candidate does not begin a new term once there is one."""
 
@@ -163,7 +161,7 @@ class CampaignsInTheSameTerm(Rules):
         return max(1, current_term)
 
 
-@misreading("§5.2", "Election Safety", Where(nodes=4))
+@mutant("§5.2", "Election Safety", Where(nodes=4))
 class HalfIsAMajority(Rules):
     """Half of the members elect: two of four."""
 
@@ -171,7 +169,7 @@ class HalfIsAMajority(Rules):
         return 2 * len(set(servers) & set(members)) >= len(members)
 
 
-@misreading("§5.4.1", "Leader Completeness")
+@mutant("§5.4.1", "Leader Completeness")
 class NoLogCheckOnVotes(Rules):
     """Any candidate's log will do."""
 
@@ -179,7 +177,7 @@ class NoLogCheckOnVotes(Rules):
         return True
 
 
-@misreading(
+@mutant(
     "§5.4.1",
     "Leader Completeness",
     Where(raft={**DISTURBED, **QUICK}, faults=(aimed(elections.longer_log),), only=True),
@@ -194,7 +192,7 @@ class LongerLogWins(Rules):
 # Elections that disturb nobody (diss. §4.2.3, §9.6)
 
 
-@misreading("diss. §9.6", "Somebody stands in each term", Where(raft={"pre_vote": True}))
+@mutant("diss. §9.6", "Somebody stands in each term", Where(raft={"pre_vote": True}))
 class PreVoteTakesOverTheTerm(Rules):
     """A pre-vote's term counts like any other, so asking disturbs as much as standing."""
 
@@ -202,7 +200,7 @@ class PreVoteTakesOverTheTerm(Rules):
         return True
 
 
-@misreading("diss. §4.2.3", "Voters stand by their leader", Where(raft={"check_quorum": True}))
+@mutant("diss. §4.2.3", "Voters stand by their leader", Where(raft={"check_quorum": True}))
 class VotesAgainstALeaderThatItHears(Rules):
     """Whoever asks is considered, though a leader is heard."""
 
@@ -213,7 +211,7 @@ class VotesAgainstALeaderThatItHears(Rules):
 # Replication (§5.3, §5.4.2)
 
 
-@misreading("§5.3", "Log Matching")
+@mutant("§5.3", "Log Matching")
 class PreviousEntryNotChecked(Rules):
     """Entries are taken wherever they fit by their index: the previous entry's term is not asked for."""
 
@@ -221,7 +219,7 @@ class PreviousEntryNotChecked(Rules):
         return prev_log.index <= log.last_index
 
 
-@misreading("§5.3", "Log Matching")
+@mutant("§5.3", "Log Matching")
 class ConflictsKept(Rules):
     """A follower keeps what it has, conflicting or not."""
 
@@ -229,7 +227,7 @@ class ConflictsKept(Rules):
         return False
 
 
-@misreading("§5.3", "Committed entries stay", Where(faults=(aimed(replication.late_append),), only=True))
+@mutant("§5.3", "Committed entries stay", Where(faults=(aimed(replication.late_append),), only=True))
 class EveryAppendTruncates(Rules):
     """A follower deletes everything after the previous entry, even if it agrees."""
 
@@ -237,11 +235,11 @@ class EveryAppendTruncates(Rules):
         return entry.index <= log.last_index
 
 
-@misreading("§5.3", "Leader Append-Only")
+@mutant("§5.3", "Leader Append-Only")
 class LeaderGivesWay(Server):
     """Where a follower's log differs, it is the leader who deletes."""
 
-    def step(self, event: Event, now: float) -> None:
+    def step(self, event: RaftInput, now: float) -> None:
         super().step(event, now)
         if self.role == "leader" and isinstance(event, AppendEntriesReply) and event.conflict_index:
             first = max(event.conflict_index, self.commit_index + 1)
@@ -249,7 +247,7 @@ class LeaderGivesWay(Server):
                 self.truncate(first, "leader_only_appends")
 
 
-@misreading(
+@mutant(
     "§5.3",
     "Acknowledged entries are durable",
     Where(5, {**DISTURBED, **QUICK}, (aimed(replication.late_acknowledgements),), only=True),
@@ -261,7 +259,7 @@ class OldAcknowledgementsCount(Rules):
         return True
 
 
-@misreading("§5.3", "Committed entries are on a majority of disks")
+@mutant("§5.3", "Committed entries are on a majority of disks")
 class CommittedByOneMore(Rules):
     """The leader and any one follower commit."""
 
@@ -272,7 +270,7 @@ class CommittedByOneMore(Rules):
         return index if index > commit_index and log.term_at(index) == current_term else commit_index
 
 
-@misreading(
+@mutant(
     "§5.4.2",
     "Leader Completeness",
     Where(5, {**DISTURBED, **QUICK, "batch_entries": 1}, (aimed(replication.figure_8),), only=True),
@@ -287,7 +285,7 @@ class OlderTermsCommittedByCounting(Rules):
         return max(commit_index, ordered[len(ordered) // 2])
 
 
-@misreading("Figure 2", "Only what is committed is applied")
+@mutant("Figure 2", "Only what is committed is applied")
 class CommitsBeyondWhatWasChecked(Rules):
     """A follower takes leaderCommit over for whatever its own log holds there."""
 
@@ -295,7 +293,7 @@ class CommitsBeyondWhatWasChecked(Rules):
         return max(commit_index, request.leader_commit)
 
 
-@misreading("§5.3", "Only what is committed is applied")
+@mutant("§5.3", "Only what is committed is applied")
 class AppliesBeforeCommit(Rules):
     """What is on the own disk is applied."""
 
@@ -306,7 +304,7 @@ class AppliesBeforeCommit(Rules):
 # What must be on disk (Figure 2, diss. §10.2.1)
 
 
-@misreading("Figure 2", "Votes are durable")
+@mutant("Figure 2", "Votes are durable")
 class AnswersBeforeSaving(Server):
     """What depends on the disk is said before the disk has it."""
 
@@ -317,7 +315,7 @@ class AnswersBeforeSaving(Server):
         return ready
 
 
-@misreading("diss. §10.2.1", "Committed entries are on a majority of disks", Where(nodes=1))
+@mutant("diss. §10.2.1", "Committed entries are on a majority of disks", Where(nodes=1))
 class CountsItselfBeforeSaving(Server):
     """A server's own vote and entries count at once: with others beside it that hardly ever shows."""
 
@@ -328,7 +326,7 @@ class CountsItselfBeforeSaving(Server):
         return ready
 
 
-@misreading("Figure 2", "Acknowledged entries are durable")
+@mutant("Figure 2", "Acknowledged entries are durable")
 class TailLostAtACrash(RaftDisk):
     """Writes are not synced: a crash takes the last entry with it."""
 
@@ -340,7 +338,7 @@ class TailLostAtACrash(RaftDisk):
 # Membership (diss. §4) and snapshots (§7)
 
 
-@misreading(
+@mutant(
     "diss. §4.1",
     "Leader Completeness",
     Where(raft=MANNERLY, faults=(aimed(membership.several_removed_at_once),), only=True),
@@ -352,7 +350,7 @@ class TwoChangesAtOnce(Rules):
         return True
 
 
-@misreading(
+@mutant(
     "diss. §4.1, 2015",
     "Leader Completeness",
     Where(4, {**QUICK, **MANNERLY}, (aimed(membership.change_before_the_first_commit),), only=True),
@@ -364,7 +362,7 @@ class ChangesBeforeItsFirstCommit(Rules):
         return True
 
 
-@misreading(
+@mutant(
     "diss. §4.1",
     "The newest configuration counts",
     Where(raft=MANNERLY, faults=(aimed(membership.lost_change),), only=True),
@@ -378,7 +376,7 @@ class OverwrittenConfigurationKept(Server):
         self.configurations = kept
 
 
-@misreading("diss. §4.2.1", "Elected by a majority", Where(faults=CHANGES))
+@mutant("diss. §4.2.1", "Elected by a majority", Where(faults=CHANGES))
 class LearnersVote(Rules):
     """A server that is still catching up counts for majorities."""
 
@@ -386,7 +384,7 @@ class LearnersVote(Rules):
         return configuration.members
 
 
-@misreading(
+@mutant(
     "§7",
     "Acknowledged entries are durable",
     Where(3, SHORT_LOG, (aimed(snapshots.overtaken_snapshot),), only=True),
@@ -398,7 +396,7 @@ class SnapshotThrowsTheLogAway(Rules):
         return False
 
 
-@misreading("§7", "Only what is durable is compacted", Where(raft=SHORT_LOG))
+@mutant("§7", "Only what is durable is compacted", Where(raft=SHORT_LOG))
 class CompactsWhatCouldBeLost(Server):
     """Entries go from the log once they are applied, though the queue's file may still lose what came of them."""
 
@@ -407,7 +405,7 @@ class CompactsWhatCouldBeLost(Server):
         return super().ready()
 
 
-@misreading(
+@mutant(
     "§7", "Applied never goes back", Where(3, SHORT_LOG, (aimed(snapshots.overtaken_snapshot),), only=True)
 )
 class OldSnapshotInstalled(Rules):
@@ -417,7 +415,7 @@ class OldSnapshotInstalled(Rules):
         return True
 
 
-@misreading(
+@mutant(
     "§7",
     "Votes are durable",
     Where(3, {**DISTURBED, **SHORT_LOG}, (aimed(snapshots.cut_at_a_snapshot),), only=True),
@@ -430,7 +428,7 @@ class SnapshotForgetsTheVote(Server):
         self.voted_for = None
 
 
-@misreading("decisions.md", "Terms", Where(3, faults=(EmptyDisk.draw,), only=True))
+@mutant("decisions.md", "Terms", Where(3, faults=(EmptyDisk.draw,), only=True))
 class EmptiedNodeVotes(Rules):
     """A node that is started as new is new: it founds the cluster with the others, though they have begun."""
 
@@ -443,7 +441,7 @@ class EmptiedNodeVotes(Rules):
 # Reads (§8, diss. §6.4)
 
 
-@misreading("§8", "Reads are not stale")
+@mutant("§8", "Reads are not stale")
 class ReadsWithoutAQuorum(Rules):
     """A leader answers reads by itself, since it leads."""
 
@@ -451,7 +449,7 @@ class ReadsWithoutAQuorum(Rules):
         return True
 
 
-@misreading(
+@mutant(
     "diss. §6.4",
     "Reads are not stale",
     Where(3, DISTURBED, (aimed(reads.earlier_rounds_answered),), only=True),
@@ -463,9 +461,7 @@ class ReadsConfirmedByEarlierRounds(Rules):
         return True
 
 
-@misreading(
-    "§8", "Reads are not stale", Where(faults=(aimed(reads.read_before_the_first_commit),), only=True)
-)
+@mutant("§8", "Reads are not stale", Where(faults=(aimed(reads.read_before_the_first_commit),), only=True))
 class ReadsBeforeTheFirstCommit(Rules):
     """A new leader answers reads before it has committed an entry of its own."""
 
@@ -473,7 +469,7 @@ class ReadsBeforeTheFirstCommit(Rules):
         return True
 
 
-@misreading("diss. §6.4", "Reads are not stale", Where(3, LEASED, bounds=ONE_BY_ONE))
+@mutant("diss. §6.4", "Reads are not stale", Where(3, LEASED, bounds=ONE_BY_ONE))
 class ReadsBeforeTheirIndexIsApplied(Rules):
     """A read is answered once it is confirmed, from whatever has been applied by then."""
 
@@ -484,8 +480,8 @@ class ReadsBeforeTheirIndexIsApplied(Rules):
 # The queue (docs/guarantees.md, diss. §6.3)
 
 
-@misreading("diss. §6.3", "Nothing acknowledged is doubled")
-class SubmittedTwiceAfterALostAnswer(Book):
+@mutant("diss. §6.3", "Nothing acknowledged is doubled")
+class SubmittedTwiceAfterALostAnswer(Store):
     """A command that is repeated is run again."""
 
     def write(self, name: str, rows: Rows) -> None:
@@ -493,7 +489,7 @@ class SubmittedTwiceAfterALostAnswer(Book):
             super().write(name, rows)
 
 
-@misreading("guarantees.md", "A stale token changes nothing")
+@mutant("guarantees.md", "A stale token changes nothing")
 class LeaseHonouredAfterItRanOut(QueueRules):
     """A worker that held the job once may end it, though another one has it now."""
 
@@ -501,7 +497,7 @@ class LeaseHonouredAfterItRanOut(QueueRules):
         return state == "running" and token <= current_token
 
 
-@misreading("guarantees.md", "Each due time fires once", Where(periodic=3))
+@mutant("guarantees.md", "Each due time fires once", Where(periodic=3))
 class FiresWhatIsNotDueAnyMore(QueueRules):
     """A leader that finds a schedule due fires it, though the one before did so already."""
 
@@ -512,18 +508,20 @@ class FiresWhatIsNotDueAnyMore(QueueRules):
 # Leases (diss. §6.4.1)
 
 
-@misreading("diss. §6.4.1", "Reads are not stale", Where(3, LEASED, (aimed(leases.late_answers),), only=True))
+@mutant("diss. §6.4.1", "Reads are not stale", Where(3, LEASED, (aimed(leases.late_answers),), only=True))
 class LeaseCountsFromTheAnswer(Server):
     """A lease is counted from when the answer came, though its sender may have stood by for long by then."""
 
-    def step(self, event: Event, now: float) -> None:
+    def step(self, event: RaftInput, now: float) -> None:
         progress = self.progress.get(event.sender) if isinstance(event, AppendEntriesReply) else None
         if progress is not None:
-            progress.unanswered = deque((round, now) for round, _ in progress.unanswered)
+            progress.unacknowledged_rounds = deque(
+                (round, now) for round, _ in progress.unacknowledged_rounds
+            )
         super().step(event, now)
 
 
-@misreading(
+@mutant(
     "diss. §6.4.1", "Reads are not stale", Where(3, LEASED, (aimed(leases.hand_over_unheard),), only=True)
 )
 class LeaseKeptInATransfer(Server):
@@ -535,9 +533,7 @@ class LeaseKeptInATransfer(Server):
         return ready
 
 
-@misreading(
-    "diss. §6.4.1", "Reads are not stale", Where(3, LEASED, (aimed(leases.forgetful_voters),), only=True)
-)
+@mutant("diss. §6.4.1", "Reads are not stale", Where(3, LEASED, (aimed(leases.forgetful_voters),), only=True))
 class ForgetsWhomItHeard(Server):
     """With leases on, a server that starts anew votes at once."""
 
@@ -546,7 +542,7 @@ class ForgetsWhomItHeard(Server):
         self.leader_heard_at = float("-inf")
 
 
-@misreading("diss. §6.4.1", "Reads are not stale", Where(3, LEASED, (Silence.draw, Isolate.draw, Split.draw)))
+@mutant("diss. §6.4.1", "Reads are not stale", Where(3, LEASED, (Silence.draw, Isolate.draw, Split.draw)))
 class LeaseLastsTooLong(Rules):
     """A leader reads by its lease for longer than its followers stand by it."""
 

@@ -315,7 +315,7 @@ class Attempts(Submitting):
         """Bad ends that there are already were known when it was retried, so they do not cancel it again."""
         if earlier in self.jobs:
             return DONE if self.jobs[earlier].is_finished else PENDING
-        self.settle()
+        self.resolve()
         if earlier not in self.batches or self.is_over(earlier):
             return DONE
         runs_anyway = self.is_bad(earlier) or job.options.get("on_dependency") == "run"

@@ -78,7 +78,7 @@ class QueueModel(Sweeping):
             running = {job.name: job.token for job in self.jobs.values() if job.state == RUNNING}
             kept = [[text, token] for text, token in answer["jobs"] if running.get(text) == token]
             answer = {"jobs": kept} if kept else "stale_number"
-        self.settle()
+        self.resolve()
         for queue in self.limits.queues:
             self._notice(queue)
         return answer
@@ -156,12 +156,12 @@ class QueueModel(Sweeping):
 
     def close_batch(self, arguments: Arguments) -> Answer:
         """CloseBatch."""
-        self.settle()
+        self.resolve()
         batch = self.named_batch(arguments["name"])
         if batch is None:
             return "not_found"
         batch.is_open = False
-        self.settle()
+        self.resolve()
         states = self.states(batch.number)
         counts = {state: states.count(state) for state in STATES}
         return {"batch": ids.to_text(batch.number), "counts": counts}

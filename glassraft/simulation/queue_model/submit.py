@@ -159,7 +159,7 @@ class Submitting:
 
     def _come_after(self, job: Job, named: Sequence[int]) -> None:
         if not self.batches.keys().isdisjoint(named):
-            self.settle()
+            self.resolve()
         runs_anyway = job.options.get("on_dependency") == "run"
         for number in named:
             if number in self.batches:
@@ -235,7 +235,7 @@ class Submitting:
         """Whether one of its jobs is dead or cancelled."""
         return not {DEAD, CANCELLED}.isdisjoint(self.states(number))
 
-    def settle(self) -> None:
+    def resolve(self) -> None:
         """What has become of batches since the last time, as far as others have to know."""
         for number, batch in self.batches.items():
             is_over, is_bad = self.is_over(number), self.is_bad(number)

@@ -106,7 +106,7 @@ class Sweeping(Attempts):
         job = self.jobs.get(number)
         let_go = sorted(earlier for earlier, later in self.held if later == number)
         if job is None and not let_go:
-            self.settle()
+            self.resolve()
             batch = self.batches.get(number)
             return self._bulk_step(number, budget - 1) if batch is None else self._batch_step(batch, budget)
         used = 0
@@ -127,7 +127,7 @@ class Sweeping(Attempts):
         """One that came after it has finished."""
         other = self.jobs.get(earlier)
         if other is None:
-            self.settle()
+            self.resolve()
             if earlier in self.batches and self.is_over(earlier) and not self.kept(earlier):
                 self.cascades.add((self.now_ms, earlier))
         elif other.is_finished and other.prune_ms is None and not self.is_needed(earlier):

@@ -22,9 +22,9 @@ from glassraft.raft.messages import (
     RequestVote,
     TimeoutNow,
 )
-from glassraft.raft.ready import Note
+from glassraft.raft.ready import TraceEvent
 from glassraft.replica.inputs import Result
-from glassraft.simulation.checks.raft_invariants import Broken
+from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.scenario.commands import (
     admin,
     clients,
@@ -123,7 +123,7 @@ class Scenario:
                 )
             does.does(self, words[1:])
             self._tell_remark()  # of what has just begun: the cluster
-            self.world.settle()
+            self.world.resolve()
         except (ScenarioError, BadArgument) as error:
             known = WORDS.get(words[0])
             usage = f" (written: {'; '.join(known.written)})" if known else ""
@@ -218,7 +218,7 @@ class Scenario:
         """It is kept back."""
         self._write_message(message, ", held")
 
-    def noted(self, node: Node, note: Note) -> None:
+    def noted(self, node: Node, note: TraceEvent) -> None:
         """A server noted what happened."""
         text = note_text(note)
         if text:
@@ -232,7 +232,7 @@ class Scenario:
         """A process ended where it was to."""
         self.write(f"n{node.id} crashes {why}", node.id)
 
-    def broke(self, broken: Broken) -> None:
+    def broke(self, broken: PropertyViolation) -> None:
         """A property does not hold. What follows from that is not told again, quiet or not."""
         if broken.property not in self._broken:
             self._broken.add(broken.property)

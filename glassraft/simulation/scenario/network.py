@@ -12,7 +12,7 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from glassraft.raft.messages import Message
-from glassraft.replica.inputs import MessageArrived, MessageLost, Origin
+from glassraft.replica.inputs import MessageArrived, MessageLost, MessageMetadata
 from glassraft.simulation.world.network import Network
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ def every(message: Message) -> bool:
 class Carried:
     """A message on its way to a node."""
 
-    arrival: MessageArrived
+    item: MessageArrived
     receiver: "Node"
     life: int | None
     """A reply reaches this life of its receiver alone; None: any, since it is a request."""
@@ -44,7 +44,7 @@ class Carried:
     @property
     def message(self) -> Message:
         """What is carried."""
-        return self.arrival.message
+        return self.item.message
 
 
 class NetworkByHand(Network):
@@ -71,14 +71,14 @@ class NetworkByHand(Network):
         self._under_way.popleft()()
         return True
 
-    def request(self, sender: "Node", message: Message, origin: Origin) -> None:
+    def request(self, sender: "Node", message: Message, origin: MessageMetadata) -> None:
         """A request goes out; its reply comes back by `_respond`."""
         receiver = self._scenario.nodes[message.receiver]
         give_up = partial(self._report_lost, sender, sender.life, message, origin.id)
         respond = partial(self._respond, sender, sender.life, give_up)
         self._send(Carried(MessageArrived(message, origin, respond), receiver, None, give_up))
 
-    def take_over(self, sender: "Node", message: Message, origin: Origin) -> None:
+    def take_over(self, sender: "Node", message: Message, origin: MessageMetadata) -> None:
         """Something is on its way whose sending nobody saw; so nobody learns of its loss."""
         if type(message).__name__.endswith("Reply"):
             asker = self._scenario.nodes[message.receiver]
@@ -87,7 +87,12 @@ class NetworkByHand(Network):
             self.request(sender, message, origin)
 
     def _respond(
-        self, asker: "Node", life: int, give_up: Callable[[str], None], reply: Message, origin: Origin
+        self,
+        asker: "Node",
+        life: int,
+        give_up: Callable[[str], None],
+        reply: Message,
+        origin: MessageMetadata,
     ) -> None:
         self._send(Carried(MessageArrived(reply, origin), asker, life, give_up))
 
@@ -112,7 +117,7 @@ class NetworkByHand(Network):
             self._lose(carried, "connection refused")
         else:
             self._scenario.witness.received(carried.message)
-            receiver.arrive(carried.arrival)
+            receiver.arrive(carried.item)
 
     def _is_cut(self, carried: Carried) -> bool:
         return (carried.message.sender, carried.message.receiver) in self.cut_links
@@ -163,7 +168,7 @@ class NetworkByHand(Network):
         try:
             for carried in flowing:
                 self._go(carried)
-            self._scenario.settle()
+            self._scenario.resolve()
         finally:
             self.holding = holding
 

@@ -15,16 +15,16 @@ from glassraft.errors import GlassraftError
 from glassraft.events.link_faults import CUT
 from glassraft.jobqueue.machine.machine import Outcome
 from glassraft.raft.messages import Entry, LogPosition, Message
-from glassraft.raft.ready import Note
+from glassraft.raft.ready import TraceEvent
 from glassraft.raft.settings import Settings as RaftSettings
 from glassraft.replica.cluster_clock import ClusterClock
-from glassraft.replica.inputs import Arrival, Confirmed, Origin, Result
-from glassraft.simulation.checks.raft_invariants import Broken, Checks
+from glassraft.replica.inputs import Confirmed, Input, MessageMetadata, Result
+from glassraft.simulation.checks.raft_invariants import Checks, PropertyViolation
 from glassraft.simulation.run import node_in_memory
 from glassraft.simulation.scenario.network import NetworkByHand
 from glassraft.simulation.settings import Settings
 from glassraft.simulation.world.clock import NodeClock
-from glassraft.simulation.world.components import Parts
+from glassraft.simulation.world.components import Components
 from glassraft.simulation.world.node import ArmedCut, Cut, Node
 from glassraft.simulation.world.snapshots import MemorySnapshots
 from glassraft.simulation.world.world import FIRST_PORT, World
@@ -54,7 +54,7 @@ class Witness(Protocol):
     def held(self, message: Message) -> None:
         """It is kept back."""
 
-    def noted(self, node: Node, note: Note) -> None:
+    def noted(self, node: Node, note: TraceEvent) -> None:
         """A server noted what happened."""
 
     def answered(self, node: Node, asked: str, result: Result) -> None:
@@ -63,7 +63,7 @@ class Witness(Protocol):
     def ended(self, node: Node, why: str) -> None:
         """A process ended by itself, where it was to."""
 
-    def broke(self, broken: Broken) -> None:
+    def broke(self, broken: PropertyViolation) -> None:
         """A property does not hold."""
 
 
@@ -85,7 +85,7 @@ class ScenarioWorld(World):
         self,
         size: int,
         raft: RaftSettings,
-        parts: Parts,
+        parts: Components,
         witness: Witness,
         *,
         spares: int = 0,
@@ -133,7 +133,7 @@ class ScenarioWorld(World):
 
     # What is done
 
-    def settle(self) -> None:
+    def resolve(self) -> None:
         """Deliver until nothing is under way. No time passes."""
         for _ in range(ENOUGH_DELIVERIES):
             if not self.network.deliver_next():
@@ -148,7 +148,7 @@ class ScenarioWorld(World):
         """So much time passes, and each timer runs out when it is due."""
 
         def settled() -> bool:
-            self.settle()
+            self.resolve()
             return False
 
         self.run(seconds, until=settled)
@@ -158,9 +158,9 @@ class ScenarioWorld(World):
         node.clock.skip_to(node.server.next_deadline)
         node.take_turn()
 
-    def act(self, node: Node, arrivals: Sequence[Arrival]) -> None:
+    def act(self, node: Node, inputs: Sequence[Input]) -> None:
         """A node takes these in together, and does what comes of them."""
-        node.inbox += arrivals
+        node.inbox += inputs
         node.take_turn()
 
     def end(self, node: Node, *, power: bool) -> None:
@@ -180,7 +180,9 @@ class ScenarioWorld(World):
         recorder = sender.up.recorder
         id = recorder.next_message_id()
         recorder.sent(message, id)
-        self.network.take_over(sender, message, Origin(id, recorder.writer.clock, sender.clock.wall_ms()))
+        self.network.take_over(
+            sender, message, MessageMetadata(id, recorder.writer.clock, sender.clock.wall_ms())
+        )
 
     def look(self, node: Node) -> None:
         """Let readers see what a node has applied."""
@@ -206,7 +208,7 @@ class ScenarioWorld(World):
         """
         try:
             yield
-        except Broken as broken:
+        except PropertyViolation as broken:
             self._has_broken = True
             self.witness.broke(broken)
         except LookupError:
@@ -233,7 +235,7 @@ class ScenarioWorld(World):
         with self.told():
             super().node_sends(node, message)
 
-    def node_noted(self, node: Node, note: Note) -> None:
+    def node_noted(self, node: Node, note: TraceEvent) -> None:
         """A server noted what happened."""
         self.witness.noted(node, note)
         with self.told():

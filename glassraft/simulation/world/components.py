@@ -7,7 +7,7 @@ the servers' own assertions out, so that the checks from outside must see it.
 from collections.abc import Callable
 from dataclasses import dataclass, field
 
-from glassraft.jobqueue.machine.store import Book
+from glassraft.jobqueue.machine.store import Store
 from glassraft.raft.assertions import Assertions
 from glassraft.raft.rules import Rules
 from glassraft.raft.server import Server
@@ -17,14 +17,14 @@ MakeDisk = Callable[[Effect], Disk]
 
 
 @dataclass(frozen=True)
-class Parts:
+class Components:
     """The algorithm's rules and its server, the servers' assertions, the machine's book, and the raft disk."""
 
     rules: Rules = field(default_factory=Rules)
     server: type[Server] = Server
     assertions: Assertions = field(default_factory=Assertions)
-    book: type[Book] = Book
+    store: type[Store] = Store
     make_disk: MakeDisk = RaftDisk
 
 
-REAL = Parts()
+REAL = Components()

@@ -13,8 +13,8 @@ from random import Random
 from typing import TYPE_CHECKING
 
 from glassraft.raft.messages import InstallSnapshot, InstallSnapshotReply, Message
-from glassraft.replica.inputs import MessageArrived, MessageLost, Origin
-from glassraft.simulation.checks.raft_invariants import Broken
+from glassraft.replica.inputs import MessageArrived, MessageLost, MessageMetadata
+from glassraft.simulation.checks.raft_invariants import PropertyViolation
 
 if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
@@ -124,33 +124,33 @@ class Network:
 
     # Messages
 
-    def request(self, sender: "Node", message: Message, origin: Origin) -> None:
+    def request(self, sender: "Node", message: Message, origin: MessageMetadata) -> None:
         """A request goes out; its reply comes back by `respond`."""
         receiver = self._world.nodes[message.receiver]
         lost = partial(self._request_lost, sender, sender.life, message, origin.id)
         if self._is_lost(sender.id, receiver.id):
             return lost("no answer")
         respond = partial(self._reply, receiver, sender, sender.life, message, origin.id)
-        arrival = MessageArrived(message, origin, respond)
-        if self.holds and self._is_held(message, partial(self._hand_request, receiver, arrival, lost)):
+        item = MessageArrived(message, origin, respond)
+        if self.holds and self._is_held(message, partial(self._hand_request, receiver, item, lost)):
             return
         for delay_s in self._delays(receiver.id):
             at = sender.clock.now + delay_s
-            self._world.at(at, partial(self._deliver_request, sender.id, receiver, arrival, lost))
+            self._world.at(at, partial(self._deliver_request, sender.id, receiver, item, lost))
 
     def _deliver_request(
-        self, sender: int, receiver: "Node", arrival: MessageArrived, lost: partial[None]
+        self, sender: int, receiver: "Node", item: MessageArrived, lost: partial[None]
     ) -> None:
         if (sender, receiver.id) in self.cut_links:
             lost("no answer")
         else:
-            self._hand_request(receiver, arrival, lost)
+            self._hand_request(receiver, item, lost)
 
-    def _hand_request(self, receiver: "Node", arrival: MessageArrived, lost: partial[None]) -> None:
+    def _hand_request(self, receiver: "Node", item: MessageArrived, lost: partial[None]) -> None:
         if receiver.replica is None:
             lost("connection refused")
         else:
-            receiver.arrive(arrival)
+            receiver.arrive(item)
 
     def _reply(
         self,
@@ -160,24 +160,24 @@ class Network:
         request: Message,
         request_id: str,
         reply: Message,
-        origin: Origin,
+        origin: MessageMetadata,
     ) -> None:
         if self._is_lost(replier.id, asker.id):
             return self._request_lost(asker, life, request, request_id, "connection broke")
-        arrival = MessageArrived(reply, origin)
-        if self.holds and self._is_held(reply, partial(self._hand_reply, asker, life, arrival)):
+        item = MessageArrived(reply, origin)
+        if self.holds and self._is_held(reply, partial(self._hand_reply, asker, life, item)):
             return
         for delay_s in self._delays(asker.id):
             at = replier.clock.now + delay_s
-            self._world.at(at, partial(self._deliver_reply, replier.id, asker, life, arrival))
+            self._world.at(at, partial(self._deliver_reply, replier.id, asker, life, item))
 
-    def _deliver_reply(self, replier: int, asker: "Node", life: int, arrival: MessageArrived) -> None:
+    def _deliver_reply(self, replier: int, asker: "Node", life: int, item: MessageArrived) -> None:
         if (replier, asker.id) not in self.cut_links:
-            self._hand_reply(asker, life, arrival)
+            self._hand_reply(asker, life, item)
 
-    def _hand_reply(self, asker: "Node", life: int, arrival: MessageArrived) -> None:
+    def _hand_reply(self, asker: "Node", life: int, item: MessageArrived) -> None:
         if asker.life == life:
-            asker.arrive(arrival)
+            asker.arrive(item)
 
     def _request_lost(self, sender: "Node", life: int, request: Message, id: str, why: str) -> None:
         """The sender learns of it a little later, or never."""
@@ -223,7 +223,7 @@ class Uplink:
         """A request is about to be stepped."""
         self._waiting.setdefault(arrived.message.sender, deque()).append(arrived)
 
-    def send(self, message: Message, origin: Origin) -> None:
+    def send(self, message: Message, origin: MessageMetadata) -> None:
         """A request goes to its peer, a reply back by the connection of the request that it answers."""
         self._node.effect("send")
         self._node.sends(message)
@@ -231,7 +231,7 @@ class Uplink:
             if message.receiver not in self._node.met:
                 if message.receiver in self._node.has_met:
                     return None  # it was removed in this very turn, and the connections to it have ended
-                raise Broken(
+                raise PropertyViolation(
                     "Members are met first",
                     f"n{self._node.id} speaks to n{message.receiver}, which it never met",
                 )

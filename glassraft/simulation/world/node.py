@@ -11,17 +11,17 @@ from random import Random
 from typing import TYPE_CHECKING, Protocol
 
 from glassraft import __version__
-from glassraft.jobqueue.machine.machine import Machine, Outcome
+from glassraft.jobqueue.machine.machine import Outcome, StateMachine
 from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.raft.configuration import Address
 from glassraft.raft.inputs import Persisted
 from glassraft.raft.messages import Entry, LogPosition, Message, SnapshotMeta
-from glassraft.raft.ready import HardState, Installation, Note
+from glassraft.raft.ready import HardState, SnapshotInstallation, TraceEvent
 from glassraft.raft.server import Server
 from glassraft.replica.disk_space import DiskSpace, Room, ample
-from glassraft.replica.inputs import Arrival, TimePassed
+from glassraft.replica.inputs import Input, TimePassed
 from glassraft.replica.interfaces import Snapshots
-from glassraft.replica.ready_loop import turn
+from glassraft.replica.ready_loop import run_once
 from glassraft.replica.replica import Replica
 from glassraft.replica.state import event_state
 from glassraft.simulation.world.clock import NodeClock
@@ -100,7 +100,7 @@ class Node:
         self.armed: list[ArmedCut] = []
         self.last_cut_at = ""
         """The effect before which it was cut last."""
-        self.inbox: list[Arrival] = []
+        self.inbox: list[Input] = []
         self._deadline = 0.0
         self._has_more = False
         """Whether its last turn left something to do, which what arrives meanwhile may come before."""
@@ -133,7 +133,7 @@ class Node:
         log = self.disk.open()
         history = self.disk.history(world.first_configuration(self.id))
         self.queue.open()
-        self.machine: Machine = self.queue.machine
+        self.machine: StateMachine = self.queue.machine
         snapshots = self._make_snapshots(self)
         self.uplink = Uplink(self, world.network)
         self.writer = event_writer(
@@ -250,7 +250,7 @@ class Node:
         hard_state: HardState | None,
         truncate_from: int | None,
         entries: Sequence[Entry],
-        installation: Installation,
+        installation: SnapshotInstallation,
         queue_file: str,
         configuration: str,
     ) -> None:
@@ -297,7 +297,7 @@ class Node:
         """A message goes out at this moment."""
         self.world.node_sends(self, message)
 
-    def noted(self, notes: Sequence[Note]) -> None:
+    def noted(self, notes: Sequence[TraceEvent]) -> None:
         """What the server noted, in order."""
         for note in notes:
             self.world.node_noted(self, note)
@@ -309,11 +309,11 @@ class Node:
 
     # Turns
 
-    def arrive(self, arrival: Arrival) -> None:
+    def arrive(self, item: Input) -> None:
         """Something reached the process: it is stepped now, or in a moment together with what comes meanwhile."""
         if self.replica is None:
             return
-        self.inbox.append(arrival)
+        self.inbox.append(item)
         world = self.world
         if self.clock.busy_until > world.time.now:
             self.wake_at(self.clock.busy_until)
@@ -329,13 +329,13 @@ class Node:
         world = self.world
         if self.clock.busy_until > world.time.now:
             return self.wake_at(self.clock.busy_until)
-        arrivals, self.inbox = self.inbox, []
+        inputs, self.inbox = self.inbox, []
         self._has_more = False
         if self._deadline <= self.clock.monotonic():
-            arrivals.append(TimePassed())
+            inputs.append(TimePassed())
         try:
-            while turn(self.replica, arrivals):
-                arrivals = []
+            while run_once(self.replica, inputs):
+                inputs = []
                 if world.gathers():
                     self._has_more = True
                     break

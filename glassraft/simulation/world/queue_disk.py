@@ -13,8 +13,8 @@ from random import Random
 from typing import NamedTuple, Protocol
 
 from glassraft.jobqueue.machine import schema
-from glassraft.jobqueue.machine.machine import REPERTOIRE, Machine, Outcome
-from glassraft.jobqueue.machine.store import Book
+from glassraft.jobqueue.machine.machine import CAPABILITIES, Outcome, StateMachine
+from glassraft.jobqueue.machine.store import Store
 from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition
 from glassraft.replica import interfaces
 from glassraft.simulation.world.raft_disk import FIRST_QUEUE_FILE, Disk, Effect
@@ -65,12 +65,12 @@ def empty_queue(first: str) -> bytes:
 class QueueDisk:
     """The queue's files in memory: storage.QueueStore's rules for transactions."""
 
-    def __init__(self, effect: Effect, book: type[Book], disk: Disk, first: str) -> None:
+    def __init__(self, effect: Effect, store: type[Store], disk: Disk, first: str) -> None:
         self._effect = effect
-        self._book = book
+        self._store = store
         self._disk = disk
         self._placed: dict[str, Image] = {}
-        self.repertoire = REPERTOIRE
+        self.capabilities = CAPABILITIES
         """What the node's program can apply, from its next start on."""
         self._load(FIRST_QUEUE_FILE, Image(EMPTY_LOG, empty_queue(first)))
 
@@ -103,7 +103,7 @@ class QueueDisk:
             # A snapshot was installed, and the process ended before it went on.
             self.connection.close()
             self._load(self._disk.queue_file, self._placed[self._disk.queue_file])
-        self.machine = Machine(self.connection, self._book, self.repertoire)
+        self.machine = StateMachine(self.connection, self._store, self.capabilities)
 
     def apply(self, entries: Sequence[Entry]) -> list[Outcome]:
         """Apply in order, a cut possible before; a transaction stays open until commit()."""
@@ -138,7 +138,7 @@ class QueueDisk:
         """Be an installed snapshot from now on."""
         self.connection.close()
         self._load(file, self._placed[file])
-        self.machine = Machine(self.connection, self._book, self.repertoire)
+        self.machine = StateMachine(self.connection, self._store, self.capabilities)
 
     def stop(self, random: Random, *, power: bool) -> None:
         """What was not committed is lost; at a power failure perhaps the last commits, too."""

@@ -14,7 +14,7 @@ from glassraft.raft.configuration import Configuration, parse_configuration
 from glassraft.raft.inputs import Persisted
 from glassraft.raft.log import Log
 from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition
-from glassraft.raft.ready import NEVER_STARTED, HardState, Installation
+from glassraft.raft.ready import INITIAL_HARD_STATE, HardState, SnapshotInstallation
 from glassraft.replica import interfaces
 
 FIRST_QUEUE_FILE = "queue"
@@ -58,7 +58,7 @@ class Disk(interfaces.Disk, Protocol):
 class Contents:
     """What is on a raft disk."""
 
-    hard_state: HardState = NEVER_STARTED
+    hard_state: HardState = INITIAL_HARD_STATE
     base: LogPosition = EMPTY_LOG
     base_configuration: tuple[int, Configuration] | None = None
     """The one that the base stands under, and its entry's index; None: what the cluster was made of."""
@@ -124,7 +124,7 @@ class RaftDisk:
         hard_state: HardState | None,
         truncate_from: int | None,
         entries: Sequence[Entry],
-        installation: Installation,
+        installation: SnapshotInstallation,
         queue_file: str,
         configuration: str,
     ) -> None:

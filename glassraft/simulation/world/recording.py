@@ -9,14 +9,14 @@ from pathlib import Path
 from glassraft.events.writer import EventWriter
 from glassraft.jobqueue.machine.machine import Outcome
 from glassraft.raft.messages import Entry, Message
-from glassraft.raft.ready import Note
-from glassraft.replica.inputs import Origin
+from glassraft.raft.ready import TraceEvent
+from glassraft.replica.inputs import MessageMetadata
 from glassraft.replica.recorder import Recorder
 
 FILE_BYTES = 64 * 1024 * 1024
 """Larger than any run's file, so that a recorded run is one file a node."""
 
-TellNotes = Callable[[Sequence[Note]], None]
+TellNotes = Callable[[Sequence[TraceEvent]], None]
 
 
 class SilentWriter(EventWriter):
@@ -52,7 +52,7 @@ class WatchedRecorder(Recorder):
         super().__init__(node, writer, term, life)
         self._tell = tell
 
-    def notes(self, notes: Iterable[Note]) -> None:
+    def notes(self, notes: Iterable[TraceEvent]) -> None:
         """What the server noted since the last call."""
         noted = list(notes)
         super().notes(noted)
@@ -67,10 +67,10 @@ class SilentRecorder(WatchedRecorder):
         return ""
 
     def sent(self, message: Message, id: str) -> None: ...
-    def received(self, message: Message, origin: Origin) -> None: ...
+    def received(self, message: Message, origin: MessageMetadata) -> None: ...
     def lost(self, message: Message, id: str, why: str) -> None: ...
     def applied(self, entries: Sequence[Entry], outcomes: Sequence[Outcome]) -> None: ...
-    def notes(self, notes: Iterable[Note]) -> None:
+    def notes(self, notes: Iterable[TraceEvent]) -> None:
         """What the server noted since the last call."""
         self._tell(list(notes))
 

@@ -14,8 +14,8 @@ from typing import TYPE_CHECKING
 
 from glassraft.raft.inputs import SnapshotDamaged, SnapshotVerified, StateMachineSynced
 from glassraft.raft.messages import LogPosition, SnapshotMeta
-from glassraft.raft.ready import Chunk
-from glassraft.replica.inputs import Arrival, SnapshotTaken
+from glassraft.raft.ready import SnapshotChunk
+from glassraft.replica.inputs import Input, SnapshotTaken
 from glassraft.simulation.world.queue_disk import Image, QueueDisk
 
 if TYPE_CHECKING:
@@ -43,10 +43,10 @@ class OwnTime:
     def __init__(self, node: "Node") -> None:
         self.node = node
         self._life = node.life
-        self._waiting: deque[Callable[[], Arrival | None]] = deque()
+        self._waiting: deque[Callable[[], Input | None]] = deque()
         """The piece under way, and those after it."""
 
-    def later(self, work: Callable[[], Arrival | None]) -> None:
+    def later(self, work: Callable[[], Input | None]) -> None:
         """What it comes to arrives at the node, if its process still runs."""
         self._waiting.append(work)
         if len(self._waiting) == 1:
@@ -63,14 +63,14 @@ class OwnTime:
             return
         if node.queue_stands:
             return node.world.after(STANDS_S, self._end)
-        arrival = self._waiting[0]()
+        item = self._waiting[0]()
         self._waiting.popleft()
         if self._waiting:
             self._begin()
-        if isinstance(arrival, SnapshotVerified):
-            node.world.situations.snapshot_checked(node, arrival.snapshot)
-        if arrival is not None:
-            node.arrive(arrival)
+        if isinstance(item, SnapshotVerified):
+            node.world.situations.snapshot_checked(node, item.snapshot)
+        if item is not None:
+            node.arrive(item)
 
 
 class MemorySnapshots(OwnTime):
@@ -90,7 +90,7 @@ class MemorySnapshots(OwnTime):
     def sync(self, index: int) -> None:
         """Make durable what the queue has committed, up to `index`."""
 
-        def sync() -> Arrival:
+        def sync() -> Input:
             self._queue.sync()
             return StateMachineSynced(index)
 
@@ -99,7 +99,7 @@ class MemorySnapshots(OwnTime):
     def make(self) -> None:
         """Make a snapshot of what the queue has committed."""
 
-        def make() -> Arrival:
+        def make() -> Input:
             self._made = self._queue.committed
             return SnapshotTaken(self._made.last, len(self._made.data), _sha256(self._made.data))
 
@@ -112,7 +112,7 @@ class MemorySnapshots(OwnTime):
         """See whether what was received is this snapshot."""
         incoming = self._the_incoming(snapshot)
 
-        def check() -> Arrival | None:
+        def check() -> Input | None:
             data = bytes(incoming.data)
             if len(data) != snapshot.size or _sha256(data) != snapshot.sha256:
                 return SnapshotDamaged(snapshot)
@@ -130,7 +130,7 @@ class MemorySnapshots(OwnTime):
         """Bytes of the snapshot that was made."""
         return self._made.data[offset : offset + size]
 
-    def write(self, chunk: Chunk) -> None:
+    def write(self, chunk: SnapshotChunk) -> None:
         """Another snapshot's first piece ends the one before."""
         self.node.world.chunk_comes(self.node)
         incoming = self._incoming

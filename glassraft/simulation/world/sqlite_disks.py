@@ -14,14 +14,14 @@ from pathlib import Path
 from random import Random
 from typing import TYPE_CHECKING
 
-from glassraft.jobqueue.machine.machine import Machine, Outcome
+from glassraft.jobqueue.machine.machine import Outcome, StateMachine
 from glassraft.raft.configuration import Configuration
 from glassraft.raft.inputs import Persisted
 from glassraft.raft.log import Log
 from glassraft.raft.messages import Entry, LogPosition, SnapshotMeta
-from glassraft.raft.ready import Chunk, HardState, Installation
+from glassraft.raft.ready import HardState, SnapshotChunk, SnapshotInstallation
 from glassraft.replica.snapshots import SnapshotKeeper
-from glassraft.simulation.checks.raft_invariants import Broken
+from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.world.raft_disk import Contents, Effect, RaftDisk
 from glassraft.simulation.world.snapshots import OwnTime
 from glassraft.storage import node_files
@@ -72,7 +72,7 @@ class FileDisk(RaftDisk):
         expected = [self.contents] + ([self._unsynced_over] if self._unsynced_over else [])
         found = [contents for contents in expected if self._is_on_disk(contents)]
         if not found:
-            raise Broken(
+            raise PropertyViolation(
                 "What was saved is on disk",
                 f"{self.raft_file.name} holds {self.files.raft.hard_state} and a log up to "
                 f"{self.files.log.last_index}, saved was {self.hard_state} and one up to {self.last_index}",
@@ -104,7 +104,7 @@ class FileDisk(RaftDisk):
         hard_state: HardState | None,
         truncate_from: int | None,
         entries: Sequence[Entry],
-        installation: Installation,
+        installation: SnapshotInstallation,
         queue_file: str,
         configuration: str,
     ) -> None:
@@ -154,7 +154,7 @@ class FileQueue:
 
     def open(self) -> None:
         """The disk has opened both files."""
-        self.machine: Machine = self._disk.files.queue.machine
+        self.machine: StateMachine = self._disk.files.queue.machine
         self.connection: sqlite3.Connection = self._disk.files.queue.connection
         self._committed_index = self.machine.applied_index
 
@@ -214,7 +214,7 @@ class FileSnapshots(SnapshotKeeper):
         super().__init__(names, disk.files.raft.identity, queue, OwnTime(node).later)
         self._node = node
 
-    def write(self, chunk: Chunk) -> None:
+    def write(self, chunk: SnapshotChunk) -> None:
         """As a real one does, a cut possible before."""
         self._node.world.chunk_comes(self._node)
         super().write(chunk)

@@ -12,7 +12,7 @@ from typing import Any, Final, Literal
 from glassraft.jobqueue.machine.dispatch.partition_selection import BY_PRIORITY
 from glassraft.jobqueue.machine.dispatch.partitions import TO_OPEN
 from glassraft.jobqueue.machine.sessions import TO_CHECK
-from glassraft.jobqueue.machine.store import Refusal
+from glassraft.jobqueue.machine.store import Rejection
 from glassraft.jobqueue.states import READY
 from glassraft.raft import server as raft_server
 
@@ -20,7 +20,7 @@ Kind = Literal["", "one by one", "in pieces"]
 
 
 @dataclass(frozen=True)
-class Bound:
+class Tunable:
     """One number of production code."""
 
     path: str
@@ -56,7 +56,7 @@ def _waits_to_apply(server: Any) -> bool:
 
 
 RAFT: Final = (
-    Bound(
+    Tunable(
         "raft.server.APPLY_BATCH_ENTRIES",
         (1,),
         "batches of committed entries that were full",
@@ -64,7 +64,7 @@ RAFT: Final = (
         after=lambda bound, entries, server: len(entries) >= bound,
         kind="one by one",
     ),
-    Bound(
+    Tunable(
         "raft.server.APPLY_BATCH_BYTES",
         (1, 1_000),
         "batches of committed entries that ended for their bytes",
@@ -74,31 +74,31 @@ RAFT: Final = (
         ),
         kind="in pieces",
     ),
-    Bound(
+    Tunable(
         "raft.log.TAIL_ENTRIES",
         (1, 4),
         "times when entries were read from a disk, since a log keeps few in memory",
         "raft.log:Log.slice",
         before=lambda bound, log, first, **_: log.first_index <= first < log._tail_first,
     ),
-    Bound(
+    Tunable(
         "raft.log.TAIL_BYTES",
         (1, 1_000),
         "times when a log had too many bytes in memory",
         "raft.log:Log.release",
         before=lambda bound, log, *_: log._tail_size > bound * 5 // 4,
     ),
-    Bound(
+    Tunable(
         "raft.membership.CATCH_UP_ROUNDS",
         (1,),
         "learners that did not catch up within the rounds that they have",
-        "raft.membership:_begin_next_round",
+        "raft.membership:_start_next_round",
         before=lambda bound, server, learner, catch_up: catch_up.round >= bound,
     ),
 )
 
 REPLICA: Final = (
-    Bound(
+    Tunable(
         "replica.ready_loop.APPLIED_AT_ONCE",
         (1,),
         "batches applied with looks at the clock between",
@@ -106,7 +106,7 @@ REPLICA: Final = (
         before=lambda bound, replica, entries, now: len(entries) > bound,
         kind="in pieces",
     ),
-    Bound(
+    Tunable(
         "replica.ready_loop.LONG_TURN_S",
         (0.0,),
         "turns that applied a part of a batch, since they took long",
@@ -114,40 +114,40 @@ REPLICA: Final = (
         after=lambda bound, all_applied, *_: not all_applied,
         kind="in pieces",
     ),
-    Bound(
+    Tunable(
         "replica.ready_loop.ROUNDS_A_TURN",
         (1, 2),
         "turns that ended after so many rounds, with more to do",
-        "replica.ready_loop:turn",
-        after=lambda bound, has_more, replica, arrivals: (
+        "replica.ready_loop:run_once",
+        after=lambda bound, has_more, replica, inputs: (
             has_more and raft_server.APPLY_BATCH_ENTRIES > 1 and not _waits_to_apply(replica.server)
         ),
         kind="in pieces",
     ),
-    Bound(
+    Tunable(
         "replica.ready_loop.QUEUE_COMMIT_S",
         (0.0, 1.0),
         "commits of a queue's file that nobody waited for",
         "replica.ready_loop:_commit_queue",
         before=lambda bound, replica: replica.commit_due <= replica.clock.monotonic(),
     ),
-    Bound(
+    Tunable(
         "replica.replica.PENDING_S",
         (0.3,),
         "commands that nobody committed while their client was kept waiting",
-        "replica.ready_loop:turn",
-        before=lambda bound, replica, arrivals: any(
+        "replica.ready_loop:run_once",
+        before=lambda bound, replica, inputs: any(
             pending.until <= replica.clock.monotonic() for pending in replica.pending.values()
         ),
     ),
-    Bound(
+    Tunable(
         "replica.digests.REMEMBERED",
         (1, 2),
         "digests forgotten for later ones",
         "replica.digests:Digests.remember",
         before=lambda bound, digests, index, digest: len(digests._indexes) + 1 >= 2 * bound,
     ),
-    Bound(
+    Tunable(
         "replica.cluster_clock.BEST_COUNTS_FOR",
         (1,),
         "clocks believed though an earlier message said more",
@@ -158,7 +158,7 @@ REPLICA: Final = (
             and now - best.said_at > bound * clock._heard_for_s
         ),
     ),
-    Bound(
+    Tunable(
         "replica.cluster_clock.LEAP_MS",
         (1_000,),
         "looks at clocks that were too far ahead to be believed at once",
@@ -166,7 +166,7 @@ REPLICA: Final = (
         after=lambda bound, is_doubted, clock, ahead_ms, now: is_doubted,
         along={"replica.proposals.SLEPT_MS": 500},  # a leap that is doubted ends no lease once it is believed
     ),
-    Bound(
+    Tunable(
         "replica.cluster_clock.BELIEVED_AFTER_S",
         (0.5, 2.0),
         "looks at clocks that were believed in the end",
@@ -175,239 +175,243 @@ REPLICA: Final = (
             not is_doubted and clock._ahead_since is not None
         ),
     ),
-    Bound(
+    Tunable(
         "replica.proposals.SLEPT_MS",
         (50, 500),
         "leaps of time that ended no lease",
         "replica.proposals:propose",
-        after=lambda bound, _, replica, arrival, now: replica.cluster_clock.leapt_ms > bound,
+        after=lambda bound, _, replica, item, now: replica.cluster_clock.leapt_ms > bound,
     ),
-    Bound(
+    Tunable(
         "replica.schedules.FIRED_AT_ONCE",
         (1,),
         "times when as many schedules were due as are fired at once",
         "replica.schedules:Firings.due",
         after=lambda bound, fired, *_: len(fired) >= bound,
     ),
-    Bound(
+    Tunable(
         "replica.schedules.CAUGHT_UP",
         (1, 2),
         "firings that left out due times, since too many had passed",
         "replica.schedules:last_times",
         after=lambda bound, times, next_after, due_ms, now_ms, most: most == bound and times[0] > due_ms,
     ),
-    Bound(
+    Tunable(
         "replica.schedules.ON_TIME_MS",
         (100, 1_000),
         "due times that were missed",
         "replica.schedules:firing",
         after=lambda bound, arguments, *_, **__: arguments is not None and '"for_ms":null' in arguments,
     ),
-    Bound(
+    Tunable(
         "replica.peer_status.TOLD_EVERY_S",
         (0.05, 0.3),
         "replies that told the leader nothing of their node, since it knew",
         "replica.peer_status:Telling.is_due",
         after=lambda bound, is_due, *_: not is_due,
     ),
-    Bound(
+    Tunable(
         "replica.peer_status.COUNTS_FOR_S",
         (0.5, 1.5),
         "times when what a node had said of itself was too old",
-        "replica.peer_status:Standings.of",
+        "replica.peer_status:PeerStatusTable.of",
         after=lambda bound, standing, standings, node, now: standing is None and node in standings._heard,
     ),
 )
 
 TIME: Final = (
-    Bound(
+    Tunable(
         "jobqueue.machine.timers.DUE_BUDGET",
         (2, 3, 8),  # with 1, a step of an operation on all jobs of a filter has nothing left for a job
         "commands that left something due to the next",
         "jobqueue.machine.timers:_handle",
         after=lambda bound, left, *_: left <= 0,
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.machine.LEASE_TICK_MS",
         (50, 200),
         "Ticks proposed while jobs ran, since no other command came",
-        "jobqueue.machine.machine:Machine._run",
+        "jobqueue.machine.machine:StateMachine._run",
         before=lambda bound, machine, command, text: (
             command["op"] == "Tick"
             and not command["a"]
-            and bool(machine._book.counts.running)
+            and bool(machine._store.counts.running)
             and command["t"] - machine.now_ms >= bound
         ),
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.sessions.EXPIRY_BUDGET",
         (1,),
         "commands that left sessions to be looked at to the next",
         "jobqueue.machine.sessions:expire",
-        before=lambda bound, book: _more_than(bound, book, TO_CHECK, book.now_ms),
+        before=lambda bound, store: _more_than(bound, store, TO_CHECK, store.now_ms),
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.sessions.MARKS_KEPT",
         (1, 2),
         "times when the marks of all sessions were forgotten",
         "jobqueue.machine.sessions:_marks",
-        before=lambda bound, book, session: (
-            session not in book.session_marks and len(book.session_marks) >= bound
+        before=lambda bound, store, session: (
+            session not in store.session_marks and len(store.session_marks) >= bound
         ),
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.retention.pruning.PRUNE_BUDGET",
         (1, 2),
         "commands that pruned as many jobs as they may",
         "jobqueue.machine.retention.pruning:_removable",
-        before=lambda bound, book, jobs: len(jobs) >= bound,
+        before=lambda bound, store, jobs: len(jobs) >= bound,
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.retention.pruning.PRUNE_EVERY",
         (1, 2),
         "commands that left the pruning to a later one",
         "jobqueue.machine.retention.pruning:prune",
-        before=lambda bound, book, adding, *, is_tick: (
+        before=lambda bound, store, adding, *, is_tick: (
             adding < bound
-            and book.index % bound != 0
+            and store.index % bound != 0
             and not is_tick
-            and book.first_to_prune_ms is not None
-            and book.first_to_prune_ms <= book.now_ms
+            and store.first_to_prune_ms is not None
+            and store.first_to_prune_ms <= store.now_ms
         ),
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.retention.pruning.PRUNED_WITHIN_MS",
         (1, 1_000),
         "Ticks that pruned what no other command had",
         "jobqueue.machine.retention.pruning:prune",
-        before=lambda bound, book, adding, *, is_tick: (
-            is_tick and book.first_to_prune_ms is not None and book.first_to_prune_ms + bound <= book.now_ms
+        before=lambda bound, store, adding, *, is_tick: (
+            is_tick
+            and store.first_to_prune_ms is not None
+            and store.first_to_prune_ms + bound <= store.now_ms
         ),
     ),
 )
 
 JOBS: Final = (
-    Bound(
+    Tunable(
         "jobqueue.machine.jobs.history.HISTORY_KEPT",
         (4, 8),
         "moves of jobs that had the longest history",
-        "jobqueue.machine.store:Book.move",
+        "jobqueue.machine.store:Store.move",
         after=lambda bound, numbers, *_, **__: any(n > bound for n in numbers),
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.store.SKIPPED",
         (1,),
         "Takes that passed over as many jobs whose deadline had passed as they may",
-        "jobqueue.machine.store:Book.ready",
-        after=lambda bound, jobs, book, queue, count: (
-            len(jobs) < count and book.counts.of(queue, READY) >= count + bound
+        "jobqueue.machine.store:Store.ready",
+        after=lambda bound, jobs, store, queue, count: (
+            len(jobs) < count and store.counts.of(queue, READY) >= count + bound
         ),
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.jobs.attempts.MAX_TAKEN_BYTES",
         (1,),
         "Takes that got fewer jobs for the bytes of their arguments",
         "jobqueue.machine.jobs.attempts:_that_fit",
         after=lambda bound, fitting, jobs: len(fitting) < len(jobs),
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.jobs.attempts.MAX_NEVER_STARTED",
         (2, 3),
         "jobs whose leases ran out before a start as often as may be",
         "jobqueue.machine.jobs.attempts:lease_ran_out",
-        before=lambda bound, book, job: not job.started and job.never_started + 1 >= bound,
+        before=lambda bound, store, job: not job.started and job.never_started + 1 >= bound,
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.jobs.attempts.MAX_RELEASES",
         (2, 3),
         "jobs that were given back as often as may be",
         "jobqueue.machine.jobs.attempts:_give_back",
-        before=lambda bound, book, job, *_, **__: job.releases + 1 >= bound,
+        before=lambda bound, store, job, *_, **__: job.releases + 1 >= bound,
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.jobs.attempts.TIMEOUT_GRACE_MS",
         (3_000,),  # with less, a lease would be shorter than its worker was told
         "leases that ended at the machine's own end of a job's timeout",
         "jobqueue.machine.jobs.attempts:lease_ran_out",
-        before=lambda bound, book, job: job.timeout_ms is not None and job.lease_until_ms == job.lease_cap_ms,
+        before=lambda bound, store, job: (
+            job.timeout_ms is not None and job.lease_until_ms == job.lease_cap_ms
+        ),
     ),
-    Bound(
+    Tunable(
         "jobqueue.batch_lookup.LOOKED_UP_AT_ONCE",
         (1, 2),
         "jobs that were looked up in several steps",
         "jobqueue.batch_lookup:look_up",
         before=lambda bound, read, query, jobs: len(jobs) > bound,
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.workflows.dependencies.RELINKED_AT_ONCE",
         (1,),
         "commands that left jobs to be brought back or removed to the next",
         "jobqueue.machine.workflows.dependencies:must_wait",
-        after=lambda bound, must_wait, book: must_wait,
+        after=lambda bound, must_wait, store: must_wait,
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.write_behind.MANY",
         (1, 5),
         "times when so many rows waited that they were written at once",
         "jobqueue.machine.write_behind:WriteBehind.drain_if_many",
         before=lambda bound, rows: rows.most_added() >= bound,
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.jobs.bulk.MAX_BULK",
         (1, 2),
         "operations on all jobs of a filter refused, since there were too many",
         "jobqueue.machine.jobs.bulk:_begin",
         after=lambda bound, answer, *_: _is_full(answer, "bulk"),
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.jobs.bulk.CHANGED_AT_ONCE",
         (1, 2),
         "steps of such an operation that changed as many as one may",
         "jobqueue.machine.jobs.bulk:_go_on",
-        after=lambda bound, result, book, op, arguments, begun, *_: (
+        after=lambda bound, result, store, op, arguments, begun, *_: (
             result[0].changed + result[0].refused - begun.changed - begun.refused >= bound
         ),
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.jobs.bulk.LOOKED_AT_ONCE",
         (1, 3),
         "steps that looked at as many rows as one may",
         "jobqueue.machine.jobs.bulk:_go_on",
-        after=lambda bound, result, book, op, arguments, begun, *_: (
+        after=lambda bound, result, store, op, arguments, begun, *_: (
             result[0].looked_at - begun.looked_at >= bound
         ),
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.jobs.bulk.ROWS_PER_CHANGE",
         (1, 2),
         "steps that looked at as many rows as their budget was worth",
         "jobqueue.machine.jobs.bulk:_go_on",
-        after=lambda bound, result, book, op, arguments, begun, until, budget: (
+        after=lambda bound, result, store, op, arguments, begun, until, budget: (
             result[0].looked_at - begun.looked_at >= budget * bound
         ),
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.schedules.HISTORY_KEPT",
         (1, 3),
         "firings of schedules that had the longest history",
         "jobqueue.machine.schedules:_note",
-        before=lambda bound, book, schedule, *_: schedule.history_n >= bound,
+        before=lambda bound, store, schedule, *_: schedule.history_n >= bound,
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.schedules.MAX_SCHEDULES",
         (1, 2),
         "schedules refused, since there were too many",
-        "jobqueue.machine.machine:Machine._run",
+        "jobqueue.machine.machine:StateMachine._run",
         after=lambda bound, answer, *_: _is_full(answer, "schedules"),
     ),
-    Bound(
+    Tunable(
         "jobqueue.commands.commands.MAX_OPEN",
         (1, 2),
         "calls as far above the lowest open one as may be",
         "simulation.actors.clients:Session.open",
         after=lambda bound, numbers, session: numbers[0] - numbers[1] + 1 >= bound,
     ),
-    Bound(
+    Tunable(
         "storage.raft_store.READ_BYTES",
         (1, 1_000),
         "reads of entries from a file that ended for their bytes",
@@ -417,7 +421,7 @@ JOBS: Final = (
 )
 
 WORKERS: Final = (
-    Bound(
+    Tunable(
         "jobqueue.machine.dispatch.matching.LOOKED_AT",
         (2, 5),
         "looks for jobs that a worker knows which ended before the last ready one",
@@ -425,14 +429,14 @@ WORKERS: Final = (
         after=lambda bound, _, matching, *__: matching._is_cut,
         along={"jobqueue.machine.dispatch.matching.WORTH_KEEPING": 1},
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.dispatch.matching.WORTH_KEEPING",
         (1, 3),
         "such looks whose end was remembered",
         "jobqueue.machine.dispatch.matching:Matching._remember",
         before=lambda bound, *_: True,
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.dispatch.matching.MOST_NOTED",
         (1, 3),
         "times when all were forgotten, since too many jobs had become ready",
@@ -442,18 +446,18 @@ WORKERS: Final = (
             and len(matching._noted) + sum(state == READY for _, _, state in transitions) > bound
         ),
     ),
-    Bound(
+    Tunable(
         "replica.long_polls.MOST_REMEMBERED",
         (1,),
         "times when it was forgotten who had been looked for in vain",
-        "replica.long_polls:WaitingTakes._choose",
+        "replica.long_polls:LongPolls._choose",
         before=lambda bound, takes, *_: len(takes._unmatched) >= bound,
     ),
-    Bound(
+    Tunable(
         "replica.long_polls.LOOK_AGAIN_S",
         (0.05, 0.3),
         "looks for a worker that was looked for in vain, though nothing was applied since",
-        "replica.long_polls:WaitingTakes._choose",
+        "replica.long_polls:LongPolls._choose",
         before=lambda bound, takes, take, knows, count, now: (
             0.0 < takes._unmatched.get((take.queues, knows.tasks), (0, 0.0))[1] <= now
         ),
@@ -461,32 +465,32 @@ WORKERS: Final = (
 )
 
 PARTITIONS: Final = (
-    Bound(
+    Tunable(
         "jobqueue.machine.dispatch.partitions.OPENED_AT_ONCE",
         (1,),
         "commands that left partitions to be opened to the next",
         "jobqueue.machine.dispatch.partitions:advance",
-        before=lambda bound, book: _more_than(bound, book, TO_OPEN, book.now_ms),
+        before=lambda bound, store: _more_than(bound, store, TO_OPEN, store.now_ms),
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.dispatch.partitions.SWEPT_AT_ONCE",
         (1, 2),
         "steps after which partitions were left whose limits had changed",
         "jobqueue.machine.dispatch.partitions:sweep",
-        after=lambda bound, _, book, queue: book.settings[queue].sweep_after is not None,
+        after=lambda bound, _, store, queue: store.settings[queue].sweep_after is not None,
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.dispatch.partitions.IDLE_REMEMBERED",
         (0, 1),
         "times when a fair queue had more partitions without jobs than it remembers",
         "jobqueue.machine.dispatch.partitions:forget",
-        before=lambda bound, book, queue, most: (
-            (settings := book.settings.get(queue)) is not None
+        before=lambda bound, store, queue, most: (
+            (settings := store.settings.get(queue)) is not None
             and settings.fair
-            and book.partitions.idle.get(queue, 0) > bound
+            and store.partitions.idle.get(queue, 0) > bound
         ),
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.dispatch.partition_cache.MAX_BUCKETS",
         (1, 2),
         "times when a queue stood, since it remembered too many buckets",
@@ -494,63 +498,63 @@ PARTITIONS: Final = (
         after=lambda bound, queues, marks: bool(queues),
         along={"jobqueue.machine.dispatch.partitions.IDLE_REMEMBERED": 0},
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.dispatch.partition_settings.MAX_EXCEPTIONS",
         (1, 2),
         "limits refused, since too many partitions had their own",
-        "jobqueue.machine.machine:Machine._run",
+        "jobqueue.machine.machine:StateMachine._run",
         after=lambda bound, answer, *_: _is_full(answer, "partitions"),
     ),
-    Bound(
+    Tunable(
         "jobqueue.machine.dispatch.partition_selection.LOOKED_AT",
         (1,),
         "times when what could start was counted in some partitions only",
         "jobqueue.machine.dispatch.partition_selection:startable",
-        before=lambda bound, book, queue: _more_than(bound, book, f"{BY_PRIORITY} LIMIT ?", queue),
+        before=lambda bound, store, queue: _more_than(bound, store, f"{BY_PRIORITY} LIMIT ?", queue),
     ),
 )
 
 TAKES: Final = (
-    Bound(
+    Tunable(
         "replica.pending_jobs.MOST_BYTES",
         (0, 100),
         "Submits that were too long to have a Take follow them at once",
-        "replica.pending_jobs:Foreseen.submitted",
+        "replica.pending_jobs:PendingJobs.submitted",
         before=lambda bound, foreseen, arguments, index: len(arguments) > bound,
     ),
 )
 
 RESTS: Final = (
-    Bound(
-        "raft.replication.REST_BYTES",
+    Tunable(
+        "raft.replication.MAX_DEFERRED_BYTES",
         (1, 500),
         "followers that rested no longer, since much had gathered for them",
         "raft.replication:_rests_until",
         after=lambda bound, until, server, progress: (
-            server.now < progress.rests_until and server.proposed_bytes > progress.rests_up_to
+            server.now < progress.deferred_until and server.proposed_bytes > progress.deferred_until_bytes
         ),
     ),
-    Bound(
-        "raft.replication.ANSWERS_WITHIN",
+    Tunable(
+        "raft.replication.REPLY_WAIT_FRACTION",
         (0.0, 0.1),
         "followers that rested no longer, since another had not answered soon",
         "raft.replication:_rests_until",
-        after=lambda bound, until, server, progress: 0.0 < until <= server.now < progress.rests_until,
+        after=lambda bound, until, server, progress: 0.0 < until <= server.now < progress.deferred_until,
     ),
 )
 
 LOG_SIZE: Final = (
-    Bound(
-        "raft.log.LARGE",
+    Tunable(
+        "raft.log.LARGE_ENTRY_BYTES",
         (100,),
         "times when a log kept fewer entries, since they were large",
-        "raft.log:Log.fewer",
+        "raft.log:Log.scale_for_entry_size",
         after=lambda bound, fewer, log, entries: fewer < entries,
     ),
 )
 
 RUNS: Final = (
-    Bound(
+    Tunable(
         "jobqueue.machine.retention.id_ranges.LONGEST",
         (3, 16),
         "jobs that succeeded together and were kept as a run",
@@ -561,15 +565,15 @@ RUNS: Final = (
 
 
 def _is_full(answer: Any, what: str) -> bool:
-    return isinstance(answer, Refusal) and answer.code_name == "full" and what in answer.detail
+    return isinstance(answer, Rejection) and answer.code_name == "full" and what in answer.detail
 
 
-def _more_than(bound: int, book: Any, query: str, value: object) -> bool:
+def _more_than(bound: int, store: Any, query: str, value: object) -> bool:
     """Whether a query that the function itself is about to ask would find more than the bound."""
-    return len(book.read(query, (value, bound + 1)).fetchall()) > bound
+    return len(store.read(query, (value, bound + 1)).fetchall()) > bound
 
 
-BOUNDS: Final[Mapping[str, Bound]] = {
+TUNABLES: Final[Mapping[str, Tunable]] = {
     bound.path: bound
     for bound in (*RAFT, *REPLICA, *TIME, *JOBS, *WORKERS, *PARTITIONS, *TAKES, *RESTS, *LOG_SIZE, *RUNS)
 }
@@ -583,7 +587,8 @@ KEPT: Final[Mapping[str, str]] = {
         jobqueue.machine.timers.KIND_LEASE jobqueue.fields jobqueue.ids jobqueue.machine.initial_state
         jobqueue.machine.jobs.counts jobqueue.machine.restoring jobqueue.machine.schema jobqueue.machine.dispatch.limits
         jobqueue.machine.versions
-        raft.election.NEVER raft.log.CATCHING_UP raft.log.SIZES_COUNT raft.rules.CLOCK_DRIFT raft.transfer
+        raft.election.NEVER raft.log.CATCH_UP_TAIL_FACTOR raft.log.SIZE_AVERAGE_ENTRIES raft.rules.CLOCK_DRIFT
+        raft.transfer
         replica.replica.NEVER
         jobqueue.machine.dispatch.matching.NEVER replica.disk_space.GIB replica.long_polls.NEVER storage.identity
         replica.digests.LENGTH storage.raft_store.PAGE_BYTES""",

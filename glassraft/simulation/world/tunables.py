@@ -15,7 +15,7 @@ from random import Random
 from types import ModuleType
 from typing import Any, Final
 
-from glassraft.simulation.world.tunable_table import BOUNDS, Bound
+from glassraft.simulation.world.tunable_table import TUNABLES, Tunable
 
 Values = Mapping[str, float]
 """By the names of BOUNDS, what is not as usual."""
@@ -36,14 +36,14 @@ def draw(random: Random) -> Values:
     if fate >= SMALL + IN_PIECES:
         return {}
     kind = "one by one" if fate < SMALL else "in pieces"
-    drawn = [(path, random.choice(bound.small), random.random() < EACH) for path, bound in BOUNDS.items()]
+    drawn = [(path, random.choice(bound.small), random.random() < EACH) for path, bound in TUNABLES.items()]
     values = {
         path: value
         for path, value, is_taken in drawn
-        if BOUNDS[path].kind == kind or (is_taken and not BOUNDS[path].kind)
+        if TUNABLES[path].kind == kind or (is_taken and not TUNABLES[path].kind)
     }
     for path in tuple(values):
-        values.update(BOUNDS[path].along)
+        values.update(TUNABLES[path].along)
     return values
 
 
@@ -58,17 +58,17 @@ def in_force(values: Values) -> Iterator[Counter[str]]:
     with ExitStack() as undo:
         modules = [module for name, module in tuple(sys.modules.items()) if name.startswith("glassraft.")]
         for path, value in values.items():
-            for holder in _holders(BOUNDS[path], modules):
-                _put(undo, holder, BOUNDS[path].name, value)
+            for holder in _holders(TUNABLES[path], modules):
+                _put(undo, holder, TUNABLES[path].name, value)
         for path in values:
-            _watch(undo, BOUNDS[path], reached, modules)
+            _watch(undo, TUNABLES[path], reached, modules)
         yield reached
 
 
-def _holders(bound: Bound, modules: Iterable[ModuleType]) -> list[ModuleType]:
+def _holders(bound: Tunable, modules: Iterable[ModuleType]) -> list[ModuleType]:
     """The modules with this value under this name, but for those that have a bound of their own so called."""
     usual = getattr(import_module(bound.module), bound.name)
-    others = {other.module for other in BOUNDS.values() if other.name == bound.name} - {bound.module}
+    others = {other.module for other in TUNABLES.values() if other.name == bound.name} - {bound.module}
     return [
         module
         for module in modules
@@ -76,7 +76,7 @@ def _holders(bound: Bound, modules: Iterable[ModuleType]) -> list[ModuleType]:
     ]
 
 
-def _watch(undo: ExitStack, bound: Bound, reached: Counter[str], modules: Iterable[ModuleType]) -> None:
+def _watch(undo: ExitStack, bound: Tunable, reached: Counter[str], modules: Iterable[ModuleType]) -> None:
     """Each call of the function where the bound counts tells whether it was reached."""
     place, _, path = bound.function.partition(":")
     *owners, name = path.split(".")

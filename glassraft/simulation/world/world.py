@@ -19,13 +19,13 @@ from glassraft.raft.configuration import Address, Configuration
 from glassraft.raft.inputs import LeaderGone
 from glassraft.raft.messages import Entry, Message
 from glassraft.raft.reads import has_lease
-from glassraft.raft.ready import Note
+from glassraft.raft.ready import TraceEvent
 from glassraft.replica.cluster_clock import ClusterClock
 from glassraft.replica.interfaces import Watchers
 from glassraft.rpc.leader_search import KnownNodes
 from glassraft.simulation.actors.client_call import Call
 from glassraft.simulation.actors.clients import Client
-from glassraft.simulation.actors.job_admin import Steward
+from glassraft.simulation.actors.job_admin import JobAdmin
 from glassraft.simulation.actors.membership_admin import Operator
 from glassraft.simulation.actors.schedule_admin import Planner
 from glassraft.simulation.actors.workers import Worker
@@ -33,15 +33,15 @@ from glassraft.simulation.actors.workflow_workers import HandyWorker
 from glassraft.simulation.checks.client_history import History
 from glassraft.simulation.checks.coverage_probes import Situations
 from glassraft.simulation.checks.queue_invariants import QueueChecks
-from glassraft.simulation.checks.raft_invariants import Broken, Checks
+from glassraft.simulation.checks.raft_invariants import Checks, PropertyViolation
 from glassraft.simulation.coverage import Coverage
 from glassraft.simulation.faults.disk_wipe import Emptied
 from glassraft.simulation.faults.kinds import Fault, StillbornLeader
-from glassraft.simulation.faults.targeted.base import Coup
+from glassraft.simulation.faults.targeted.base import TargetedFault
 from glassraft.simulation.settings import TASKS, MakeNode, Settings
 from glassraft.simulation.trace_text import message_text, note_text
 from glassraft.simulation.world.clock import NodeClock, SimulatedTime
-from glassraft.simulation.world.components import Parts
+from glassraft.simulation.world.components import Components
 from glassraft.simulation.world.network import Network
 from glassraft.simulation.world.node import ArmedCut, Node
 
@@ -92,7 +92,7 @@ class World:
         self,
         seed: object,
         settings: Settings,
-        parts: Parts,
+        parts: Components,
         make_node: MakeNode,
         record: Path | None = None,
         listener: Listener | None = None,
@@ -124,7 +124,7 @@ class World:
         self.operator = Operator(self)
         self.stillborn: list[StillbornLeader] = []
         self.receiver_cuts: list[ArmedCut] = []
-        self.coup: Coup | None = None
+        self.fault: TargetedFault | None = None
         """The one that is under way."""
         self.all_is_calm = True
         """No faults, for the time being or for good."""
@@ -153,12 +153,12 @@ class World:
             Client(self, f"c{number}", self.stream(f"c{number}"), width, settings.client_gap_s)
             for number, width in enumerate(settings.client_widths, 1)
         ]
-        self.parties: list[Planner | Steward | Emptied] = []
+        self.parties: list[Planner | JobAdmin | Emptied] = []
         """Who does other things than submit and work."""
         if settings.periodic:
             self.parties.append(Planner(self, self.stream("planner"), settings.periodic))
         if settings.mixed:
-            self.parties.append(Steward(self, self.stream("steward")))
+            self.parties.append(JobAdmin(self, self.stream("steward")))
         self._workers_made = count(1)
         self.workers = [self._make_worker(place) for place in range(settings.workers)]
 
@@ -389,7 +389,7 @@ class World:
         if self.listener is not None:
             self.tell(f"{message_text(message)} term={message.term}")
 
-    def node_noted(self, node: Node, note: Note) -> None:
+    def node_noted(self, node: Node, note: TraceEvent) -> None:
         """A server noted what happened."""
         if self.listener is not None:
             text = note_text(note)
@@ -409,7 +409,7 @@ class World:
         ):
             node.effect("first_commit")
 
-    def _is_first_commit(self, node: Node, note: Note) -> bool:
+    def _is_first_commit(self, node: Node, note: TraceEvent) -> bool:
         return node.server.log.term_at(note.fields["was"]) != note.term
 
     def node_applied(self, node: Node, entry: Entry, outcome: Outcome) -> None:
@@ -434,11 +434,11 @@ class World:
         self.checks.settled(node)
         if node.server.spared:
             self.coverage.saw("turns_that_spared")
-        if self.coup is not None:
-            self.coup.look()
+        if self.fault is not None:
+            self.fault.look()
         unanswered = node.uplink.unanswered()
         if unanswered:
-            raise Broken(
+            raise PropertyViolation(
                 "Every request is answered", f"n{node.id} gives no answer to {unanswered[0].message}"
             )
 
@@ -472,8 +472,8 @@ class World:
         self.calm_since = self.time.now
         self.stillborn.clear()
         self.receiver_cuts.clear()
-        if self.coup is not None:
-            self.coup.end()
+        if self.fault is not None:
+            self.fault.end()
         undo, self._to_undo = list(self._to_undo.values()), {}
         for action in undo:
             action()

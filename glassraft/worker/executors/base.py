@@ -25,7 +25,7 @@ from glassraft.tasks.hooks import NO_HOOKS, Hooks
 from glassraft.tasks.invocation import Done
 from glassraft.tasks.job import Progress
 from glassraft.worker.attempts import Attempt
-from glassraft.worker.executors.recycling import NO_WEAR, Wear
+from glassraft.worker.executors.recycling import NO_WEAR, RecyclePolicy
 from glassraft.worker.main_module import serve_jobs
 
 if TYPE_CHECKING:
@@ -48,7 +48,7 @@ class Setup:
     """Called once in each process, when its tasks are known."""
     cluster: Cluster | None = None
     """The worker's cluster, to which its tasks submit where their program names no other."""
-    wear: Wear = NO_WEAR
+    wear: RecyclePolicy = NO_WEAR
     """When the process is to be replaced."""
     uses_django: bool = field(default_factory=has_set_django_up)
     worker_pid: int = field(default_factory=os.getpid)
@@ -100,7 +100,7 @@ class Runner(Protocol):
         """Nothing is run any more, and nobody waits for what still runs."""
 
 
-class Here:
+class InProcessHandle:
     """The reins of a run in this process, and the channel of its job: two threads that see the same memory."""
 
     def __init__(self, queue: "JobQueue | None" = None, end: Callable[[], None] | None = None) -> None:

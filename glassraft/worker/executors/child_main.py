@@ -17,7 +17,7 @@ from typing import Any, Final
 
 from glassraft.tasks import invocation
 from glassraft.tasks.invocation import Done
-from glassraft.worker.executors.base import Here, Setup
+from glassraft.worker.executors.base import InProcessHandle, Setup
 from glassraft.worker.executors.event_loop import AsyncRuns
 from glassraft.worker.executors.recycling import NO_WEAR
 from glassraft.worker.executors.shared_state import JobMemory
@@ -95,7 +95,7 @@ class _Loop:
         self._connection = connection
         self._sending = threading.Lock()
         self._runs = AsyncRuns(setup.hooks, self._ended)
-        self._channels: dict[int, Here] = {}
+        self._channels: dict[int, InProcessHandle] = {}
         self._sent: dict[int, Any] = {}
         self._look_at = 0.0
         self._wear = setup.wear
@@ -115,7 +115,7 @@ class _Loop:
 
     def _handle(self, what: str, n: int, *job: Any) -> None:
         if what == "run":
-            channel = self._channels[n] = Here()
+            channel = self._channels[n] = InProcessHandle()
             self._runs.run(n, job[0], channel)
         elif n in self._channels:
             self._channels[n].tell_to_stop()

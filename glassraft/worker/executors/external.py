@@ -19,14 +19,14 @@ from glassraft.tasks.current import NO_CHANNEL
 from glassraft.tasks.invocation import Done
 from glassraft.util.dask_cluster import SCHEME, begins_first, dask_client, forget_run
 from glassraft.worker.attempts import Attempt
-from glassraft.worker.executors.base import Here, Outcomes, Setup
+from glassraft.worker.executors.base import InProcessHandle, Outcomes, Setup
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
 
 DIED: Final = "the process that ran it died: it crashed, was killed, or was out of memory"
 
-_channels: Final[dict[str, Here]] = {}
+_channels: Final[dict[str, InProcessHandle]] = {}
 """Of what runs in this process, wherever the executor runs it."""
 _begun: Final[set[str]] = set()
 _beginning: Final = threading.Lock()
@@ -77,7 +77,7 @@ class ExecutorRunner:
     def run(self, attempt: Attempt) -> None:
         """As Runner."""
         run = uuid4().hex
-        here = _channels[run] = Here(self._queue)
+        here = _channels[run] = InProcessHandle(self._queue)
         attempt.begin(here, time.monotonic())
         try:
             future = self._executor.submit(self._call, self._name, run, self._setup, attempt.job)

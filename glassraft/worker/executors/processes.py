@@ -9,7 +9,7 @@ from glassraft.worker.attempts import Attempt
 from glassraft.worker.executors.async_process import LoopChild
 from glassraft.worker.executors.base import NOT_BEGUN, Outcomes, Setup
 from glassraft.worker.executors.process_slot import CannotStart, ProcessDied, Slot
-from glassraft.worker.executors.thread_pool import Crew
+from glassraft.worker.executors.thread_pool import RunnerThreads
 from glassraft.worker.main_module import check_main_guard
 from glassraft.worker.queue_protocol import LOG
 
@@ -24,7 +24,7 @@ class ProcessRunner:
         self._outcomes = outcomes
         self._loops = [LoopChild(setup, outcomes)]
         """The last takes jobs; those before it end with what they run."""
-        self._crew = Crew(slots, self._serve)
+        self._crew = RunnerThreads(slots, self._serve)
 
     def start(self) -> None:
         """As Runner: one process a processor, the others when they are needed. Raises BadArgument."""

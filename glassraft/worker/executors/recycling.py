@@ -17,7 +17,7 @@ _OF_THIS_PROCESS: Final = Path("/proc/self/statm")
 
 
 @dataclass(frozen=True, slots=True)
-class Wear:
+class RecyclePolicy:
     """What a process may do before another takes its place; 0: any number of jobs, or any memory."""
 
     max_jobs: int = 0
@@ -49,7 +49,7 @@ class Wear:
         return ""
 
 
-NO_WEAR: Final = Wear()
+NO_WEAR: Final = RecyclePolicy()
 
 
 def _memory() -> int:

@@ -15,7 +15,7 @@ SURPLUS_S: Final = 10.0
 """One that is too much ends after so long without a job: a new process takes longer than most jobs."""
 
 
-class Crew:
+class RunnerThreads:
     """Any thread may call `run`; those that `serve` is called in take `next`, and say `free` after each job."""
 
     def __init__(self, slots: int, serve: Callable[[], None]) -> None:

@@ -11,9 +11,9 @@ from typing import TYPE_CHECKING
 from glassraft.tasks import invocation
 from glassraft.tasks.invocation import Done
 from glassraft.worker.attempts import Attempt
-from glassraft.worker.executors.base import NOT_BEGUN, Here, Outcomes, Setup
+from glassraft.worker.executors.base import NOT_BEGUN, InProcessHandle, Outcomes, Setup
 from glassraft.worker.executors.event_loop import AsyncRuns
-from glassraft.worker.executors.thread_pool import Crew
+from glassraft.worker.executors.thread_pool import RunnerThreads
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
@@ -34,7 +34,7 @@ class ThreadRunner:
         self._setup = setup
         self._is_async = is_async
         self._outcomes = outcomes
-        self._crew = Crew(slots, self._serve)
+        self._crew = RunnerThreads(slots, self._serve)
         self._lock = threading.Lock()
         self._loop: AsyncRuns | None = None
         self._in_loop: dict[int, Attempt] = {}
@@ -62,7 +62,7 @@ class ThreadRunner:
 
     def _serve(self) -> None:
         while (attempt := self._crew.next()) is not None:
-            here = Here(self._queue)
+            here = InProcessHandle(self._queue)
             done = NOT_BEGUN
             if attempt.begin(here, time.monotonic()):
                 done = invocation.call(attempt.job, here, self._setup.hooks)
@@ -77,7 +77,7 @@ class ThreadRunner:
             self._last += 1
             n = self._last
             self._in_loop[n] = attempt
-        here = Here(self._queue, lambda: loop.cancel(n))
+        here = InProcessHandle(self._queue, lambda: loop.cancel(n))
         loop.run(n, attempt.job, here)
         if not attempt.begin(here, time.monotonic()):
             loop.cancel(n)

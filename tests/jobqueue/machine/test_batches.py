@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given, settings
 
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.machine.store import Refusal
+from glassraft.jobqueue.machine.store import Rejection
 from glassraft.jobqueue.machine.workflows import batches
 from glassraft.jobqueue.states import FINISHED, STATES
 from tests.support.queue_driver import QueueDriver, new_queue
@@ -31,7 +31,7 @@ def counts(queue: QueueDriver, name: str = "b") -> dict[str, int]:
     return {state: n for state, n in found["counts"].items() if n}
 
 
-def refused(queue: QueueDriver, op: str, arguments: str) -> Refusal:
+def refused(queue: QueueDriver, op: str, arguments: str) -> Rejection:
     refusal = queue.command(op, arguments).refusal
     assert refusal is not None
     return refusal
@@ -44,7 +44,7 @@ def run(queue: QueueDriver, how: str = "complete", **options: Any) -> str:
         queue.complete(job, token)
     else:
         queue.fail(job, token, retry=False)
-    queue.settle()
+    queue.resolve()
     return job
 
 
@@ -98,10 +98,10 @@ def test_a_job_comes_after_a_batch_of_any_size_at_a_flat_cost(queue: QueueDriver
     assert queue.connection.execute("SELECT count(*) FROM dependencies").fetchone() == (1,)
     for job, token in queue.take(count=500):
         queue.complete(job, token)
-    queue.settle()
+    queue.resolve()
     assert (queue.state(total), counts(queue)) == ("waiting", {"succeeded": 500})  # more may come into it
     close_batch(queue)
-    queue.settle()
+    queue.resolve()
     assert queue.state(total) == "ready"
     assert queue.get(total)["after"] == [batch]
 
@@ -123,7 +123,7 @@ def test_the_first_bad_end_cancels_what_comes_after_while_the_batch_is_open(queu
         "a job of batch 'b', which it comes after, is dead or cancelled",
     )
     late = queue.submit(queue="total", after=[batch])
-    queue.settle()
+    queue.resolve()
     assert queue.state(late) == "cancelled"
 
 
@@ -133,7 +133,7 @@ def test_with_run_it_waits_until_all_are_finished_and_the_batch_is_closed(queue:
     total = queue.submit(queue="total", after=[batch], on_dependency="run")
     run(queue, "fail")
     close_batch(queue)
-    queue.settle()
+    queue.resolve()
     assert queue.state(total) == "waiting"
     run(queue)
     assert queue.state(total) == "ready"
@@ -147,10 +147,10 @@ def test_what_a_bad_end_cancelled_is_brought_back_once_no_job_of_the_batch_is_ba
     bad = [run(queue, "fail"), run(queue, "fail")]
     assert queue.state(total) == "cancelled"
     queue.retry(bad[0])
-    queue.settle()
+    queue.resolve()
     assert queue.state(total) == "cancelled"
     queue.retry(bad[1])
-    queue.settle()
+    queue.resolve()
     assert queue.state(total) == "waiting"
     run(queue)
     run(queue)
@@ -166,7 +166,7 @@ def test_a_dependent_that_is_retried_itself_runs_whatever_went_wrong_before(queu
     assert queue.state(total) == "waiting"
     run(queue)
     close_batch(queue)
-    queue.settle()
+    queue.resolve()
     assert queue.state(total) == "ready"
 
 
@@ -176,7 +176,7 @@ def test_a_job_can_hand_on_to_what_comes_after_its_own_batch(queue: QueueDriver)
     close_batch(queue)
     job, token = queue.take_one()
     queue.answer("Complete", commands.check_complete([[job, token, 1, [{"task": "t", "after": [batch]}]]]))
-    queue.settle()
+    queue.resolve()
     assert queue.machine.counts()["ready"] == 1
 
 
@@ -245,12 +245,12 @@ def test_a_batch_is_forgotten_a_week_after_it_is_over_once_its_jobs_are_gone(que
     queue.tick(8 * DAY_MS)
     assert queue.reader.batch("b") is not None
     queue.purge(job)
-    queue.settle()
+    queue.resolve()
     assert queue.reader.batch("b") is None
     open_batch(queue)
     close_batch(queue)
     queue.tick(7 * DAY_MS - 1)
-    queue.settle()
+    queue.resolve()
     assert queue.reader.batch("b") is not None
     queue.tick(1)
     assert queue.reader.batch("b") is None
@@ -262,10 +262,10 @@ def test_a_batch_is_kept_while_an_unfinished_job_comes_after_it(queue: QueueDriv
     close_batch(queue)
     total = queue.submit(after=[batch], delay_ms=30 * DAY_MS)
     queue.tick(8 * DAY_MS)
-    queue.settle()
+    queue.resolve()
     assert queue.reader.batch("b") is not None
     queue.cancel(total)
-    queue.settle()
+    queue.resolve()
     assert queue.reader.batch("b") is None
 
 

@@ -20,7 +20,7 @@ def end(queue: QueueDriver, how: str = "complete") -> str:
         queue.complete(job, token)
     elif how == "fail":
         queue.fail(job, token, retry=False)
-    queue.settle()
+    queue.resolve()
     return job
 
 
@@ -60,7 +60,7 @@ def test_a_long_chain_is_cancelled_in_few_commands(queue: QueueDriver) -> None:
     chain = queue.submit_many([{"task": "t"}, *({"task": "t", "after": [n]} for n in range(999))])
     index = queue.machine.applied_index
     queue.cancel(chain[0])
-    queue.settle()
+    queue.resolve()
     assert queue.machine.counts()["cancelled"] == 1_000
     assert queue.machine.applied_index - index <= 10, "a few hundred steps each"
 
@@ -107,7 +107,7 @@ def test_what_has_ended_already_counts_at_once(queue: QueueDriver) -> None:
     assert queue.state(queue.submit(after=[good])) == "ready"
     assert queue.state(queue.submit(after=[bad], on_dependency="run")) == "ready"
     late = queue.submit(after=[good, bad])
-    queue.settle()
+    queue.resolve()
     assert queue.state(late) == "cancelled"
 
 
@@ -187,7 +187,7 @@ def test_a_retry_brings_back_what_was_cancelled_because_of_it(queue: QueueDriver
     queue.cancel(by_hand)
     end(queue, "fail")
     queue.retry(first)
-    queue.settle()
+    queue.resolve()
     assert states(queue, first, second, third, by_hand) == ["ready", "waiting", "waiting", "cancelled"]
     assert [end(queue), end(queue), end(queue)] == [first, second, third]
 
@@ -217,7 +217,7 @@ def test_a_completion_and_what_it_submits_happen_together(queue: QueueDriver) ->
     [answer] = queue.answer("Complete", commands.check_complete(items))
     assert answer == {"job": job, "ok": True, "state": "succeeded"}
     assert queue.answer("Complete", commands.check_complete(items)) == [answer]
-    queue.settle()
+    queue.resolve()
     counts = queue.machine.counts()
     assert (counts["ready"], counts["waiting"], counts["succeeded"]) == (1, 1, 1)
     next_job, _ = queue.take_one()
@@ -250,7 +250,7 @@ def cancelled(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> list[str]:
     earlier = queue.submit_many([{"task": "t"}] * 5)
     jobs = queue.submit_many([{"task": "t", "after": earlier, "tags": ["x"]}] * 6)
     queue.cancel(earlier[0])
-    queue.settle()
+    queue.resolve()
     assert {queue.state(job) for job in jobs} == {"cancelled"}
     return [earlier[0], *jobs]
 

@@ -16,7 +16,7 @@ from hypothesis import given, settings
 
 from glassraft.jobqueue.commands import commands, schedule_options
 from glassraft.jobqueue.machine import schema
-from glassraft.jobqueue.machine.machine import Machine
+from glassraft.jobqueue.machine.machine import StateMachine
 from glassraft.jobqueue.machine.write_behind import ONLY_ADDED
 from tests.support.queue_driver import SESSION, START_MS, QueueDriver, all_rows, empty_queue, new_queue
 
@@ -102,7 +102,7 @@ def a_day_at_the_queue(queue: QueueDriver) -> list[Entry]:
         if round_ % 4 == 3:
             queue.new_leader(10_000)
     queue.tick(4_000_000)
-    queue.settle()
+    queue.resolve()
     for _ in range(20):
         queue.tick(1_000_000_000)
     return queue.log
@@ -111,7 +111,7 @@ def a_day_at_the_queue(queue: QueueDriver) -> list[Entry]:
 def play(log: Sequence[Entry], cuts: set[int], restarts: set[int]) -> tuple[str, dict[str, list[Any]]]:
     """Applies the log with a commit after each index in `cuts`, a restart after each in `restarts`."""
     with closing(empty_queue()) as connection:
-        machine = Machine(connection)
+        machine = StateMachine(connection)
         connection.execute("BEGIN")
         for entry in log:
             machine.apply(*entry)
@@ -119,7 +119,7 @@ def play(log: Sequence[Entry], cuts: set[int], restarts: set[int]) -> tuple[str,
                 machine.flush()
                 connection.execute("COMMIT")
                 if entry[0] in restarts:
-                    machine = Machine(connection)
+                    machine = StateMachine(connection)
                 connection.execute("BEGIN")
         return machine.digest, all_rows(connection)
 
@@ -149,7 +149,7 @@ def test_a_transaction_that_was_lost_is_applied_again(
 ) -> None:
     """As after a power failure: the file is older than the log, and goes on from there."""
     with closing(empty_queue()) as connection:
-        machine = Machine(connection)
+        machine = StateMachine(connection)
         lost: set[int] = set()
         while machine.applied_index < len(log):
             connection.execute("BEGIN")
@@ -159,7 +159,7 @@ def test_a_transaction_that_was_lost_is_applied_again(
             if machine.applied_index % 40 == 0 and machine.applied_index not in lost:
                 lost.add(machine.applied_index)
                 connection.execute("ROLLBACK")
-                machine = Machine(connection)
+                machine = StateMachine(connection)
             else:
                 connection.execute("COMMIT")
         assert (machine.digest, all_rows(connection)) == expected
@@ -263,7 +263,7 @@ def test_a_queue_on_disk_is_the_same_as_one_in_memory(
     with closing(sqlite3.connect(tmp_path / "queue.db", isolation_level=None)) as connection:
         schema.create(connection)
         connection.execute("BEGIN")
-        machine = Machine(connection)
+        machine = StateMachine(connection)
         for entry in log:
             machine.apply(*entry)
         machine.flush()

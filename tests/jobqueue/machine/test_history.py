@@ -7,7 +7,7 @@ import pytest
 from glassraft.jobqueue.machine import schema
 from glassraft.jobqueue.machine.cluster_settings import machine_version
 from glassraft.jobqueue.machine.jobs import history
-from glassraft.jobqueue.machine.versions import SECOND, THIRD
+from glassraft.jobqueue.machine.versions import V2, V3
 from tests.support import queue_driver
 from tests.support.queue_driver import new_queue
 
@@ -33,7 +33,7 @@ def shown(life, raised_at):
     with new_queue() as queue:
         for number, step in enumerate(life.split()):
             queue.pass_time(7)
-            queue.told("SetMachineVersion", machine_version(THIRD if number == raised_at else SECOND))
+            queue.told("SetMachineVersion", machine_version(V3 if number == raised_at else V2))
             answer = None
             if step in ("submit", "delay"):
                 job = queue.submit(delay_ms=1_000 if step == "delay" else 0)

@@ -9,7 +9,7 @@ from glassraft import JobQueue
 from glassraft.errors import GlassraftError
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.initial_state import FIRST_ENTRIES, first_entry, first_version, new_cluster_id
-from glassraft.jobqueue.machine.versions import SECOND, VERSION
+from glassraft.jobqueue.machine.versions import V2, VERSION
 
 
 def test_no_two_clusters_give_one_id() -> None:
@@ -26,7 +26,7 @@ def test_the_name_of_a_cluster_may_come_again() -> None:
 
 @pytest.mark.parametrize("released", ["0123456789abcdef0123456789abcdef", "embedded"])
 def test_a_released_cluster_s_queue_begins_as_it_did(released: str) -> None:
-    assert (first_version(released), first_entry(released)) == (SECOND, 0)
+    assert (first_version(released), first_entry(released)) == (V2, 0)
     assert first_version(new_cluster_id()) == VERSION
 
 

@@ -6,13 +6,19 @@ import pytest
 
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine import cluster_settings
-from glassraft.jobqueue.machine.machine import OPERATIONS, REPERTOIRE, Machine, Repertoire, UnknownCommand
+from glassraft.jobqueue.machine.machine import (
+    CAPABILITIES,
+    OPERATIONS,
+    Capabilities,
+    StateMachine,
+    UnknownCommand,
+)
 from glassraft.jobqueue.machine.versions import VERSION
 from tests.support.queue_driver import QueueDriver
 
 LATER = VERSION + 1
-NEXT = Repertoire(
-    LATER, {**OPERATIONS, "Greet": lambda book, arguments: {"hello": book.index}}, {"Greet": LATER}
+NEXT = Capabilities(
+    LATER, {**OPERATIONS, "Greet": lambda store, arguments: {"hello": store.index}}, {"Greet": LATER}
 )
 """A later program, which has learnt an operation."""
 
@@ -28,7 +34,7 @@ def raise_to(queue: QueueDriver, version: int) -> int:
 
 def be_next(queue: QueueDriver) -> None:
     """The node starts again with the later program."""
-    queue.machine = Machine(queue.connection, repertoire=NEXT)
+    queue.machine = StateMachine(queue.connection, capabilities=NEXT)
 
 
 def test_a_version_is_used_after_a_command_raised_the_machine_to_it(queue: QueueDriver) -> None:
@@ -103,4 +109,4 @@ RELEASED = [
 
 def test_an_operation_that_the_first_release_lacks_says_which_version_it_needs() -> None:
     """Nodes that do not know it would stop at it."""
-    assert {op for op in REPERTOIRE.operations if REPERTOIRE.needs(op) == 1} == set(RELEASED)
+    assert {op for op in CAPABILITIES.operations if CAPABILITIES.needs(op) == 1} == set(RELEASED)

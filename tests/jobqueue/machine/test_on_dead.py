@@ -70,7 +70,7 @@ def test_every_death_counts_also_by_time_and_once_each(queue: QueueDriver) -> No
     _, token = queue.take_one()
     queue.extend(job, token)
     queue.tick(30_001)  # the lease ran out
-    queue.settle()
+    queue.resolve()
     assert queue.state(job) == "dead"
     assert len(queue.reader.list(task="alert")["jobs"]) == 1
     queue.retry(job)
@@ -105,14 +105,14 @@ def test_ids_are_enough_where_a_thousand_jobs_die_in_one_command_and_more_by_tim
     queue.answer("Extend", commands.check_extend("w1", lost, 1_000))
     queue.pass_time(31_000)
     taken = queue.take(count=900, lease_ms=3_600_000)
-    queue.settle()
+    queue.resolve()
     more = queue.submit_many([item] * 1_000)
     taken += [each for each in queue.take(count=1_000, lease_ms=1_000) if each[0] in set(more)][:100]
     queue.answer("Extend", commands.check_extend("w1", taken[-100:], 1_000))
     queue.pass_time(2_000)  # a hundred leases have run out, and nobody has told the machine
     died = queue.answer("Fail", commands.check_fail([[*each, "no", "", False] for each in taken]))
     assert sum(each["ok"] for each in died) >= 900
-    queue.settle()
+    queue.resolve()
     alerts = queue.connection.execute(
         "SELECT count(*), count(DISTINCT id) FROM jobs WHERE task = 'alert'"
     ).fetchone()

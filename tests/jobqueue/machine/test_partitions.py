@@ -139,12 +139,12 @@ def test_changed_limits_hold_at_once_and_open_partitions_in_steps(
     queue.submit_many([{"task": "t", "partition": name} for name in names] * 4)
     queue.set_queue(partition_max_running=1)
     assert Counter(served(queue, 100)) == dict.fromkeys(names, 1)
-    queue.settle()
+    queue.resolve()
     queue.set_queue(partition_max_running=2)
     assert len(queue.take(count=100)) == 4  # two that SetQueue looked at, and two more
     assert queue.machine.wants_tick(queue.now_ms)
     queue.restart()
-    queue.settle()
+    queue.resolve()
     assert len(queue.take(count=100)) == 5
     assert not queue.machine.wants_tick(queue.now_ms)
     assert queue.take(count=100) == []

@@ -57,7 +57,7 @@ def test_what_ran_was_lost_with_its_worker(queue: QueueDriver) -> None:
         queue.extend(job, tokens[job])
     queue.cancel(told)
     restore(queue, DAY_MS)
-    queue.settle()
+    queue.resolve()
     assert [queue.events(job)[-1] for job in jobs] == [
         *("lease_expired", "never_started", "lease_expired", "lease_expired", "cancelled")
     ]

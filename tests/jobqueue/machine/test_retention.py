@@ -9,7 +9,7 @@ from glassraft.jobqueue.commands.cluster_settings import ClusterSettings
 from glassraft.jobqueue.fields import DAY_MS
 from glassraft.jobqueue.machine.jobs import counts
 from glassraft.jobqueue.machine.retention import pruning
-from glassraft.jobqueue.machine.versions import SECOND, THIRD
+from glassraft.jobqueue.machine.versions import V2, V3
 from tests.support.queue_driver import QueueDriver
 
 MINUTE_MS = 60_000
@@ -155,7 +155,7 @@ def test_a_command_prunes_a_bounded_number(queue: QueueDriver) -> None:
     assert sum(len(jobs) for _, jobs in outcome.removed) == 1_200
 
 
-@pytest.mark.parametrize("version", [SECOND, THIRD])
+@pytest.mark.parametrize("version", [V2, V3])
 def test_jobs_that_a_queue_has_too_many_of_go_together(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch, version: int
 ) -> None:
@@ -171,7 +171,7 @@ def test_jobs_that_a_queue_has_too_many_of_go_together(
     assert pruned(queue, second, third) == []
     queue.purge(first)
     queue.pass_time(101)
-    assert pruned(queue, second, third, last) == ([] if version == THIRD else [second, third])
+    assert pruned(queue, second, third, last) == ([] if version == V3 else [second, third])
     queue.pass_time(400)
     assert pruned(queue, second, third, last) == [second, third]
 
@@ -185,7 +185,7 @@ def test_what_is_remembered_of_the_oldest_is_what_a_node_reads_that_has_just_sta
     queue.restart()
 
     def oldest_ms() -> int | None:
-        return pruning._first_surplus_ms(queue.machine._book, ("default", "succeeded"))
+        return pruning._first_surplus_ms(queue.machine._store, ("default", "succeeded"))
 
     oldest = finished(queue)
     queue.submit(after=[oldest], queue="later")

@@ -9,7 +9,7 @@ from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine.machine import UnknownCommand, WrongOrder
 from glassraft.jobqueue.machine.store import BrokenQueue
 from glassraft.jobqueue.machine.versions import VERSION
-from glassraft.raft.configuration import Configuration, configuration_text
+from glassraft.raft.configuration import Configuration, encode_configuration
 from tests.support.queue_driver import START_MS, QueueDriver
 
 
@@ -255,7 +255,7 @@ def test_a_queue_that_does_not_say_what_was_applied_stops_the_machine(queue: Que
 
 
 def test_a_configuration_is_kept_for_snapshots_and_moves_time(queue: QueueDriver) -> None:
-    text = configuration_text(Configuration((1, 2, 3)), {}, START_MS + 5_000)
+    text = encode_configuration(Configuration((1, 2, 3)), {}, START_MS + 5_000)
     queue.apply("configuration", text)
     assert queue.machine.now_ms == START_MS + 5_000
     assert queue.connection.execute("SELECT configuration FROM applied").fetchone()[0] == text

@@ -145,10 +145,10 @@ def test_what_was_cancelled_with_an_earlier_job_stays_so_while_another_holds_its
     earlier = queue.submit()
     job = queue.submit(key="k", after=[earlier])
     queue.cancel(earlier)
-    queue.settle()
+    queue.resolve()
     another = queue.submit(key="k")
     queue.retry(earlier)
-    queue.settle()
+    queue.resolve()
     assert [queue.state(each) for each in (earlier, job, another)] == ["ready", "cancelled", "ready"]
 
 
@@ -170,7 +170,7 @@ def test_an_update_changes_what_waits_for_others(queue: QueueDriver) -> None:
     waiting = queue.submit(after=[first], delay_ms=60_000)
     assert queue.update(waiting, at_ms=queue.now_ms, priority=5, args=[7])["state"] == "waiting"
     queue.complete(*queue.take_one())
-    queue.settle()
+    queue.resolve()
     shown = queue.get(waiting)
     assert (shown["state"], shown["priority"], shown["args"]) == ("ready", 5, [7])
 

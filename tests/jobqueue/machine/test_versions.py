@@ -7,7 +7,7 @@ from glassraft.jobqueue.fields import DAY_MS
 from glassraft.jobqueue.machine import cluster_settings
 from glassraft.jobqueue.machine.jobs import attempts
 from glassraft.jobqueue.machine.machine import LEASE_TICK_MS
-from glassraft.jobqueue.machine.versions import SECOND, THIRD
+from glassraft.jobqueue.machine.versions import V2, V3
 from glassraft.jobqueue.machine.workflows import batches
 from tests.support.queue_driver import SESSION, QueueDriver, all_rows, new_queue
 
@@ -75,7 +75,7 @@ def test_while_machines_sleep_no_lease_grows_older(queue: QueueDriver) -> None:
     assert queue.state(job) != "running"
 
 
-@pytest.mark.parametrize("version", [SECOND, THIRD])
+@pytest.mark.parametrize("version", [V2, V3])
 def test_a_number_that_is_used_again_for_another_job(queue: QueueDriver, version: int) -> None:
     """Before the third version nothing is stored by which it could be noticed."""
     queue.connection.execute("UPDATE applied SET machine_version = ?", (version,))
@@ -83,8 +83,8 @@ def test_a_number_that_is_used_again_for_another_job(queue: QueueDriver, version
     first, other = (commands.check_submit([{"task": task}]) for task in "ab")
     answer = queue.command("Submit", first, SESSION, 1, 1).answer
     again = queue.command("Submit", other, SESSION, 1, 1)
-    assert again.answer == (answer if version < THIRD else None)
-    queue.told("SetMachineVersion", cluster_settings.machine_version(THIRD))
+    assert again.answer == (answer if version < V3 else None)
+    queue.told("SetMachineVersion", cluster_settings.machine_version(V3))
     assert queue.command("Submit", first, SESSION, 1, 1).answer == answer
 
 
@@ -92,7 +92,7 @@ def test_jobs_that_are_completed_together_end_as_one_after_another() -> None:
     """Since the third version their rows are written together: the tables hold the same."""
     options = [{}, {"key": "k"}, {"batch": "b"}, {"deadline_ms": 10**13}, {"retention_ms": DAY_MS}, {}, {}]
     found = []
-    for version in (SECOND, THIRD):
+    for version in (V2, V3):
         with new_queue() as queue:
             queue.connection.execute("UPDATE applied SET machine_version = ?", (version,))
             queue.restart()
@@ -113,6 +113,6 @@ def test_jobs_that_are_completed_together_end_as_one_after_another() -> None:
 def test_a_version_is_raised_on_the_way(queue: QueueDriver) -> None:
     queue.connection.execute("UPDATE applied SET machine_version = 2")
     queue.restart()
-    queue.told("SetMachineVersion", cluster_settings.machine_version(THIRD))
+    queue.told("SetMachineVersion", cluster_settings.machine_version(V3))
     queue.restart()
-    assert queue.machine.version == THIRD
+    assert queue.machine.version == V3

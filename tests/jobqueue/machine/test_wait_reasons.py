@@ -61,7 +61,7 @@ def test_a_job_that_comes_after_others(queue: QueueDriver) -> None:
         f"It comes after job {first}, which is running, and 1 more.",
     )
     queue.complete(first, queue.get(first)["token"])
-    queue.settle()
+    queue.resolve()
     assert reason(ask(queue, job)) == (
         words,
         "1 to go",
@@ -293,7 +293,7 @@ def test_the_answer_and_take_never_differ() -> None:
             queue.set_queue(**some_settings(chance))
             for _ in range(25):
                 done = a_step(queue, chance)
-                queue.settle()
+                queue.resolve()
                 known = queue.reader.list(state="ready", limit=50)["jobs"]
                 free = [job["id"] for job in known if ask(queue, job["id"], awaited=True).reason is None]
                 held_up += len(known) - len(free)

@@ -18,7 +18,7 @@ from typing import Final, NamedTuple
 
 from glassraft.jobqueue.machine.dispatch import partition_selection, partitions, queues
 from glassraft.jobqueue.machine.dispatch.partition_cache import WITHOUT
-from glassraft.jobqueue.machine.store import Book
+from glassraft.jobqueue.machine.store import Store
 from glassraft.jobqueue.states import READY
 
 LOOKED_AT: Final = 1_000
@@ -88,8 +88,8 @@ class _Place:
 class Matching:
     """One node's. Only a leader asks; whatever node it is knows the same tables."""
 
-    def __init__(self, book: Book) -> None:
-        self._book = book
+    def __init__(self, store: Store) -> None:
+        self._store = store
         self._places: dict[_Wanted, _Place] = {}
         self._noted: list[int] = []
         self._now_ms = 0
@@ -128,7 +128,7 @@ class Matching:
         if found or self.goes_on:
             return found
         told = [(name, knows.others(name)) for name in names]
-        for_ms = self._book.cluster.unknown_task_for_ms
+        for_ms = self._store.cluster.unknown_task_for_ms
         unknown = [_Wanted(name, knows.tasks | tasks, for_ms) for name, tasks in told if tasks is not None]
         return self._find(unknown, count, promised, others)
 
@@ -137,7 +137,7 @@ class Matching:
     ) -> list[int]:
         found: list[int] = []
         for each in wanted:
-            most = min(count - len(found), queues.may_be_taken(self._book, each.queue))
+            most = min(count - len(found), queues.may_be_taken(self._store, each.queue))
             if most > 0:
                 found += self._find_in(each, most, promised, others)
             if self.goes_on or (found and self._is_cut):
@@ -145,15 +145,15 @@ class Matching:
         return found
 
     def _find_in(self, wanted: _Wanted, count: int, promised: Collection[int], others: int) -> list[int]:
-        book, now_ms = self._book, self._now_ms
+        store, now_ms = self._store, self._now_ms
         self._is_cut = False
-        if wanted.queue not in book.partitions.told_apart:
+        if wanted.queue not in store.partitions.told_apart:
             return self._look_on(wanted, count, promised, others)
-        patience = partition_selection.Patience(
+        patience = partition_selection.ScanBudget(
             lambda job: wanted.from_ms(job.task, job.unknown_since_ms) <= now_ms and job.id not in promised,
             only_looks=True,
         )
-        jobs = partition_selection.next_jobs(book, wanted.queue, count, 0, patience)
+        jobs = partition_selection.next_jobs(store, wanted.queue, count, 0, patience)
         if jobs or patience.left > 0:
             return [job.id for job in jobs]
         return self._look_on(wanted, count, promised, others)
@@ -161,7 +161,7 @@ class Matching:
     def _look_on(self, wanted: _Wanted, count: int, promised: Collection[int], others: int) -> list[int]:
         """Goes through the queue's ready jobs, from where all before are known not to be wanted."""
         place = self._place_of(wanted)
-        is_fair = partition_selection.is_fair(self._book, wanted.queue)
+        is_fair = partition_selection.is_fair(self._store, wanted.queue)
         found: list[tuple[int, str]] = []
         passed: Position | None = None
         until_ms = NEVER
@@ -177,7 +177,7 @@ class Matching:
                 until_ms = min(until_ms, from_ms)
             else:
                 is_first &= is_early
-                is_late = self._book.rules.deadline_has_passed(deadline_ms, self._book.now_ms)
+                is_late = self._store.rules.deadline_has_passed(deadline_ms, self._store.now_ms)
                 is_left = place is not None or looked_at > others
                 if is_left and not is_late and job not in promised and may_start(partition):
                     found.append((job, partition or WITHOUT))
@@ -187,7 +187,7 @@ class Matching:
         if passed is not None and (looked_at >= WORTH_KEEPING or place is not None):
             is_kept = self._remember(wanted, passed, until_ms)
             self.goes_on = is_first and self._is_cut and is_kept and not found
-        return partition_selection.in_turn(self._book, wanted.queue, found)[:count]
+        return partition_selection.in_turn(self._store, wanted.queue, found)[:count]
 
     def _place_of(self, wanted: _Wanted) -> _Place | None:
         """From where to look on; None where that is the beginning."""
@@ -215,10 +215,10 @@ class Matching:
 
     def _may_start(self, queue: str) -> Callable[[str | None], bool]:
         """Asked for one job after another: whether its partition allows that one, too."""
-        book = self._book
-        if queue not in book.partitions.told_apart:
+        store = self._store
+        if queue not in store.partitions.told_apart:
             return lambda partition: True
-        room = partitions.Room(book)
+        room = partitions.Room(store)
         return lambda partition: room.take(queue, partition or WITHOUT)
 
     # The rows of a queue
@@ -234,14 +234,14 @@ class Matching:
         return self._rows(queue, place)
 
     def _rows(self, queue: str, place: _Place | None) -> Iterator[Row]:
-        of_all = _INDEXES if queue in self._book.partitions.in_use else _INDEXES[:1]
+        of_all = _INDEXES if queue in self._store.partitions.in_use else _INDEXES[:1]
         after = None if place is None else place.after
         walks = [self._walk(index, queue, after) for index in of_all]
         rows = walks[0] if len(walks) == 1 else heapq.merge(*walks, key=lambda row: (-row[1], row[0]))
         return rows if place is None else chain(self._early(queue, place), rows)
 
     def _walk(self, index: str, queue: str, after: Position | None) -> Iterator[Row]:
-        read = self._book.read
+        read = self._store.read
         if after is None:
             yield from read(f"{index} ORDER BY priority DESC, id", (queue,))
             return
@@ -252,7 +252,7 @@ class Matching:
     def _early(self, queue: str, place: _Place) -> Iterator[Row]:
         """Those that became ready before the place, less those that are so no more."""
         for position in list(place.early):
-            job = self._book.job(position[1])
+            job = self._store.job(position[1])
             if job is None or (job.state, job.queue, -job.priority) != (READY, queue, position[0]):
                 place.early.remove(position)
             else:
@@ -261,7 +261,7 @@ class Matching:
     def _sort_in(self) -> None:
         noted, self._noted = self._noted, []
         for job in noted:
-            row = self._book.read(BECAME_READY, (job,)).fetchone()
+            row = self._store.read(BECAME_READY, (job,)).fetchone()
             if row is None:
                 continue
             queue, priority, task, unknown_ms = row

@@ -14,7 +14,7 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.dispatch.partition_cache import WITHOUT
 from glassraft.jobqueue.machine.dispatch.partitions import COLUMNS, Partition, find, room
 from glassraft.jobqueue.machine.store import COLUMNS as JOB_COLUMNS
-from glassraft.jobqueue.machine.store import SKIPPED, Book, Job
+from glassraft.jobqueue.machine.store import SKIPPED, Job, Store
 
 LOOKED_AT: Final = 32
 """Partitions in which is counted what could start: enough to know whether to wake several workers."""
@@ -37,7 +37,7 @@ READY_WITHOUT: Final = (
 )
 
 
-class Patience:
+class ScanBudget:
     """What may still be passed over: jobs that are late or not `wanted`, and rows that are no longer right."""
 
     def __init__(self, wanted: Callable[[Job], bool] | None = None, *, only_looks: bool = False) -> None:
@@ -50,10 +50,10 @@ class Patience:
 class _Line:
     """One open partition that a Take has reached: its next job, and how many more may start."""
 
-    def __init__(self, book: Book, row: Partition, patience: Patience) -> None:
-        self._jobs = _ready_jobs(book, row, patience)
+    def __init__(self, store: Store, row: Partition, patience: ScanBudget) -> None:
+        self._jobs = _ready_jobs(store, row, patience)
         self.served = row.served
-        self.room = room(book, row, book.partitions.limits_of(row.queue, row.partition))
+        self.room = room(store, row, store.partitions.limits_of(row.queue, row.partition))
         self.job = next(self._jobs, None) if self.room else None
 
     def serve(self, served: int) -> None:
@@ -66,11 +66,13 @@ class _Line:
         return (self.served if is_fair else -self.job.priority, self.job.id)
 
 
-def next_jobs(book: Book, queue: str, count: int, before: int, patience: Patience | None = None) -> list[Job]:
+def next_jobs(
+    store: Store, queue: str, count: int, before: int, patience: ScanBudget | None = None
+) -> list[Job]:
     """Up to `count` jobs of the queue, in the order in which they are served; the Take has `before` already."""
-    is_fair = book.settings[queue].fair
-    patience = patience or Patience()
-    rows = _open_rows(book, queue, is_fair=is_fair)
+    is_fair = store.settings[queue].fair
+    patience = patience or ScanBudget()
+    rows = _open_rows(store, queue, is_fair=is_fair)
     # A place belongs to one job alone: lines are never compared.
     line: list[tuple[tuple[int, int], _Line]] = []
     jobs: list[Job] = []
@@ -79,11 +81,11 @@ def next_jobs(book: Book, queue: str, count: int, before: int, patience: Patienc
         while (
             row is not None and patience.left > 0 and (not line or _place(row, is_fair=is_fair) < line[0][0])
         ):
-            reached = _Line(book, row, patience)
+            reached = _Line(store, row, patience)
             if reached.job is not None:
                 heapq.heappush(line, (reached.place(is_fair=is_fair), reached))
             elif not reached.room and not patience.only_looks:
-                book.partitions.change_of(queue, row.partition)  # open no more: the limits have changed
+                store.partitions.change_of(queue, row.partition)  # open no more: the limits have changed
                 patience.left -= 1
             row = next(rows, None)
         if not line:
@@ -91,7 +93,7 @@ def next_jobs(book: Book, queue: str, count: int, before: int, patience: Patienc
         first = heapq.heappop(line)[1]
         assert first.job is not None
         jobs.append(first.job)
-        first.serve(ids.number(book.index, before + len(jobs) - 1))
+        first.serve(ids.number(store.index, before + len(jobs) - 1))
         if first.job is not None:
             heapq.heappush(line, (first.place(is_fair=is_fair), first))
     return jobs
@@ -103,23 +105,23 @@ def _place(row: Partition, *, is_fair: bool) -> tuple[int, int]:
     return (row.served if is_fair else -row.priority, row.job)
 
 
-def _open_rows(book: Book, queue: str, *, is_fair: bool) -> Iterator[Partition]:
-    for row in book.read(BY_SERVED if is_fair else BY_PRIORITY, (queue,)):
-        book.rows_read += 1
+def _open_rows(store: Store, queue: str, *, is_fair: bool) -> Iterator[Partition]:
+    for row in store.read(BY_SERVED if is_fair else BY_PRIORITY, (queue,)):
+        store.rows_read += 1
         yield Partition._make(row)
 
 
-def _ready_jobs(book: Book, row: Partition, patience: Patience) -> Iterator[Job]:
+def _ready_jobs(store: Store, row: Partition, patience: ScanBudget) -> Iterator[Job]:
     """By priority and id, less those that are not wanted, or whose deadline has passed: the next commands end them."""
     if row.partition == WITHOUT:
-        rows = book.read(READY_WITHOUT, (row.queue,))
+        rows = store.read(READY_WITHOUT, (row.queue,))
     else:
-        rows = book.read(READY_OF, (row.queue, row.partition))
+        rows = store.read(READY_OF, (row.queue, row.partition))
     for each in rows:
-        book.rows_read += 1
+        store.rows_read += 1
         job = Job._make(each)
         is_wanted = patience.wanted is None or patience.wanted(job)
-        if is_wanted and not book.rules.deadline_has_passed(job.deadline_ms, book.now_ms):
+        if is_wanted and not store.rules.deadline_has_passed(job.deadline_ms, store.now_ms):
             yield job
         else:
             patience.left -= 1
@@ -127,43 +129,43 @@ def _ready_jobs(book: Book, row: Partition, patience: Patience) -> Iterator[Job]
                 return
 
 
-def is_fair(book: Book, queue: str) -> bool:
+def is_fair(store: Store, queue: str) -> bool:
     """Whether its partitions take turns."""
-    settings = book.settings.get(queue)
+    settings = store.settings.get(queue)
     return settings is not None and settings.fair
 
 
-def in_turn(book: Book, queue: str, found: Sequence[tuple[int, str]]) -> list[int]:
+def in_turn(store: Store, queue: str, found: Sequence[tuple[int, str]]) -> list[int]:
     """Jobs that were found with their partitions: as they are, or where the queue is fair, one of each in turn."""
-    if not is_fair(book, queue):
+    if not is_fair(store, queue):
         return [job for job, _ in found]
     jobs: dict[str, list[int]] = {}
     for job, partition in found:
         jobs.setdefault(partition, []).append(job)
-    rows = {partition: find(book, queue, partition) for partition in jobs}
+    rows = {partition: find(store, queue, partition) for partition in jobs}
     served = {partition: 0 if row is None else row.served for partition, row in rows.items()}
     line = sorted(jobs, key=lambda partition: (served[partition], jobs[partition][0]))
     rounds = zip_longest(*(jobs[partition] for partition in line))
     return [job for each in rounds for job in each if job is not None]
 
 
-def started(book: Book, jobs: Sequence[Job]) -> None:
+def started(store: Store, jobs: Sequence[Job]) -> None:
     """These jobs were taken, in this order: their partitions were served, and a token is gone for each."""
     for position, job in enumerate(jobs):
-        change = book.partitions.change_of(job.queue, job.partition)
+        change = store.partitions.change_of(job.queue, job.partition)
         if change is not None:
             change.started += 1
-            change.served = ids.number(book.index, position)
+            change.served = ids.number(store.index, position)
 
 
-def startable(book: Book, queue: str) -> int:
+def startable(store: Store, queue: str) -> int:
     """How many jobs the partitions of a queue allow to start now: exact up to those of LOOKED_AT partitions."""
-    marks = book.partitions
+    marks = store.partitions
     known = marks.startable.get(queue)
-    if known is None or known[0] != book.index:
+    if known is None or known[0] != store.index:
         found = 0
-        for each in book.read(f"{BY_PRIORITY} LIMIT ?", (queue, LOOKED_AT)):
+        for each in store.read(f"{BY_PRIORITY} LIMIT ?", (queue, LOOKED_AT)):
             row = Partition._make(each)
-            found += min(row.ready, room(book, row, marks.limits_of(queue, row.partition)))
-        known = marks.startable[queue] = (book.index, found)
+            found += min(row.ready, room(store, row, marks.limits_of(queue, row.partition)))
+        known = marks.startable[queue] = (store.index, found)
     return known[1]

@@ -10,7 +10,7 @@ from typing import Any, Final
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.dispatch import partitions
 from glassraft.jobqueue.machine.dispatch.limits import NO_LIMIT, PartitionException, QueueSettings
-from glassraft.jobqueue.machine.store import Book, Refusal
+from glassraft.jobqueue.machine.store import Rejection, Store
 
 MAX_EXCEPTIONS: Final = 1_000
 """Partitions of one queue that have limits of their own: they are kept in memory."""
@@ -18,38 +18,38 @@ MAX_EXCEPTIONS: Final = 1_000
 _OF_ALL: Final = ("fair", "partition_max_running", "partition_rate")
 
 
-def find_too_many(book: Book, queue: str, changes: Mapping[str, Any]) -> Refusal | None:
+def find_too_many(store: Store, queue: str, changes: Mapping[str, Any]) -> Rejection | None:
     """Why so many exceptions cannot be; None if they can."""
     named: Mapping[str, Any] = changes.get("partitions", {})
-    known = set(book.partitions.exceptions.get(queue, ()))
+    known = set(store.partitions.exceptions.get(queue, ()))
     known.update(name for name, limits in named.items() if limits is not None)
     known.difference_update(name for name, limits in named.items() if limits is None)
     if len(known) <= MAX_EXCEPTIONS:
         return None
     message = f"{MAX_EXCEPTIONS:,} partitions of a queue may have limits of their own: change the default"
-    return Refusal("full", message, {"queue": queue, "partitions": MAX_EXCEPTIONS})
+    return Rejection("full", message, {"queue": queue, "partitions": MAX_EXCEPTIONS})
 
 
-def change(book: Book, queue: str, changes: Mapping[str, Any]) -> None:
+def change(store: Store, queue: str, changes: Mapping[str, Any]) -> None:
     """Changes what is given; nothing where that is not about partitions."""
     named: Mapping[str, Any] = changes.get("partitions", {})
     if not named and not any(name in changes for name in _OF_ALL):
         return
-    partitions.settle(book)
-    before = queue in book.partitions.told_apart
+    partitions.settle(store)
+    before = queue in store.partitions.told_apart
     for partition, limits in sorted(named.items()):
-        _set_exception(book, queue, partition, limits)
-    settings = _with_defaults(book, book.settings[queue], changes)
-    is_all = settings != book.settings[queue]
-    book.set_settings(queue, settings)
-    if is_all or before != (queue in book.partitions.told_apart):
-        partitions.begin_sweep(book, queue)
+        _set_exception(store, queue, partition, limits)
+    settings = _with_defaults(store, store.settings[queue], changes)
+    is_all = settings != store.settings[queue]
+    store.set_settings(queue, settings)
+    if is_all or before != (queue in store.partitions.told_apart):
+        partitions.begin_sweep(store, queue)
         return
     for partition in sorted(named):
-        book.partitions.change_of(queue, partition)
+        store.partitions.change_of(queue, partition)
 
 
-def _with_defaults(book: Book, settings: QueueSettings, changes: Mapping[str, Any]) -> QueueSettings:
+def _with_defaults(store: Store, settings: QueueSettings, changes: Mapping[str, Any]) -> QueueSettings:
     settings = replace(
         settings,
         fair=changes.get("fair", settings.fair),
@@ -60,15 +60,15 @@ def _with_defaults(book: Book, settings: QueueSettings, changes: Mapping[str, An
     starts, per_ms = changes["partition_rate"] or (None, settings.partition_per_ms)
     if (starts, per_ms) == (settings.partition_starts, settings.partition_per_ms):
         return settings
-    since = ids.number(book.index, 0)
+    since = ids.number(store.index, 0)
     return replace(settings, partition_starts=starts, partition_per_ms=per_ms, partition_since=since)
 
 
-def _set_exception(book: Book, queue: str, partition: str, limits: Mapping[str, Any] | None) -> None:
-    exceptions = book.partitions.exceptions.setdefault(queue, {})
+def _set_exception(store: Store, queue: str, partition: str, limits: Mapping[str, Any] | None) -> None:
+    exceptions = store.partitions.exceptions.setdefault(queue, {})
     if limits is None:
         exceptions.pop(partition, None)
-        book.write("partition limits gone", [(queue, partition)])
+        store.write("partition limits gone", [(queue, partition)])
         return
     known = exceptions.get(partition, PartitionException())
     if "max_running" in limits:
@@ -76,17 +76,17 @@ def _set_exception(book: Book, queue: str, partition: str, limits: Mapping[str, 
     if "rate" in limits:
         starts, per_ms = limits["rate"] or (NO_LIMIT, known.per_ms)
         if (starts, per_ms) != (known.starts, known.per_ms):
-            known = replace(known, starts=starts, per_ms=per_ms, since=ids.number(book.index, 0))
+            known = replace(known, starts=starts, per_ms=per_ms, since=ids.number(store.index, 0))
     exceptions[partition] = known
     row = (known.max_running, known.starts, known.per_ms, known.since)
-    book.write("partition limits", [(queue, partition, *row)])
+    store.write("partition limits", [(queue, partition, *row)])
 
 
-def shown(book: Book, queue: str, changes: Mapping[str, Any]) -> dict[str, Any]:
+def shown(store: Store, queue: str, changes: Mapping[str, Any]) -> dict[str, Any]:
     """The settings of partitions as they are now; of the exceptions only those that were named."""
-    settings = book.settings[queue]
+    settings = store.settings[queue]
     default = settings.partition_limits
-    exceptions = book.partitions.exceptions.get(queue, {})
+    exceptions = store.partitions.exceptions.get(queue, {})
     named = {
         partition: as_shown(exceptions[partition]) if partition in exceptions else None
         for partition in changes.get("partitions", {})

@@ -19,8 +19,8 @@ from glassraft.jobqueue.machine.dispatch.limits import (
     starts_left,
 )
 from glassraft.jobqueue.machine.dispatch.partition_cache import WITHOUT, Change
-from glassraft.jobqueue.machine.store import Book
-from glassraft.jobqueue.machine.versions import THIRD
+from glassraft.jobqueue.machine.store import Store
+from glassraft.jobqueue.machine.versions import V3
 from glassraft.jobqueue.states import READY, RUNNING
 
 OPENED_AT_ONCE: Final = 256
@@ -69,116 +69,116 @@ IDLE: Final = (
 TOTALS: Final = "SELECT total(ready), total(running) FROM partitions WHERE queue = ?"
 
 
-def find(book: Book, queue: str, partition: str) -> Partition | None:
+def find(store: Store, queue: str, partition: str) -> Partition | None:
     """The row as it was settled last."""
-    row = book.read(ONE, (queue, partition)).fetchone()
+    row = store.read(ONE, (queue, partition)).fetchone()
     return None if row is None else Partition._make(row)
 
 
-def room(book: Book, row: Partition, limits: PartitionLimits) -> int:
+def room(store: Store, row: Partition, limits: PartitionLimits) -> int:
     """How many of its jobs may start now, as far as the partition's own limits go."""
     return min(
-        free_places(limits.max_running, row.running), starts_left(bucket_of(book, row, limits), book.now_ms)
+        free_places(limits.max_running, row.running), starts_left(bucket_of(store, row, limits), store.now_ms)
     )
 
 
 class Room:
     """What partitions have room for, while jobs are picked that are to start together."""
 
-    def __init__(self, book: Book) -> None:
-        self._book = book
+    def __init__(self, store: Store) -> None:
+        self._store = store
         self._left: dict[tuple[str, str], int] = {}
 
     def take(self, queue: str, partition: str) -> bool:
         """Whether one more of the partition's jobs may start, which is counted."""
         where = queue, partition
         if where not in self._left:
-            row = find(self._book, queue, partition)
-            limits = self._book.partitions.limits_of(queue, partition)
-            self._left[where] = 0 if row is None else room(self._book, row, limits)
+            row = find(self._store, queue, partition)
+            limits = self._store.partitions.limits_of(queue, partition)
+            self._left[where] = 0 if row is None else room(self._store, row, limits)
         self._left[where] -= 1
         return self._left[where] >= 0
 
 
-def bucket_of(book: Book, row: Partition, limits: PartitionLimits) -> Bucket | None:
+def bucket_of(store: Store, row: Partition, limits: PartitionLimits) -> Bucket | None:
     """What is in it: full where nothing has started, or not since the rate was set."""
     if limits.starts is None:
         return None
     if row.tokens_ms == 0 or row.served < limits.since:
-        return Bucket(limits.starts, limits.per_ms, limits.starts * THOUSANDTHS, book.now_ms)
+        return Bucket(limits.starts, limits.per_ms, limits.starts * THOUSANDTHS, store.now_ms)
     return Bucket(limits.starts, limits.per_ms, row.tokens, row.tokens_ms)
 
 
 # Settling what a command changed
 
 
-def settle(book: Book) -> None:
+def settle(store: Store) -> None:
     """Brings the rows of all partitions up to date in which jobs moved, or whose limits changed."""
-    changes, book.partitions.changes = book.partitions.changes, {}
+    changes, store.partitions.changes = store.partitions.changes, {}
     touched: dict[str, int] = {}
     for (queue, partition), change in changes.items():
-        _settle_one(book, queue, partition, change)
+        _settle_one(store, queue, partition, change)
         touched[queue] = touched.get(queue, 0) + 1
     for queue, count in touched.items():
-        forget(book, queue, 2 * count)
+        forget(store, queue, 2 * count)
 
 
-def _settle_one(book: Book, queue: str, partition: str, change: Change) -> None:
-    marks = book.partitions
-    old = find(book, queue, partition)
+def _settle_one(store: Store, queue: str, partition: str, change: Change) -> None:
+    marks = store.partitions
+    old = find(store, queue, partition)
     is_told_apart = queue in marks.told_apart
     if old is None:
-        served = book.settings[queue].forgotten if is_told_apart else 0
+        served = store.settings[queue].forgotten if is_told_apart else 0
         row = Partition(queue, partition, 0, 0, None, None, served, 0, 0, 0, None, None)
     else:
         row = old
     row = row._replace(ready=row.ready + change.ready, running=row.running + change.running)
     if partition == WITHOUT and not is_told_apart:
-        _replace(book, old, None)
+        _replace(store, old, None)
         return
     limits = marks.limits_of(queue, partition)
-    row = _after_starts(book, row, limits, change)
-    _replace(book, old, _assessed(book, row, limits))
+    row = _after_starts(store, row, limits, change)
+    _replace(store, old, _assessed(store, row, limits))
 
 
-def _after_starts(book: Book, row: Partition, limits: PartitionLimits, change: Change) -> Partition:
+def _after_starts(store: Store, row: Partition, limits: PartitionLimits, change: Change) -> Partition:
     if not change.served:
         return row
-    bucket = bucket_of(book, row, limits)
+    bucket = bucket_of(store, row, limits)
     if bucket is not None:
         spent = change.started * THOUSANDTHS
-        row = row._replace(tokens=bucket.at(book.now_ms) - spent, tokens_ms=book.now_ms)
+        row = row._replace(tokens=bucket.at(store.now_ms) - spent, tokens_ms=store.now_ms)
     return row._replace(served=change.served)
 
 
-def _assessed(book: Book, row: Partition, limits: PartitionLimits) -> Partition | None:
+def _assessed(store: Store, row: Partition, limits: PartitionLimits) -> Partition | None:
     """The row with its best job and whether it is open; None where nothing of it needs to be remembered."""
-    bucket = bucket_of(book, row, limits)
+    bucket = bucket_of(store, row, limits)
     if not row.ready and not row.running:
-        full_ms = book.now_ms if bucket is None else max(book.now_ms, bucket.full_ms())
-        settings = book.settings.get(row.queue)
-        if full_ms <= book.now_ms and (settings is None or not settings.fair):
+        full_ms = store.now_ms if bucket is None else max(store.now_ms, bucket.full_ms())
+        settings = store.settings.get(row.queue)
+        if full_ms <= store.now_ms and (settings is None or not settings.fair):
             return None
         return row._replace(priority=None, job=None, open=0, opens_ms=None, full_ms=full_ms)
-    priority, job = _best(book, row) if row.ready else (None, None)
+    priority, job = _best(store, row) if row.ready else (None, None)
     could_start = job is not None and (limits.max_running is None or row.running < limits.max_running)
-    comes_ms = None if bucket is None or not could_start else bucket.comes_ms(book.now_ms)
+    comes_ms = None if bucket is None or not could_start else bucket.comes_ms(store.now_ms)
     is_open = could_start and comes_ms is None
     return row._replace(priority=priority, job=job, open=int(is_open), opens_ms=comes_ms, full_ms=None)
 
 
-def _best(book: Book, row: Partition) -> tuple[int | None, int | None]:
+def _best(store: Store, row: Partition) -> tuple[int | None, int | None]:
     if row.partition == WITHOUT:
-        found = book.read(BEST_WITHOUT, (row.queue,)).fetchone()
+        found = store.read(BEST_WITHOUT, (row.queue,)).fetchone()
     else:
-        found = book.read(BEST_OF, (row.queue, row.partition)).fetchone()
+        found = store.read(BEST_OF, (row.queue, row.partition)).fetchone()
     return (None, None) if found is None else found
 
 
-def _replace(book: Book, old: Partition | None, new: Partition | None) -> None:
+def _replace(store: Store, old: Partition | None, new: Partition | None) -> None:
     if old == new:
         return
-    marks = book.partitions
+    marks = store.partitions
     queue = new.queue if new is not None else old.queue if old is not None else ""
     was_idle = old is not None and old.full_ms is not None
     is_idle = new is not None and new.full_ms is not None
@@ -186,86 +186,86 @@ def _replace(book: Book, old: Partition | None, new: Partition | None) -> None:
         marks.idle[queue] = marks.idle.get(queue, 0) + is_idle - was_idle
     if new is not None:
         marks.in_use.add(queue)
-        book.write("partition", [new])
+        store.write("partition", [new])
         if new.opens_ms is not None:
-            book.expect(new.opens_ms)
+            store.expect(new.opens_ms)
         if is_idle:
-            _expect_room(book, queue)
+            _expect_room(store, queue)
     elif old is not None:
-        book.write("partition gone", [(queue, old.partition)])
+        store.write("partition gone", [(queue, old.partition)])
     if old is not None and old.opens_ms is not None:
-        book.expect_less()
+        store.expect_less()
 
 
 # What time brings, and other limits
 
 
-def advance(book: Book) -> None:
+def advance(store: Store) -> None:
     """Opens partitions whose rate allows the next start, and goes on with changed limits: in bounded steps."""
-    marks = book.partitions
-    for queue, partition in book.read(TO_OPEN, (book.now_ms, OPENED_AT_ONCE)).fetchall():
+    marks = store.partitions
+    for queue, partition in store.read(TO_OPEN, (store.now_ms, OPENED_AT_ONCE)).fetchall():
         marks.change_of(queue, partition)
     for queue in sorted(marks.swept):
-        sweep(book, queue)
+        sweep(store, queue)
     for queue in marks.stalled():
-        forget(book, queue, SWEPT_AT_ONCE)
+        forget(store, queue, SWEPT_AT_ONCE)
 
 
-def begin_sweep(book: Book, queue: str) -> None:
+def begin_sweep(store: Store, queue: str) -> None:
     """Other limits hold for the queue's partitions: their rows are looked at again, the first of them at once."""
-    marks = book.partitions
-    if queue in marks.told_apart and find(book, queue, WITHOUT) is None:
-        _count_without(book, queue)
+    marks = store.partitions
+    if queue in marks.told_apart and find(store, queue, WITHOUT) is None:
+        _count_without(store, queue)
     marks.change_of(queue, WITHOUT)
-    book.set_settings(queue, replace(book.settings[queue], sweep_after=WITHOUT))
-    sweep(book, queue)
-    _expect_room(book, queue)
+    store.set_settings(queue, replace(store.settings[queue], sweep_after=WITHOUT))
+    sweep(store, queue)
+    _expect_room(store, queue)
 
 
-def sweep(book: Book, queue: str) -> None:
+def sweep(store: Store, queue: str) -> None:
     """Looks at the next rows of a queue whose limits have changed. Take asks the limits themselves meanwhile."""
-    settings = book.settings[queue]
-    rows = book.read(AFTER, (queue, settings.sweep_after, SWEPT_AT_ONCE)).fetchall()
+    settings = store.settings[queue]
+    rows = store.read(AFTER, (queue, settings.sweep_after, SWEPT_AT_ONCE)).fetchall()
     for (partition,) in rows:
-        book.partitions.change_of(queue, partition)
+        store.partitions.change_of(queue, partition)
     is_done = len(rows) < SWEPT_AT_ONCE
-    book.set_settings(queue, replace(settings, sweep_after=None if is_done else rows[-1][0]))
+    store.set_settings(queue, replace(settings, sweep_after=None if is_done else rows[-1][0]))
     if not is_done:
-        book.expect(book.now_ms)
+        store.expect(store.now_ms)
 
 
-def _expect_room(book: Book, queue: str) -> None:
+def _expect_room(store: Store, queue: str) -> None:
     """Where a queue stands since it remembers too much, the first bucket that is full comes due, on every node."""
-    if book.partitions.is_stalled(queue) and book.since(THIRD):
-        book.expect(book.now_ms)
-        book.expect_less()
+    if store.partitions.is_stalled(queue) and store.since(V3):
+        store.expect(store.now_ms)
+        store.expect_less()
 
 
-def _count_without(book: Book, queue: str) -> None:
+def _count_without(store: Store, queue: str) -> None:
     """From now on the jobs without a partition are one: so many as are in no other."""
-    ready, running = book.read(TOTALS, (queue,)).fetchone()
-    change = book.partitions.change_of(queue, WITHOUT)
+    ready, running = store.read(TOTALS, (queue,)).fetchone()
+    change = store.partitions.change_of(queue, WITHOUT)
     assert change is not None
-    change.ready = book.counts.of(queue, READY) - int(ready)
-    change.running = book.counts.of(queue, RUNNING) - int(running)
+    change.ready = store.counts.of(queue, READY) - int(ready)
+    change.running = store.counts.of(queue, RUNNING) - int(running)
 
 
 # What is remembered of partitions without jobs
 
 
-def forget(book: Book, queue: str, most: int) -> None:
+def forget(store: Store, queue: str, most: int) -> None:
     """Removes rows that say nothing any more: a full bucket needs none, and fairness the latest only."""
-    marks = book.partitions
-    settings = book.settings.get(queue)
+    marks = store.partitions
+    settings = store.settings.get(queue)
     is_fair = settings is not None and settings.fair
     surplus = marks.idle.get(queue, 0) - (IDLE_REMEMBERED if is_fair else 0)
     if surplus <= 0:
         return
-    rows = book.read(IDLE, (queue, book.now_ms, min(surplus, most))).fetchall()
+    rows = store.read(IDLE, (queue, store.now_ms, min(surplus, most))).fetchall()
     if not rows:
         return
-    book.write("partition gone", [(queue, partition) for partition, _ in rows])
+    store.write("partition gone", [(queue, partition) for partition, _ in rows])
     marks.idle[queue] -= len(rows)
     if settings is not None and is_fair:
         latest = max(served for _, served in rows)
-        book.set_settings(queue, replace(settings, forgotten=max(settings.forgotten, latest)))
+        store.set_settings(queue, replace(settings, forgotten=max(settings.forgotten, latest)))

@@ -17,7 +17,7 @@ from glassraft.jobqueue.machine.dispatch import partition_selection, partitions,
 from glassraft.jobqueue.machine.dispatch.limits import Bucket, free_places, starts_left
 from glassraft.jobqueue.machine.dispatch.matching import Matching
 from glassraft.jobqueue.machine.dispatch.partition_cache import WITHOUT
-from glassraft.jobqueue.machine.store import Book, Job
+from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.machine.workflows import batches
 from glassraft.jobqueue.machine.workflows.dependencies import PENDING, PENDING_TO_RUN
 from glassraft.jobqueue.states import CANCELLED, DEAD, FINISHED, READY, RUNNING, WAITING
@@ -87,7 +87,7 @@ class _Step(NamedTuple):
 class _Asked:
     """The job, and what it is held against."""
 
-    book: Book
+    store: Store
     matching: Matching
     job: Job
     seen: Seen
@@ -102,15 +102,15 @@ class _Asked:
         return duration(max(0, self.seen.now_ms - ms))
 
 
-def why_waiting(book: Book, matching: Matching, number: int, seen: Seen) -> Answer | None:
+def why_waiting(store: Store, matching: Matching, number: int, seen: Seen) -> Answer | None:
     """Why a job waits, or that it does not, since when, and who has it. None: find_missing says why there is none."""
     text = ids.to_text(number)
-    job = book.job(number)
+    job = store.job(number)
     if job is None:
-        entry = book.entry_of(number)
-        return _not_applied(book, text, entry) if book.index < entry <= seen.last_index else None
-    asked = _Asked(book, matching, job, seen, seen.takers_of(job.queue))
-    submitted_ms, taken_ms, finished_ms, error = book.read(TIMES, (number,)).fetchone()
+        entry = store.entry_of(number)
+        return _not_applied(store, text, entry) if store.index < entry <= seen.last_index else None
+    asked = _Asked(store, matching, job, seen, seen.takers_of(job.queue))
+    submitted_ms, taken_ms, finished_ms, error = store.read(TIMES, (number,)).fetchone()
     submitted = Condition("it is submitted", True, f"{asked.since(submitted_ms)} ago")
     if job.state == RUNNING:
         return _runs(asked, text, submitted, taken_ms)
@@ -132,23 +132,23 @@ def why_waiting(book: Book, matching: Matching, number: int, seen: Seen) -> Answ
     return answer(f"Why does job {text} wait?", [step.condition for step in steps], conclusion)
 
 
-def find_missing(book: Book, number: int, last_index: int) -> str:
+def find_missing(store: Store, number: int, last_index: int) -> str:
     """What an id stands for that is no job's."""
     text = ids.to_text(number)
-    batch = batches.by_id(book, number)
+    batch = batches.by_id(store, number)
     if batch is not None:
         return f"{text} is no job, but the batch {batch.name!r}"
-    if book.read(BULK, (number,)).fetchone() is not None:
+    if store.read(BULK, (number,)).fetchone() is not None:
         return f"{text} is no job, but an operation on many"
-    if not 1 <= book.entry_of(number) <= last_index:
+    if not 1 <= store.entry_of(number) <= last_index:
         return (
             f"there is no job {text}: this cluster has not given such an id, so it may be another cluster's"
         )
     return f"there is no job {text}: it was removed, or never was"
 
 
-def _not_applied(book: Book, text: str, entry: int) -> Answer:
-    applied = Condition("it is submitted", False, f"entry {entry}, applied are {book.index}")
+def _not_applied(store: Store, text: str, entry: int) -> Answer:
+    applied = Condition("it is submitted", False, f"entry {entry}, applied are {store.index}")
     return Answer(
         f"Why does job {text} wait?",
         (applied,),
@@ -160,10 +160,10 @@ def _not_applied(book: Book, text: str, entry: int) -> Answer:
 
 
 def _runs(asked: _Asked, text: str, submitted: Condition, taken_ms: int) -> Answer:
-    job, book = asked.job, asked.book
+    job, store = asked.job, asked.store
     which = this_try(job.failures, job.attempts_allowed or job.max_attempts)
     taken = Condition("a worker has it", True, f"{job.worker}, {which}")
-    left_ms = (job.lease_until_ms or 0) + book.lease_gap_ms - asked.seen.now_ms
+    left_ms = (job.lease_until_ms or 0) + store.lease_gap_ms - asked.seen.now_ms
     holds = Condition(
         "its lease lasts", left_ms > 0, f"{duration(left_ms)} more" if left_ms > 0 else "it is over"
     )
@@ -197,7 +197,7 @@ def _in_short(error: str) -> str:
 
 def _of_itself(asked: _Asked) -> Iterator[_Step]:
     """The jobs before it in its `after`, its time and its deadline: its state says whether they let it go."""
-    job, book = asked.job, asked.book
+    job, store = asked.job, asked.store
     if job.state == WAITING:
         values = f"{job.waits_for:,} to go"
         yield _Step(Condition("all that it comes after is done", False, values), _comes_after(asked))
@@ -205,7 +205,7 @@ def _of_itself(asked: _Asked) -> Iterator[_Step]:
     left = "" if is_due else f"in {asked.until(job.at_ms)}"
     yield _Step(Condition("its time has come", is_due, left), "" if is_due else _why_later(asked, left))
     if job.deadline_ms is not None:
-        is_late = book.rules.deadline_has_passed(job.deadline_ms, book.now_ms)
+        is_late = store.rules.deadline_has_passed(job.deadline_ms, store.now_ms)
         yield _Step(
             Condition("its deadline has not", not is_late, f"in {asked.until(job.deadline_ms)}"),
             "Its deadline has passed: it does not run any more, and is ended just now.",
@@ -213,11 +213,11 @@ def _of_itself(asked: _Asked) -> Iterator[_Step]:
 
 
 def _comes_after(asked: _Asked) -> str:
-    found = asked.book.read(FIRST_PENDING, (asked.job.id,)).fetchone()
+    found = asked.store.read(FIRST_PENDING, (asked.job.id,)).fetchone()
     if found is None:
         return "The last job that it comes after is done: it goes on just now."
-    earlier = asked.book.job(found[0])
-    batch = batches.by_id(asked.book, found[0])
+    earlier = asked.store.job(found[0])
+    batch = batches.by_id(asked.store, found[0])
     what = f"job {ids.to_text(found[0])}"
     if earlier is not None:
         what += f", which is {earlier.state}"
@@ -231,7 +231,7 @@ def _comes_after(asked: _Asked) -> str:
 
 def _why_later(asked: _Asked, left: str) -> str:
     job = asked.job
-    event, error = asked.book.read(LAST_EVENT, (job.id, job.history_n)).fetchone()
+    event, error = asked.store.read(LAST_EVENT, (job.id, job.history_n)).fetchone()
     why = f" ({_in_short(error)})" if error else ""
     if event in FAILED:
         allowed = job.attempts_allowed or job.max_attempts
@@ -245,13 +245,13 @@ def _why_later(asked: _Asked, left: str) -> str:
 
 def _of_its_queue(asked: _Asked) -> Iterator[_Step]:
     """As QueueSettings.may_start decides, one limit after another."""
-    book, queue = asked.book, asked.job.queue
-    if book.cluster.paused:
+    store, queue = asked.store, asked.job.queue
+    if store.cluster.paused:
         yield _Step(
             Condition("the cluster is not paused", False),
             "The whole cluster is paused: nothing is taken until somebody resumes it.",
         )
-    settings = book.settings.get(queue)
+    settings = store.settings.get(queue)
     yield _Step(
         Condition("its queue is not paused", settings is None or not settings.paused, queue),
         f"Queue {queue!r} is paused: nothing of it is taken until somebody resumes it.",
@@ -260,10 +260,10 @@ def _of_its_queue(asked: _Asked) -> Iterator[_Step]:
         return
     name = f"Queue {queue!r}"
     yield from _of_places(
-        "its queue has a free place", name, settings.max_running, book.counts.of(queue, RUNNING)
+        "its queue has a free place", name, settings.max_running, store.counts.of(queue, RUNNING)
     )
     yield from _of_rate(asked, "its queue's rate allows a start", name, settings.bucket)
-    if book.partitions.is_stalled(queue):
+    if store.partitions.is_stalled(queue):
         yield _Step(
             Condition("its queue remembers few enough partitions", False),
             f"So many partitions of queue {queue!r} have used up their rate that nothing starts until one has not.",
@@ -272,14 +272,14 @@ def _of_its_queue(asked: _Asked) -> Iterator[_Step]:
 
 def _of_its_partition(asked: _Asked) -> Iterator[_Step]:
     """As partitions.room decides."""
-    book, job = asked.book, asked.job
-    row = partitions.find(book, job.queue, job.partition or WITHOUT)
-    if job.queue not in book.partitions.told_apart or row is None:
+    store, job = asked.store, asked.job
+    row = partitions.find(store, job.queue, job.partition or WITHOUT)
+    if job.queue not in store.partitions.told_apart or row is None:
         return
-    limits = book.partitions.limits_of(job.queue, row.partition)
+    limits = store.partitions.limits_of(job.queue, row.partition)
     name = f"Partition {row.partition!r}" if row.partition else "The jobs without a partition"
     yield from _of_places("its partition has a free place", name, limits.max_running, row.running)
-    bucket = partitions.bucket_of(book, row, limits)
+    bucket = partitions.bucket_of(store, row, limits)
     yield from _of_rate(asked, "its partition's rate allows a start", name, bucket)
 
 
@@ -293,7 +293,7 @@ def _of_places(words: str, name: str, max_running: int | None, running: int) -> 
 
 def _of_rate(asked: _Asked, words: str, name: str, bucket: Bucket | None) -> Iterator[_Step]:
     if bucket is not None:
-        now_ms = asked.book.now_ms
+        now_ms = asked.store.now_ms
         comes_ms = bucket.comes_ms(now_ms) or now_ms
         rate = f"{bucket.starts:,} in {duration(bucket.per_ms)}"
         yield _Step(
@@ -316,7 +316,7 @@ def _of_its_turn(asked: _Asked) -> Iterator[_Step]:
             "More jobs come before it than were looked at, and no worker knows the tasks of the first.",
         )
         return
-    most = MOST_IN_TURN if job.queue in asked.book.partitions.told_apart else MOST_BEFORE
+    most = MOST_IN_TURN if job.queue in asked.store.partitions.told_apart else MOST_BEFORE
     count = f"{len(before)} or more" if len(before) >= most else f"{len(before)}"
     jobs = "1 job comes" if len(before) == 1 else f"{count} jobs come"
     said = f"{jobs} before it: {ids.to_text(before[0])} is next."
@@ -327,12 +327,12 @@ def _of_its_turn(asked: _Asked) -> Iterator[_Step]:
 
 def _before(asked: _Asked) -> tuple[Sequence[int], bool]:
     """Up to MOST_BEFORE jobs that are taken before it, and whether there may be some that were not looked at."""
-    job, book, takers = asked.job, asked.book, asked.takers
-    if job.queue in book.partitions.told_apart:
-        patience = partition_selection.Patience(
+    job, store, takers = asked.job, asked.store, asked.takers
+    if job.queue in store.partitions.told_apart:
+        patience = partition_selection.ScanBudget(
             lambda other: other.id == job.id or takers.may_know(other.task), only_looks=True
         )
-        line = partition_selection.next_jobs(book, job.queue, MOST_IN_TURN + 1, 0, patience)
+        line = partition_selection.next_jobs(store, job.queue, MOST_IN_TURN + 1, 0, patience)
         found = [other.id for other in line]
         if job.id in found:
             return found[: found.index(job.id)], False
@@ -347,7 +347,7 @@ def _before(asked: _Asked) -> tuple[Sequence[int], bool]:
             break
         if looked_at == LOOKED_AT:
             return found, True
-        if takers.may_know(task) and not book.rules.deadline_has_passed(deadline_ms, book.now_ms):
+        if takers.may_know(task) and not store.rules.deadline_has_passed(deadline_ms, store.now_ms):
             found.append(other)
     return found, False
 
@@ -371,14 +371,14 @@ def _of_workers(asked: _Asked) -> Iterator[_Step]:
             f"No worker of {queue} knows task {job.task!r}: start one that does, or anew if its file has changed.",
         )
     is_free = asked.seen.is_awaited(job.queue, job.task)
-    running = "" if is_free else f"{asked.book.counts.of(job.queue, RUNNING):,} of its queue run"
+    running = "" if is_free else f"{asked.store.counts.of(job.queue, RUNNING):,} of its queue run"
     yield _Step(Condition("one of them is free", is_free, running), _why_none_is_free(asked, queue, heard))
 
 
 def _why_none_is_free(asked: _Asked, queue: str, heard: str) -> str:
     told = f"It is next: the first worker of {queue} that has a free place takes it."
     for other in asked.takers.first_from:
-        if ready := queues.may_start(asked.book, other):
+        if ready := queues.may_start(asked.store, other):
             return f"{told} But one of them looks at queue {other!r} first, which has {ready:,} ready."
     if asked.takers.heard_ms > LATELY_MS:
         return f"{told} The last was {heard}: see whether they still run."

@@ -18,7 +18,7 @@ from glassraft.jobqueue.machine.jobs.update import Changes, change
 from glassraft.jobqueue.machine.rejections import refused_item
 from glassraft.jobqueue.machine.retention import id_ranges
 from glassraft.jobqueue.machine.retention.delete import Finished, remove
-from glassraft.jobqueue.machine.store import Book, Job
+from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.machine.workflows.dependencies import count_removed, is_needed, must_wait
 from glassraft.jobqueue.states import (
     CANCELLED,
@@ -35,31 +35,31 @@ Act: TypeAlias = Callable[[str, Job], dict[str, Any]]
 """Does to one job, given with its id as a text, what is asked; returns the item's answer."""
 
 
-def cancel(book: Book, arguments: dict[str, Any]) -> dict[str, Any]:
+def cancel(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
     """What does not run is cancelled at once; what runs is told to stop, and goes on for a while.
 
     An item's answer holds the state: of one that was told, "running", with "cancel_requested" true.
     """
-    return _each(book, arguments["jobs"], canceller(book))
+    return _each(store, arguments["jobs"], canceller(store))
 
 
-def canceller(book: Book) -> Act:
+def canceller(store: Store) -> Act:
     """What cancels one job."""
 
     def cancel_one(text: str, job: Job) -> dict[str, Any]:
         if job.state == RUNNING:
-            ask_to_stop(book, job)
+            ask_to_stop(store, job)
             return {"job": text, "ok": True, "state": RUNNING, "cancel_requested": True}
         if job.state in FINISHED and job.state != CANCELLED:
             return _wrong_state(text, job, "so it can no longer be cancelled")
         if job.state != CANCELLED:
-            end_unstarted(book, job, "cancelled", CANCELLED, CANCELLED_BY_HAND)
+            end_unstarted(store, job, "cancelled", CANCELLED, CANCELLED_BY_HAND)
         return {"job": text, "ok": True, "state": CANCELLED}
 
     return cancel_one
 
 
-def retry(book: Book, arguments: dict[str, Any]) -> dict[str, Any]:
+def retry(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
     """Dead and cancelled jobs run again, with as many attempts as each was submitted with, or `attempts`.
 
     Attempt numbers and tokens only rise; the backoff begins anew,
@@ -68,55 +68,55 @@ def retry(book: Book, arguments: dict[str, Any]) -> dict[str, Any]:
     """
     attempts: int | None = arguments.get("attempts")
     dependents: bool = arguments.get("dependents", True)
-    return _each(book, arguments["jobs"], retrier(book, attempts, dependents=dependents))
+    return _each(store, arguments["jobs"], retrier(store, attempts, dependents=dependents))
 
 
-def retrier(book: Book, attempts: int | None, *, dependents: bool) -> Act:
+def retrier(store: Store, attempts: int | None, *, dependents: bool) -> Act:
     """What runs one job again."""
 
     def retry_one(text: str, job: Job) -> dict[str, Any]:
         if job.state not in FINISHED or job.state == SUCCEEDED:
             return _wrong_state(text, job, "and only a dead or cancelled job can be tried again")
-        holder = key_holder(book, job)
+        holder = key_holder(store, job)
         if holder is not None:
             return _key_held(text, job, job.queue, holder)
-        full = no_room(book, [job.queue])
+        full = no_room(store, [job.queue])
         if full is not None:
             return refused_item(text, job, full.code_name, full.message)
-        if must_wait(book):
+        if must_wait(store):
             return _busy(text, job)
-        return {"job": text, "ok": True, "state": retry_job(book, job, attempts, dependents=dependents)}
+        return {"job": text, "ok": True, "state": retry_job(store, job, attempts, dependents=dependents)}
 
     return retry_one
 
 
-def purge(book: Book, arguments: dict[str, Any]) -> dict[str, Any]:
+def purge(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
     """Finished jobs are removed, with their results and histories. An item's answer holds the state "".
 
     The key of one that did not succeed is free then, so that its work can be submitted anew.
     """
-    return _each(book, arguments["jobs"], purger(book))
+    return _each(store, arguments["jobs"], purger(store))
 
 
-def purger(book: Book) -> Act:
+def purger(store: Store) -> Act:
     """What removes one job."""
 
     def purge_one(text: str, job: Job) -> dict[str, Any]:
         if job.state not in FINISHED:
             return _wrong_state(text, job, "and only a finished job can be purged: cancel it first")
-        if not book.rules.may_be_removed(is_needed=is_needed(book, job)):
+        if not store.rules.may_be_removed(is_needed=is_needed(store, job)):
             return _wrong_state(text, job, "but a job that comes after it is not finished")
-        if must_wait(book):
+        if must_wait(store):
             return _busy(text, job)
-        count_removed(book, job)
-        id_ranges.single_out(book, [job.id])
-        remove(book, [Finished.alone(job)], "purged")
+        count_removed(store, job)
+        id_ranges.single_out(store, [job.id])
+        remove(store, [Finished.alone(job)], "purged")
         return {"job": text, "ok": True, "state": NOWHERE}
 
     return purge_one
 
 
-def update(book: Book, arguments: dict[str, Any]) -> dict[str, Any]:
+def update(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
     """Changes jobs that are waiting, scheduled or ready. An item's answer holds the state."""
 
     def update_one(item: dict[str, Any], text: str, job: Job) -> dict[str, Any]:
@@ -124,10 +124,10 @@ def update(book: Book, arguments: dict[str, Any]) -> dict[str, Any]:
             return _wrong_state(text, job, "so it can no longer be changed")
         queue = item.get("queue", job.queue)
         if queue != job.queue:
-            full = no_room(book, [queue])
+            full = no_room(store, [queue])
             if full is not None:
                 return refused_item(text, job, full.code_name, full.message)
-            held = None if job.key is None else unique_keys.holder(book, queue, job.key)
+            held = None if job.key is None else unique_keys.holder(store, queue, job.key)
             if held is not None:
                 return _key_held(text, job, queue, held.job)
         changes = Changes(
@@ -138,17 +138,17 @@ def update(book: Book, arguments: dict[str, Any]) -> dict[str, Any]:
             item.get("delay_ms"),
             queue,
         )
-        return {"job": text, "ok": True, "state": change(book, job, changes)}
+        return {"job": text, "ok": True, "state": change(store, job, changes)}
 
-    return {"jobs": [_one(book, item["job"], partial(update_one, item)) for item in arguments["items"]]}
-
-
-def _each(book: Book, texts: list[str], act: Act) -> dict[str, Any]:
-    return {"jobs": [_one(book, text, act) for text in texts]}
+    return {"jobs": [_one(store, item["job"], partial(update_one, item)) for item in arguments["items"]]}
 
 
-def _one(book: Book, text: str, act: Act) -> dict[str, Any]:
-    job = book.job(ids.from_text(text))
+def _each(store: Store, texts: list[str], act: Act) -> dict[str, Any]:
+    return {"jobs": [_one(store, text, act) for text in texts]}
+
+
+def _one(store: Store, text: str, act: Act) -> dict[str, Any]:
+    job = store.job(ids.from_text(text))
     if job is None:
         return refused_item(text, None, "not_found", f"there is no job {text}")
     return act(text, job)

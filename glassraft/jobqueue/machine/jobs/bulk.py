@@ -18,7 +18,7 @@ from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.commands.filters import STATES_OF
 from glassraft.jobqueue.fields import DAY_MS, LAST_INSTANT_MS
 from glassraft.jobqueue.machine.jobs import admin
-from glassraft.jobqueue.machine.store import Book, Refusal
+from glassraft.jobqueue.machine.store import Rejection, Store
 from glassraft.jobqueue.machine.workflows.dependencies import must_wait
 
 MAX_BULK: Final = 1_000
@@ -66,83 +66,83 @@ class _Progress(NamedTuple):
     refused: int
 
 
-def cancel(book: Book, arguments: dict[str, Any]) -> dict[str, Any] | Refusal:
+def cancel(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
     """As by_hand.cancel; of a filter it answers {"bulk": id}."""
-    return _begin(book, "Cancel", arguments) if "filter" in arguments else admin.cancel(book, arguments)
+    return _begin(store, "Cancel", arguments) if "filter" in arguments else admin.cancel(store, arguments)
 
 
-def retry(book: Book, arguments: dict[str, Any]) -> dict[str, Any] | Refusal:
+def retry(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
     """As by_hand.retry; of a filter it answers {"bulk": id}."""
-    return _begin(book, "Retry", arguments) if "filter" in arguments else admin.retry(book, arguments)
+    return _begin(store, "Retry", arguments) if "filter" in arguments else admin.retry(store, arguments)
 
 
-def purge(book: Book, arguments: dict[str, Any]) -> dict[str, Any] | Refusal:
+def purge(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
     """As by_hand.purge; of a filter it answers {"bulk": id}."""
-    return _begin(book, "Purge", arguments) if "filter" in arguments else admin.purge(book, arguments)
+    return _begin(store, "Purge", arguments) if "filter" in arguments else admin.purge(store, arguments)
 
 
-def _begin(book: Book, op: str, arguments: dict[str, Any]) -> dict[str, Any] | Refusal:
-    if book.read(COUNT).fetchone()[0] >= MAX_BULK:
+def _begin(store: Store, op: str, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
+    if store.read(COUNT).fetchone()[0] >= MAX_BULK:
         message = (
             f"there are {MAX_BULK:,} operations on many jobs, done within the last day or not: try later"
         )
-        return Refusal("full", message, {"bulk": MAX_BULK})
-    number = book.new_id()
-    least = book.read(FIRST).fetchone()
+        return Rejection("full", message, {"bulk": MAX_BULK})
+    number = store.new_id()
+    least = store.read(FIRST).fetchone()
     first = number if least is None else min(least[0], number)
-    book.write("bulk", [(number, canonical(arguments), op, book.now_ms, first, first - 1)])
-    book.cascade(number)
-    _tell(book, number, op, "began", _Progress(0, 0, 0, 0))
+    store.write("bulk", [(number, canonical(arguments), op, store.now_ms, first, first - 1)])
+    store.cascade(number)
+    _tell(store, number, op, "began", _Progress(0, 0, 0, 0))
     return {"bulk": ids.to_text(number)}
 
 
-def step(book: Book, number: int, budget: int) -> int:
+def step(store: Store, number: int, budget: int) -> int:
     """Goes on with an operation, for as much as `budget` jobs changed; returns how much that was.
 
     What is left is for the next step. Of one that is done long enough, nothing is known any more.
     """
-    row = book.read(ONE, (number,)).fetchone()
+    row = store.read(ONE, (number,)).fetchone()
     if row is None:
         return 0
     text, op, finished_ms, *counted = row
     if finished_ms is not None:
-        book.write("bulk gone", [(number,)])
+        store.write("bulk gone", [(number,)])
         return 0
     arguments = json.loads(text)
     begun = _Progress(*counted)
     budget = min(budget, CHANGED_AT_ONCE)
-    progress, is_over = _go_on(book, op, arguments, begun, number, budget)
-    finished_ms = book.now_ms if is_over else None
-    book.write("bulk went on", [(*progress, finished_ms, number)])
-    book.cascade(number, book.now_ms + RETENTION_MS if is_over else None)
+    progress, is_over = _go_on(store, op, arguments, begun, number, budget)
+    finished_ms = store.now_ms if is_over else None
+    store.write("bulk went on", [(*progress, finished_ms, number)])
+    store.cascade(number, store.now_ms + RETENTION_MS if is_over else None)
     if is_over:
-        _tell(book, number, op, "done", progress)
+        _tell(store, number, op, "done", progress)
     looked_at = progress.looked_at - begun.looked_at
     return min(budget, progress.changed - begun.changed + looked_at // ROWS_PER_CHANGE)
 
 
 def _go_on(
-    book: Book, op: str, arguments: dict[str, Any], progress: _Progress, until: int, budget: int
+    store: Store, op: str, arguments: dict[str, Any], progress: _Progress, until: int, budget: int
 ) -> tuple[_Progress, bool]:
     """Looks at the next jobs, and acts on those that are meant; says whether it has seen the last one below `until`."""
     wanted = arguments["filter"]
     states = _states(op, wanted)
-    act = _action(book, op, arguments)
+    act = _action(store, op, arguments)
     rows = max(1, min(LOOKED_AT_ONCE, budget * ROWS_PER_CHANGE))
     at, looked_at, changed, refused = progress
     left = budget
     seen = 0
     # All is read before anything is changed: a change moves rows within the indexes that are walked.
-    for number in list(islice(_walk(book, wanted, states, at, until, rows), rows)):
-        if left <= 0 or must_wait(book):
+    for number in list(islice(_walk(store, wanted, states, at, until, rows), rows)):
+        if left <= 0 or must_wait(store):
             return _Progress(at, looked_at + seen, changed, refused), False
         at = number
         seen += 1
-        row = book.read(SEEN, (number,)).fetchone()
+        row = store.read(SEEN, (number,)).fetchone()
         if row is not None and row[4] >= wanted.get("before_ms", LAST_INSTANT_MS):
             # Cluster time never goes back, so all later ones are too new as well.
             return _Progress(until - 1, looked_at + seen, changed, refused), True
-        job = book.job(number) if row is not None and _is_meant(book, wanted, states, number, row) else None
+        job = store.job(number) if row is not None and _is_meant(store, wanted, states, number, row) else None
         if job is not None:
             is_done = act(ids.to_text(number), job)["ok"]
             changed, refused = changed + is_done, refused + (not is_done)
@@ -152,7 +152,7 @@ def _go_on(
 
 
 def _walk(
-    book: Book, wanted: dict[str, Any], states: tuple[str, ...], at: int, until: int, rows: int
+    store: Store, wanted: dict[str, Any], states: tuple[str, ...], at: int, until: int, rows: int
 ) -> Iterator[int]:
     """Ids between the two, rising, among which all are that are meant: by the index that passes over the fewest.
 
@@ -160,7 +160,7 @@ def _walk(
     """
 
     def found(query: str, *values: object) -> Iterator[int]:
-        return (number for (number,) in book.read(query, (*values, at, until, rows)))
+        return (number for (number,) in store.read(query, (*values, at, until, rows)))
 
     return heapq.merge(*[found(query, *values) for query, *values in _walks(wanted, states)])
 
@@ -193,24 +193,24 @@ def _states(op: str, wanted: dict[str, Any]) -> tuple[str, ...]:
 
 
 def _is_meant(
-    book: Book, wanted: dict[str, Any], states: tuple[str, ...], number: int, row: Sequence[Any]
+    store: Store, wanted: dict[str, Any], states: tuple[str, ...], number: int, row: Sequence[Any]
 ) -> bool:
     if row[0] not in states:
         return False
     parts = dict(zip(("queue", "task", "partition"), row[1:4], strict=True))
     if any(name in wanted and wanted[name] != value for name, value in parts.items()):
         return False
-    return "tag" not in wanted or book.read(TAGGED, (wanted["tag"], number)).fetchone() is not None
+    return "tag" not in wanted or store.read(TAGGED, (wanted["tag"], number)).fetchone() is not None
 
 
-def _action(book: Book, op: str, arguments: dict[str, Any]) -> admin.Act:
+def _action(store: Store, op: str, arguments: dict[str, Any]) -> admin.Act:
     if op == "Cancel":
-        return admin.canceller(book)
+        return admin.canceller(store)
     if op == "Retry":
-        return admin.retrier(book, arguments.get("attempts"), dependents=arguments.get("dependents", True))
-    return admin.purger(book)
+        return admin.retrier(store, arguments.get("attempts"), dependents=arguments.get("dependents", True))
+    return admin.purger(store)
 
 
-def _tell(book: Book, number: int, op: str, what: str, progress: _Progress) -> None:
+def _tell(store: Store, number: int, op: str, what: str, progress: _Progress) -> None:
     fields = {"bulk": ids.to_text(number), "op": op, "what": what}
-    book.events.append(("bulk", fields | {"changed": progress.changed, "refused": progress.refused}))
+    store.events.append(("bulk", fields | {"changed": progress.changed, "refused": progress.refused}))

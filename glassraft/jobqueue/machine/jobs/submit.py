@@ -12,8 +12,8 @@ from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.machine.jobs import unique_keys
 from glassraft.jobqueue.machine.jobs.update import Changes, change, change_deadline
 from glassraft.jobqueue.machine.rejections import refuse
-from glassraft.jobqueue.machine.store import Book, Refusal
-from glassraft.jobqueue.machine.versions import THIRD
+from glassraft.jobqueue.machine.store import Rejection, Store
+from glassraft.jobqueue.machine.versions import V3
 from glassraft.jobqueue.machine.workflows import batches, cycles, dependencies
 from glassraft.jobqueue.machine.workflows.dependencies import Earlier, Links
 from glassraft.jobqueue.states import NOWHERE, READY, SCHEDULED, WAITING, check
@@ -41,86 +41,86 @@ PLAIN: Final = frozenset(
 """Nearly every job has none but these options: its row is written with fewer columns, in less time."""
 
 
-def submit(book: Book, arguments: dict[str, Any]) -> dict[str, Any] | Refusal:
+def submit(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
     """Answers {"jobs": [id, ...]}, in the order of the items.
 
     Where a key was held it is the holder's id, and "how" says of each item: new, existing or replaced.
     With "by", a job and its token, they come to be only while that is valid.
     """
     if "by" in arguments:
-        refusal = _not_by(book, *arguments["by"])
+        refusal = _not_by(store, *arguments["by"])
         if refusal is not None:
             return refusal
-    return submit_items(book, arguments["jobs"])
+    return submit_items(store, arguments["jobs"])
 
 
-def _not_by(book: Book, text: str, token: int) -> Refusal | None:
+def _not_by(store: Store, text: str, token: int) -> Rejection | None:
     """Why the attempt under this token may submit nothing."""
-    job = book.job(ids.from_text(text))
+    job = store.job(ids.from_text(text))
     state = "" if job is None else job.state
-    if job is not None and book.rules.token_is_valid(state, job.token, token):
+    if job is not None and store.rules.token_is_valid(state, job.token, token):
         return None
     message = f"token {token} of job {text} is no longer valid, so what it submits is not wanted"
-    return Refusal("stale_token", message, {"state": state})
+    return Rejection("stale_token", message, {"state": state})
 
 
 def submit_items(
-    book: Book, items: Sequence[Item], position: int = 0, *, is_bounded: bool = True
-) -> dict[str, Any] | Refusal:
+    store: Store, items: Sequence[Item], position: int = 0, *, is_bounded: bool = True
+) -> dict[str, Any] | Rejection:
     """As `submit`; the first of the items gets the id of this position in the command.
 
     Unless it `is_bounded`, a full queue takes them, too.
     """
-    first = book.new_id(position)
+    first = store.new_id(position)
     if all(item.keys() <= PLAIN for item in items):
         queues = [item.get("queue", DEFAULT_QUEUE) for item in items]
-        refusal = no_room(book, queues) if is_bounded else None
+        refusal = no_room(store, queues) if is_bounded else None
         if refusal is not None:
             return refusal
-        _add(book, list(enumerate(items, start=first)), None, {})
+        _add(store, list(enumerate(items, start=first)), None, {})
         return {"jobs": [ids.to_text(job) for job in range(first, first + len(items))]}
-    return _submit_related(book, items, first, is_bounded=is_bounded)
+    return _submit_related(store, items, first, is_bounded=is_bounded)
 
 
 def _submit_related(
-    book: Book, items: Sequence[Item], first: int, *, is_bounded: bool
-) -> dict[str, Any] | Refusal:
+    store: Store, items: Sequence[Item], first: int, *, is_bounded: bool
+) -> dict[str, Any] | Rejection:
     """Jobs that may have keys, come after others or into a batch."""
     numbers = list(range(first, first + len(items)))
     if any("key" in item for item in items):
-        refusal = _find_holders(book, items, numbers)
+        refusal = _find_holders(store, items, numbers)
         if refusal is not None:
             return refusal
     new = [(job, item) for job, item in enumerate(items, start=first) if numbers[job - first] == job]
     asking = items  # but those whose key is held, which come after nothing, nor into a batch
     if len(new) < len(items):
         asking = [item if numbers[at] == first + at else {} for at, item in enumerate(items)]
-    earlier = Earlier(book, asking, numbers, first)
+    earlier = Earlier(store, asking, numbers, first)
     refusal = dependencies.find_missing(asking, earlier)
     if refusal is not None:
         return refusal
-    into = batches.numbers_of(book, asking)
-    if isinstance(into, Refusal):
+    into = batches.numbers_of(store, asking)
+    if isinstance(into, Rejection):
         return into
-    refusal = cycles.find_circles(book, asking, earlier, into) if into else None
+    refusal = cycles.find_circles(store, asking, earlier, into) if into else None
     if refusal is not None:
         return refusal
-    refusal = no_room(book, (item.get("queue", DEFAULT_QUEUE) for _, item in new)) if is_bounded else None
+    refusal = no_room(store, (item.get("queue", DEFAULT_QUEUE) for _, item in new)) if is_bounded else None
     if refusal is not None:
         return refusal
-    _add(book, new, earlier, into)
+    _add(store, new, earlier, into)
     answer: dict[str, Any] = {"jobs": [ids.to_text(job) for job in numbers]}
     if len(new) < len(items):
-        answer["how"] = _meet_holders(book, items, numbers, first)
+        answer["how"] = _meet_holders(store, items, numbers, first)
     return answer
 
 
 def _add(
-    book: Book, new: Sequence[tuple[int, Item]], earlier: Earlier | None, into: Mapping[str, int]
+    store: Store, new: Sequence[tuple[int, Item]], earlier: Earlier | None, into: Mapping[str, int]
 ) -> None:
     """Writes new jobs. `earlier` is what they come after, if any does; `into` has the ids of the batches named."""
-    now_ms = book.now_ms
-    has_whole_history = not book.since(THIRD)
+    now_ms = store.now_ms
+    has_whole_history = not store.since(V3)
     plain_jobs, jobs, payloads, history, due, deadlines, claims = [], [], [], [], [], [], []
     moves: dict[tuple[str, str], int] = {}
     links: list[Links] = []
@@ -139,7 +139,7 @@ def _add(
                 state = WAITING
                 at_ms = get("at_ms", 0)
         backoff = get("backoff", {})
-        deadline_ms = _deadline_ms(book, item)
+        deadline_ms = _deadline_ms(store, item)
         args, kwargs = get("args", "[]"), get("kwargs", "{}")
         moves[queue, state] = moves.get((queue, state), 0) + 1
         row = (
@@ -151,52 +151,52 @@ def _add(
             plain_jobs.append(row)
         else:
             more = (get("key"), get("unique_for_ms"), waits_for, get("delay_ms"), int("after" in item))
-            labels = _labels(book, job, state, item, tags, into)
+            labels = _labels(store, job, state, item, tags, into)
             jobs.append((*row, deadline_ms, get("retention_ms"), *more, *labels))
         if "delays_ms" in backoff:
             delays.append((canonical(backoff["delays_ms"]), job))
         payloads.append((job, args, kwargs))
         if state != READY or has_whole_history:
             history.append((job, 1, now_ms, "submitted", NOWHERE, state, 0, 0, None, None))
-        book.transitions.append((job, NOWHERE, state))
+        store.transitions.append((job, NOWHERE, state))
         if state == SCHEDULED:
             due.append((at_ms, job))
         if deadline_ms is not None:
             deadlines.append((deadline_ms, job))
-        if state == READY and ("partition" in item or queue in book.partitions.told_apart):
-            book.partitions.moved(queue, get("partition"), NOWHERE, READY)
+        if state == READY and ("partition" in item or queue in store.partitions.told_apart):
+            store.partitions.moved(queue, get("partition"), NOWHERE, READY)
         if "key" in item:
             claims.append((queue, item["key"], job, None))
     for (queue, state), count in moves.items():
         check("submitted", NOWHERE, state)
-        book.counts.moved(queue, "submitted", NOWHERE, state, count)
-    book.write("plain job", plain_jobs)
-    book.write("job", jobs)
-    book.write("job arguments", payloads)
-    book.write("job delays", delays)
-    book.write("history", history)
-    book.schedule(due)
-    book.set_deadlines(deadlines)
+        store.counts.moved(queue, "submitted", NOWHERE, state, count)
+    store.write("plain job", plain_jobs)
+    store.write("job", jobs)
+    store.write("job arguments", payloads)
+    store.write("job delays", delays)
+    store.write("history", history)
+    store.schedule(due)
+    store.set_deadlines(deadlines)
     if links:
-        dependencies.add(book, links)
-    book.write("key", claims)
-    book.write("tag", tags)
+        dependencies.add(store, links)
+    store.write("key", claims)
+    store.write("tag", tags)
 
 
-def _deadline_ms(book: Book, item: Item) -> int | None:
+def _deadline_ms(store: Store, item: Item) -> int | None:
     if "start_within_ms" in item:
-        return book.now_ms + int(item["start_within_ms"])
+        return store.now_ms + int(item["start_within_ms"])
     return item.get("deadline_ms")
 
 
 def _labels(
-    book: Book, job: int, state: str, item: Item, tags: list[tuple[str, int]], into: Mapping[str, int]
+    store: Store, job: int, state: str, item: Item, tags: list[tuple[str, int]], into: Mapping[str, int]
 ) -> tuple[str | None, str | None, str | None, int | None, str | None, str | None]:
     """A new job's columns from on_dependency to trace; its tags' own rows are added to `tags`."""
     tags += [(tag, job) for tag in item.get("tags", ())]
     batch = into[item["batch"]] if "batch" in item else None
     if batch is not None:
-        book.moved_in_batch(batch, NOWHERE, state)
+        store.moved_in_batch(batch, NOWHERE, state)
     return (
         item.get("on_dependency"),
         item.get("partition"),
@@ -207,7 +207,7 @@ def _labels(
     )
 
 
-def _find_holders(book: Book, items: Sequence[Item], numbers: list[int]) -> Refusal | None:
+def _find_holders(store: Store, items: Sequence[Item], numbers: list[int]) -> Rejection | None:
     """Puts the holder's number in the place of each job whose key is held; in one command the first wins."""
     claimed: dict[tuple[str, str], int] = {}
     refused: list[tuple[int, str, int]] = []
@@ -217,11 +217,11 @@ def _find_holders(book: Book, items: Sequence[Item], numbers: list[int]) -> Refu
         queue, key = item.get("queue", DEFAULT_QUEUE), item["key"]
         held = claimed.get((queue, key))
         if held is None:
-            known = unique_keys.holder(book, queue, key)
+            known = unique_keys.holder(store, queue, key)
             held = None if known is None else known.job
         if held is None:
             held = numbers[position]
-        elif item.get("on_conflict") == "refuse" or _would_replace_another(book, item, held):
+        elif item.get("on_conflict") == "refuse" or _would_replace_another(store, item, held):
             refused.append((position, queue, held))
         claimed[queue, key] = numbers[position] = held
     if not refused:
@@ -237,15 +237,15 @@ def _find_holders(book: Book, items: Sequence[Item], numbers: list[int]) -> Refu
     return refuse("key_held", items, wrong, {"key": items[position]["key"], "holder": ids.to_text(held)})
 
 
-def _would_replace_another(book: Book, item: Item, holder: int) -> bool:
+def _would_replace_another(store: Store, item: Item, holder: int) -> bool:
     """Whether a submission would put its arguments into the job of another task."""
     if item.get("on_conflict") != "replace":
         return False
-    job = book.job(holder)  # none where it is of this very command, in which the first wins, or pruned
+    job = store.job(holder)  # none where it is of this very command, in which the first wins, or pruned
     return job is not None and job.task != item["task"]
 
 
-def _meet_holders(book: Book, items: Sequence[Item], numbers: Sequence[int], first: int) -> list[str]:
+def _meet_holders(store: Store, items: Sequence[Item], numbers: Sequence[int], first: int) -> list[str]:
     """What became of each submission: new, existing or replaced."""
     how = []
     met = set()
@@ -253,44 +253,44 @@ def _meet_holders(book: Book, items: Sequence[Item], numbers: Sequence[int], fir
         if number == first + position:
             how.append("new")
         else:
-            how.append("existing" if number in met else _replace(book, number, item))
+            how.append("existing" if number in met else _replace(store, number, item))
         met.add(number)
     return how
 
 
-def _replace(book: Book, holder: int, item: Item) -> str:
+def _replace(store: Store, holder: int, item: Item) -> str:
     """What became of a submission whose key an older job holds: only one that was never taken is changed.
 
     Whoever skips jobs that it has seen would not notice that one of them is another job by now.
     """
     if item.get("on_conflict") != "replace":
         return "existing"
-    job = book.job(holder)
-    held = unique_keys.holder(book, item.get("queue", DEFAULT_QUEUE), item["key"])
+    job = store.job(holder)
+    held = unique_keys.holder(store, item.get("queue", DEFAULT_QUEUE), item["key"])
     is_finished = held is None or held.free_ms is not None  # in the job's row that may not stand yet
     if job is None or job.attempt or is_finished:
         return "existing"
     args, kwargs = item.get("args", "[]"), item.get("kwargs", "{}")
     at_ms = item.get("at_ms") or None
     delay_ms = None if at_ms else item.get("delay_ms", 0)
-    change(book, job, Changes(args, kwargs, item.get("priority", 0), at_ms, delay_ms))
-    change_deadline(book, job, _deadline_ms(book, item))
+    change(store, job, Changes(args, kwargs, item.get("priority", 0), at_ms, delay_ms))
+    change_deadline(store, job, _deadline_ms(store, item))
     return "replaced"
 
 
-def no_room(book: Book, queues: Iterable[str]) -> Refusal | None:
+def no_room(store: Store, queues: Iterable[str]) -> Rejection | None:
     """Why so many more unfinished jobs, each named by its queue, cannot be taken in; None if they can."""
     per_queue: dict[str, int] = {}
     for queue in queues:
         per_queue[queue] = per_queue.get(queue, 0) + 1
-    new_queues = [queue for queue in per_queue if not book.counts.knows(queue)]
-    max_queues, max_unfinished = book.cluster.max_queues, book.cluster.max_unfinished
-    if new_queues and book.counts.queues + len(new_queues) > max_queues:
-        message = f"there are {book.counts.queues:,} queues, and {max_queues:,} may be: use one of them"
-        return Refusal("full", message, {"queue": new_queues[0], "queues": max_queues})
+    new_queues = [queue for queue in per_queue if not store.counts.knows(queue)]
+    max_queues, max_unfinished = store.cluster.max_queues, store.cluster.max_unfinished
+    if new_queues and store.counts.queues + len(new_queues) > max_queues:
+        message = f"there are {store.counts.queues:,} queues, and {max_queues:,} may be: use one of them"
+        return Rejection("full", message, {"queue": new_queues[0], "queues": max_queues})
     for queue, count in per_queue.items():
-        unfinished = book.counts.unfinished(queue)
+        unfinished = store.counts.unfinished(queue)
         if unfinished + count > max_unfinished:
             message = f"queue {queue!r} holds {unfinished:,} unfinished jobs of at most {max_unfinished:,}"
-            return Refusal("full", message, {"queue": queue, "unfinished": unfinished})
+            return Rejection("full", message, {"queue": queue, "unfinished": unfinished})
     return None

@@ -8,7 +8,7 @@ from typing import Final
 
 from glassraft.jobqueue.machine.jobs import unique_keys
 from glassraft.jobqueue.machine.schema import KIND_COMES_DUE, KIND_DEADLINE
-from glassraft.jobqueue.machine.store import Book, Job
+from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.states import NOWHERE, READY, SCHEDULED, WAITING
 
 SIZES: Final = "SELECT length(args), length(kwargs) FROM arguments WHERE job = ?"
@@ -27,48 +27,49 @@ class Changes:
     queue: str | None = None
 
 
-def change(book: Book, job: Job, changes: Changes) -> str:
+def change(store: Store, job: Job, changes: Changes) -> str:
     """The job is as the changes say; returns the state it is in then. Its key, if any, is free in the new queue."""
-    at_ms = job.at_ms if changes.at_ms is None else max(changes.at_ms, book.now_ms)
+    at_ms = job.at_ms if changes.at_ms is None else max(changes.at_ms, store.now_ms)
     if changes.delay_ms is not None:
-        at_ms = book.now_ms + changes.delay_ms
+        at_ms = store.now_ms + changes.delay_ms
     after = job.state
     if job.state != WAITING:
-        after = SCHEDULED if at_ms > book.now_ms else READY
+        after = SCHEDULED if at_ms > store.now_ms else READY
     if changes.queue is not None and changes.queue != job.queue:
-        book.counts.moved(job.queue, "updated", job.state, NOWHERE)
-        book.counts.moved(changes.queue, "updated", NOWHERE, job.state)
-        book.partitions.moved(job.queue, job.partition, job.state, NOWHERE)
-        book.partitions.moved(changes.queue, job.partition, NOWHERE, job.state)
-        unique_keys.move(book, job, changes.queue)
+        store.counts.moved(job.queue, "updated", job.state, NOWHERE)
+        store.counts.moved(changes.queue, "updated", NOWHERE, job.state)
+        store.partitions.moved(job.queue, job.partition, job.state, NOWHERE)
+        store.partitions.moved(changes.queue, job.partition, NOWHERE, job.state)
+        unique_keys.move(store, job, changes.queue)
         job = job._replace(queue=changes.queue)
-    [n] = book.move([job], "updated", after)
+    [n] = store.move([job], "updated", after)
     if job.state == WAITING and (changes.at_ms, changes.delay_ms) != (None, None):
-        book.write("job delayed", [(changes.delay_ms, job.id)])
-    book.write(
-        "job changed", [(after, job.queue, changes.priority, at_ms, _new_size(book, job, changes), n, job.id)]
+        store.write("job delayed", [(changes.delay_ms, job.id)])
+    store.write(
+        "job changed",
+        [(after, job.queue, changes.priority, at_ms, _new_size(store, job, changes), n, job.id)],
     )
     if changes.args is not None or changes.kwargs is not None:
-        book.write("arguments changed", [(changes.args, changes.kwargs, job.id)])
+        store.write("arguments changed", [(changes.args, changes.kwargs, job.id)])
     if job.state == SCHEDULED:
-        book.write("due done", [(job.at_ms, KIND_COMES_DUE, job.id)])
-        book.expect_less()
+        store.write("due done", [(job.at_ms, KIND_COMES_DUE, job.id)])
+        store.expect_less()
     if after == SCHEDULED:
-        book.schedule([(at_ms, job.id)])
+        store.schedule([(at_ms, job.id)])
     return after
 
 
-def change_deadline(book: Book, job: Job, deadline_ms: int | None) -> None:
+def change_deadline(store: Store, job: Job, deadline_ms: int | None) -> None:
     """No attempt of the job, which has none yet, starts from then on."""
     if job.deadline_ms is not None:
-        book.write("due done", [(job.deadline_ms, KIND_DEADLINE, job.id)])
-        book.expect_less()
-    book.write("job deadline", [(deadline_ms, job.id)])
+        store.write("due done", [(job.deadline_ms, KIND_DEADLINE, job.id)])
+        store.expect_less()
+    store.write("job deadline", [(deadline_ms, job.id)])
     if deadline_ms is not None:
-        book.set_deadlines([(deadline_ms, job.id)])
+        store.set_deadlines([(deadline_ms, job.id)])
 
 
-def _new_size(book: Book, job: Job, changes: Changes) -> int:
-    args, kwargs = book.read(SIZES, (job.id,)).fetchone()
+def _new_size(store: Store, job: Job, changes: Changes) -> int:
+    args, kwargs = store.read(SIZES, (job.id,)).fetchone()
     new_args = args if changes.args is None else len(changes.args)
     return int(new_args + (kwargs if changes.kwargs is None else len(changes.kwargs)))

@@ -9,8 +9,8 @@ from typing import Final, NamedTuple, Self
 
 from glassraft.jobqueue.machine.jobs import unique_keys
 from glassraft.jobqueue.machine.retention import id_ranges
-from glassraft.jobqueue.machine.store import Book, Job
-from glassraft.jobqueue.machine.versions import THIRD
+from glassraft.jobqueue.machine.store import Job, Store
+from glassraft.jobqueue.machine.versions import V3
 from glassraft.jobqueue.states import NOWHERE, SUCCEEDED, check
 
 
@@ -41,24 +41,24 @@ class Finished(NamedTuple):
 COLUMNS: Final = ", ".join((*Finished._fields[:-1], id_ranges.FIRST))
 
 
-def remove(book: Book, jobs: Sequence[Finished], event: str) -> int:
+def remove(store: Store, jobs: Sequence[Finished], event: str) -> int:
     """The `jobs` are there no more, each with its run: so many. `event` is "purged" or "pruned"."""
     lots: dict[tuple[str, str], list[int]] = {}
     for job in jobs:
         lots.setdefault((job.queue, job.state), []).extend(job.ids)
         if job.batch is not None:
-            book.moved_in_batch(job.batch, job.state, NOWHERE)
-        if job.key is not None and job.state != SUCCEEDED and book.since(THIRD):
-            unique_keys.let_go(book, job.queue, job.key, job.id)
+            store.moved_in_batch(job.batch, job.state, NOWHERE)
+        if job.key is not None and job.state != SUCCEEDED and store.since(V3):
+            unique_keys.let_go(store, job.queue, job.key, job.id)
     for (queue, state), lot in lots.items():
         check(event, state, NOWHERE)
-        book.counts.moved(queue, event, state, NOWHERE, len(lot))
-        book.removed.append((state, sorted(lot)))
+        store.counts.moved(queue, event, state, NOWHERE, len(lot))
+        store.removed.append((state, sorted(lot)))
     gone = [id for job in jobs for id in job.ids]  # in this order, which the digest of version 2 has
-    book.remove(gone)
-    book.write("tag gone", [(tag, job.id) for job in jobs if job.tags for tag in json.loads(job.tags)])
+    store.remove(gone)
+    store.write("tag gone", [(tag, job.id) for job in jobs if job.tags for tag in json.loads(job.tags)])
     linked = [(job.id,) for job in jobs if job.linked]
-    book.write("dependencies gone", linked)
+    store.write("dependencies gone", linked)
     # Links by which they still keep others go with the step of the cascade that lets those go.
-    book.write("dependencies over", linked)
+    store.write("dependencies over", linked)
     return len(gone)

@@ -9,8 +9,8 @@ from collections.abc import Sequence
 from typing import Final
 
 from glassraft.jobqueue.machine.schema import GOES_WITH_NEXT
-from glassraft.jobqueue.machine.store import Book, Job
-from glassraft.jobqueue.machine.versions import THIRD
+from glassraft.jobqueue.machine.store import Job, Store
+from glassraft.jobqueue.machine.versions import V3
 
 LONGEST: Final = 32
 """So many rows are read at most to find where a run begins or ends."""
@@ -33,7 +33,7 @@ def joined(jobs: Sequence[Job], prune_times: Sequence[int]) -> list[int | None]:
     return [None if job.id in with_next else ms for job, ms in zip(jobs, prune_times, strict=True)]
 
 
-def single_out(book: Book, jobs: Sequence[int]) -> None:
+def single_out(store: Store, jobs: Sequence[int]) -> None:
     """Each of these that is in a run is alone from now on; those before it go on as a run of their own."""
-    if book.since(THIRD):
-        book.write("job leaves its run", [(number,) for job in jobs for number in (job - 1, job)])
+    if store.since(V3):
+        store.write("job leaves its run", [(number,) for job in jobs for number in (job - 1, job)])

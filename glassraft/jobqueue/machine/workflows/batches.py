@@ -12,7 +12,7 @@ from typing import Any, Final, NamedTuple
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.fields import DAY_MS
 from glassraft.jobqueue.machine.rejections import refuse
-from glassraft.jobqueue.machine.store import Book, Refusal
+from glassraft.jobqueue.machine.store import Rejection, Store
 from glassraft.jobqueue.states import NOWHERE, STATES, UNFINISHED
 
 MAX_BATCHES: Final = 100_000
@@ -70,55 +70,55 @@ NEEDLESS: Final = (
 BY_NAME: Final = f"SELECT {_COLUMNS} FROM batches INDEXED BY batches_by_name WHERE name = ?"
 
 
-def open_batch(book: Book, arguments: dict[str, Any]) -> dict[str, Any] | Refusal:
+def open_batch(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
     """Opens a batch, or finds the open one of this name. Answers {"batch": id, "name", "how": new or existing}.
 
     A closed one is not opened again: what comes after it may have run.
     """
-    number = book.new_id()
+    number = store.new_id()
     name: str = arguments.get("name") or ids.to_text(number)
-    known = by_name(book, name)
+    known = by_name(store, name)
     if known is not None:
         if known.closed_ms is not None:
             return _closed(name)
         return {"batch": ids.to_text(known.id), "name": name, "how": "existing"}
-    if book.batches >= MAX_BATCHES and not _forget_one(book):
+    if store.batches >= MAX_BATCHES and not _forget_one(store):
         message = f"there are {MAX_BATCHES:,} batches, as many as may be: close some, and purge their jobs"
-        return Refusal("full", message, {"batches": MAX_BATCHES})
-    book.batches += 1
-    book.write("batch", [(number, name, book.now_ms)])
-    _tell(book, OPENED, name)
+        return Rejection("full", message, {"batches": MAX_BATCHES})
+    store.batches += 1
+    store.write("batch", [(number, name, store.now_ms)])
+    _tell(store, OPENED, name)
     return {"batch": ids.to_text(number), "name": name, "how": "new"}
 
 
-def close_batch(book: Book, arguments: dict[str, Any]) -> dict[str, Any] | Refusal:
+def close_batch(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
     """No further job comes into it; closing it again changes nothing. Answers {"batch": id, "counts": by state}."""
-    batch = by_name(book, arguments["name"])
+    batch = by_name(store, arguments["name"])
     if batch is None:
         return _not_found(arguments["name"])
     if batch.closed_ms is None:
-        book.write("batch closed", [(book.now_ms, batch.id)])
-        _tell(book, CLOSED, batch.name)
-        batch = _counted(book, batch, batch._replace(closed_ms=book.now_ms))
+        store.write("batch closed", [(store.now_ms, batch.id)])
+        _tell(store, CLOSED, batch.name)
+        batch = _counted(store, batch, batch._replace(closed_ms=store.now_ms))
     return {"batch": ids.to_text(batch.id), "counts": batch.counts}
 
 
-def by_id(book: Book, number: int) -> Batch | None:
+def by_id(store: Store, number: int) -> Batch | None:
     """The batch as it is now, with all that this command has moved."""
-    settle(book)
-    return _find(book, BY_ID, number)
+    settle(store)
+    return _find(store, BY_ID, number)
 
 
-def by_name(book: Book, name: str) -> Batch | None:
+def by_name(store: Store, name: str) -> Batch | None:
     """As `by_id`."""
-    settle(book)
-    return _find(book, BY_NAME, name)
+    settle(store)
+    return _find(store, BY_NAME, name)
 
 
-def numbers_of(book: Book, items: Sequence[dict[str, Any]]) -> dict[str, int] | Refusal:
+def numbers_of(store: Store, items: Sequence[dict[str, Any]]) -> dict[str, int] | Rejection:
     """The ids of the open batches that the items name, by name; or why some cannot be submitted into theirs."""
     named = [(position, item["batch"]) for position, item in enumerate(items) if "batch" in item]
-    known = {name: by_name(book, name) for name in dict.fromkeys(name for _, name in named)}
+    known = {name: by_name(store, name) for name in dict.fromkeys(name for _, name in named)}
     numbers = {name: batch.id for name, batch in known.items() if batch and batch.closed_ms is None}
     if len(numbers) == len(known):
         return numbers
@@ -130,16 +130,16 @@ def numbers_of(book: Book, items: Sequence[dict[str, Any]]) -> dict[str, int] | 
     return refusal
 
 
-def settle(book: Book) -> None:
+def settle(store: Store) -> None:
     """Counts what has moved since the last time."""
-    if not book.batch_moves:
+    if not store.batch_moves:
         return
     moves: dict[int, list[tuple[str, str, int]]] = {}
-    for (number, before, after), jobs in book.batch_moves.items():
+    for (number, before, after), jobs in store.batch_moves.items():
         moves.setdefault(number, []).append((before, after, jobs))
-    book.batch_moves = {}
+    store.batch_moves = {}
     for number in sorted(moves):
-        batch = _find(book, BY_ID, number)
+        batch = _find(store, BY_ID, number)
         if batch is None:
             continue
         counts: dict[str, Any] = batch.counts
@@ -153,70 +153,70 @@ def settle(book: Book) -> None:
                 kept += jobs
             else:
                 counts[before] -= jobs
-        _counted(book, batch, batch._replace(kept=kept, **counts))
+        _counted(store, batch, batch._replace(kept=kept, **counts))
 
 
-def bring_back(book: Book, number: int, brings_back: bool) -> None:
+def bring_back(store: Store, number: int, brings_back: bool) -> None:
     """A job of it runs again: with `brings_back`, what the batch cancelled does too, once no job of it is bad."""
-    batch = _find(book, BY_ID, number)
+    batch = _find(store, BY_ID, number)
     if batch is not None and batch.linked and bool(batch.brings_back) != brings_back:
-        book.write("batch brings back", [(int(brings_back), number)])
+        store.write("batch brings back", [(int(brings_back), number)])
 
 
-def prune(book: Book, batch: Batch, *, is_needed: bool) -> None:
+def prune(store: Store, batch: Batch, *, is_needed: bool) -> None:
     """Forgets a batch that is over for long enough, once its jobs are gone and nobody waits for it."""
     if batch.finished_ms is None or batch.kept or is_needed:
         return
-    if book.now_ms < batch.finished_ms + RETENTION_MS:
-        book.cascade(batch.id, batch.finished_ms + RETENTION_MS)
+    if store.now_ms < batch.finished_ms + RETENTION_MS:
+        store.cascade(batch.id, batch.finished_ms + RETENTION_MS)
         return
-    _forget(book, batch.id, batch.name)
+    _forget(store, batch.id, batch.name)
 
 
-def _forget_one(book: Book) -> bool:
+def _forget_one(store: Store) -> bool:
     """Makes room by forgetting the oldest batch that is over, has no jobs any more, and that nobody waits for."""
-    row = book.read(NEEDLESS).fetchone()
+    row = store.read(NEEDLESS).fetchone()
     if row is None:
         return False
-    _forget(book, *row)
+    _forget(store, *row)
     return True
 
 
-def _forget(book: Book, number: int, name: str) -> None:
-    book.write("batch gone", [(number,)])
-    book.batches -= 1
-    _tell(book, PRUNED, name)
+def _forget(store: Store, number: int, name: str) -> None:
+    store.write("batch gone", [(number,)])
+    store.batches -= 1
+    _tell(store, PRUNED, name)
 
 
-def _counted(book: Book, was: Batch, now: Batch) -> Batch:
+def _counted(store: Store, was: Batch, now: Batch) -> Batch:
     """Writes its counts; whoever comes after it is told in the steps to come."""
     finished_ms = was.finished_ms
     if not now.is_over:
         finished_ms = None
     elif finished_ms is None:
-        finished_ms = book.now_ms
-        _tell(book, FINISHED, now.name, jobs=sum(now.counts.values()), bad=now.bad)
+        finished_ms = store.now_ms
+        _tell(store, FINISHED, now.name, jobs=sum(now.counts.values()), bad=now.bad)
     now = now._replace(finished_ms=finished_ms)
-    book.write("batch counted", [(finished_ms, now.kept, *now.counts.values(), now.id)])
+    store.write("batch counted", [(finished_ms, now.kept, *now.counts.values(), now.id)])
     has_news = now.is_over > was.is_over or bool(now.bad) != bool(was.bad)
     if (now.linked and has_news) or (now.is_over and not now.kept):
-        book.cascade(now.id)
+        store.cascade(now.id)
     return now
 
 
-def _find(book: Book, query: str, what: int | str) -> Batch | None:
-    row = book.read(query, (what,)).fetchone()
+def _find(store: Store, query: str, what: int | str) -> Batch | None:
+    row = store.read(query, (what,)).fetchone()
     return None if row is None else Batch._make(row)
 
 
-def _tell(book: Book, what: str, name: str, **counts: int) -> None:
-    book.events.append(("batch", {"batch": name, "what": what, **counts}))
+def _tell(store: Store, what: str, name: str, **counts: int) -> None:
+    store.events.append(("batch", {"batch": name, "what": what, **counts}))
 
 
-def _closed(name: str) -> Refusal:
+def _closed(name: str) -> Rejection:
     message = f"batch {name!r} is closed, so no job can come into it: open one with another name"
-    return Refusal("batch_closed", message, {"batch": name})
+    return Rejection("batch_closed", message, {"batch": name})
 
 
-def _not_found(name: str) -> Refusal:
-    return Refusal("not_found", f"there is no batch {name!r}: open it first", {"batch": name})
+def _not_found(name: str) -> Rejection:
+    return Rejection("not_found", f"there is no batch {name!r}: open it first", {"batch": name})

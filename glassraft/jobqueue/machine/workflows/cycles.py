@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Final
 
 from glassraft.jobqueue.machine.rejections import refuse
-from glassraft.jobqueue.machine.store import Book, Refusal
+from glassraft.jobqueue.machine.store import Rejection, Store
 from glassraft.jobqueue.machine.workflows import batches, dependencies
 from glassraft.jobqueue.machine.workflows.dependencies import Earlier
 from glassraft.jobqueue.states import CANCELLED, DEAD, WAITING
@@ -20,8 +20,8 @@ MEMBERS: Final = "SELECT id FROM jobs INDEXED BY jobs_by_batch WHERE batch = ? O
 
 
 def find_circles(
-    book: Book, items: Sequence[dict[str, Any]], earlier: Earlier, into: Mapping[str, int]
-) -> Refusal | None:
+    store: Store, items: Sequence[dict[str, Any]], earlier: Earlier, into: Mapping[str, int]
+) -> Rejection | None:
     """Why items cannot come into their batches; `into` has the ids of the batches that they name."""
     asking = [
         (position, into[item["batch"]])
@@ -30,7 +30,7 @@ def find_circles(
     ]
     if not asking:
         return None
-    ahead = _Ahead(book, items, earlier, into)
+    ahead = _Ahead(store, items, earlier, into)
     wrong = [
         (
             position,
@@ -47,12 +47,12 @@ class _Ahead:
 
     def __init__(
         self,
-        book: Book,
+        store: Store,
         items: Sequence[dict[str, Any]],
         earlier: Earlier,
         into: Mapping[str, int],
     ) -> None:
-        self._book = book
+        self._store = store
         self._first = earlier.first
         self._after = [earlier.of(position) for position in range(len(items))]
         self._members: dict[int, list[int]] = {}
@@ -67,7 +67,7 @@ class _Ahead:
     def waits_for(self, position: int, batch: int) -> bool:
         """Whether the item waits for the batch."""
         if batch not in self._harmless:
-            known = batches.by_id(self._book, batch)
+            known = batches.by_id(self._store, batch)
             self._harmless[batch] = set()
             if known is not None and known.linked:
                 self._awaited.add(batch)
@@ -90,13 +90,13 @@ class _Ahead:
         """What this job or batch waits for itself; or would again, where it was cancelled and is tried again."""
         if number >= self._first:
             return self._after[number - self._first]
-        job = self._book.job(number)
+        job = self._store.job(number)
         if job is not None:
             if job.state not in (WAITING, DEAD, CANCELLED):
                 return ()
-            return [earlier for (earlier,) in self._book.read(dependencies.EARLIER, (number,)).fetchall()]
-        batch = batches.by_id(self._book, number)
+            return [earlier for (earlier,) in self._store.read(dependencies.EARLIER, (number,)).fetchall()]
+        batch = batches.by_id(self._store, number)
         new = self._members.get(number, [])
         if batch is None or not (batch.waiting or batch.bad):
             return new
-        return new + [member for (member,) in self._book.read(MEMBERS, (number, self._left)).fetchall()]
+        return new + [member for (member,) in self._store.read(MEMBERS, (number, self._left)).fetchall()]

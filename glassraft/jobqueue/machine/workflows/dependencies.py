@@ -14,8 +14,8 @@ from glassraft.jobqueue.batch_lookup import STATES_OF, look_up
 from glassraft.jobqueue.machine.rejections import refuse
 from glassraft.jobqueue.machine.retention import id_ranges
 from glassraft.jobqueue.machine.retention.delete import Finished
-from glassraft.jobqueue.machine.store import Book, Job, Refusal
-from glassraft.jobqueue.machine.versions import THIRD
+from glassraft.jobqueue.machine.store import Job, Rejection, Store
+from glassraft.jobqueue.machine.versions import V3
 from glassraft.jobqueue.machine.workflows import batches
 from glassraft.jobqueue.machine.workflows.batches import Batch
 from glassraft.jobqueue.states import FINISHED, SUCCEEDED
@@ -37,12 +37,12 @@ RELINKED_AT_ONCE: Final = 10_000
 LINKS: Final = "SELECT count(*) FROM dependencies INDEXED BY dependencies_of_jobs WHERE job = ?"
 
 
-def must_wait(book: Book) -> bool:
+def must_wait(store: Store) -> bool:
     """Whether this command has written or removed as many links as one may.
 
     The rest is for the next, or no node would hear its leader meanwhile.
     """
-    return book.since(THIRD) and book.relinked >= RELINKED_AT_ONCE
+    return store.since(V3) and store.relinked >= RELINKED_AT_ONCE
 
 
 class Links(NamedTuple):
@@ -63,9 +63,9 @@ class Earlier:
     """
 
     def __init__(
-        self, book: Book, items: Sequence[dict[str, Any]], numbers: Sequence[int], first: int
+        self, store: Store, items: Sequence[dict[str, Any]], numbers: Sequence[int], first: int
     ) -> None:
-        self._book = book
+        self._store = store
         self.first = first
         texts = {each for item in items for each in item.get("after", ()) if isinstance(each, str)}
         parsed = {text: ids.from_text(text) for text in texts}
@@ -75,7 +75,7 @@ class Earlier:
         ]
         """Of each item, as it was written."""
         all_named = sorted({number for named in self.named for number in named})
-        self.states = dict(look_up(book.read, STATES_OF, all_named))
+        self.states = dict(look_up(store.read, STATES_OF, all_named))
         """Of the jobs among them that there are."""
         self._batches: dict[int, Batch | None] = {}
 
@@ -85,14 +85,14 @@ class Earlier:
 
     def batch(self, number: int) -> Batch | None:
         """The batch as it is now."""
-        if self._book.batch_moves:
+        if self._store.batch_moves:
             self._batches.clear()
         if number not in self._batches:
-            self._batches[number] = batches.by_id(self._book, number)
+            self._batches[number] = batches.by_id(self._store, number)
         return self._batches[number]
 
 
-def find_missing(items: Sequence[dict[str, Any]], earlier: Earlier) -> Refusal | None:
+def find_missing(items: Sequence[dict[str, Any]], earlier: Earlier) -> Rejection | None:
     """Why an item cannot come after a job: there never was one, or it is no more.
 
     Only by position can it come after one of its own command.
@@ -137,50 +137,50 @@ def _link_to_batch(batch: Batch, *, runs_anyway: bool) -> int:
     return PENDING_TO_RUN if runs_anyway else PENDING
 
 
-def add(book: Book, new: Sequence[Links]) -> None:
+def add(store: Store, new: Sequence[Links]) -> None:
     """Writes the links of jobs that were added."""
     rows = [row for each in new for row in each.rows]
-    book.write("dependency", rows)
-    id_ranges.single_out(book, sorted({earlier for earlier, _, status in rows if status == COUNTED}))
-    book.write("job linked", [(number,) for number in sorted({earlier for earlier, _, _ in rows})])
-    book.write(
+    store.write("dependency", rows)
+    id_ranges.single_out(store, sorted({earlier for earlier, _, status in rows if status == COUNTED}))
+    store.write("job linked", [(number,) for number in sorted({earlier for earlier, _, _ in rows})])
+    store.write(
         "batch linked", [(number,) for number in sorted({one for each in new for one in each.batches})]
     )
     for number in sorted({number for each in new for number in each.ended}):
-        book.cascade(number)
+        store.cascade(number)
 
 
-def wait_again(book: Book, job: Job) -> int:
+def wait_again(store: Store, job: Job) -> int:
     """A job that ran or was cancelled is to run again; returns how many jobs it has to wait for."""
     waits_for = 0
     rows = []
-    numbers = [earlier for (earlier,) in book.read(EARLIER, (job.id,)).fetchall()]
-    states = dict(look_up(book.read, STATES_OF, numbers))
+    numbers = [earlier for (earlier,) in store.read(EARLIER, (job.id,)).fetchall()]
+    states = dict(look_up(store.read, STATES_OF, numbers))
     for earlier in numbers:
-        status = _link_again(book, job, earlier, states.get(earlier))
+        status = _link_again(store, job, earlier, states.get(earlier))
         waits_for += status != COUNTED
         rows.append((status, earlier, job.id))
-    book.write("dependency again", rows)
-    book.relinked += len(rows)
+    store.write("dependency again", rows)
+    store.relinked += len(rows)
     return waits_for
 
 
-def _link_again(book: Book, job: Job, earlier: int, state: str | None) -> int:
+def _link_again(store: Store, job: Job, earlier: int, state: str | None) -> int:
     """Bad ends that there are already were known when it was retried, so they do not cancel it again."""
     if state is not None:
         return COUNTED if state in FINISHED else PENDING
-    batch = batches.by_id(book, earlier)
+    batch = batches.by_id(store, earlier)
     if batch is None or batch.is_over:
         return COUNTED
     return PENDING_TO_RUN if batch.bad or job.on_dependency == RUN_ANYWAY else PENDING
 
 
-def count_removed(book: Book, job: Job | Finished) -> None:
+def count_removed(store: Store, job: Job | Finished) -> None:
     """The job is removed, with the links by which it came after others."""
-    if job.linked and book.since(THIRD):
-        book.relinked += book.read(LINKS, (job.id,)).fetchone()[0]
+    if job.linked and store.since(V3):
+        store.relinked += store.read(LINKS, (job.id,)).fetchone()[0]
 
 
-def is_needed(book: Book, job: Job | Finished | Batch) -> bool:
+def is_needed(store: Store, job: Job | Finished | Batch) -> bool:
     """Whether an unfinished job comes after it."""
-    return bool(job.linked) and book.read(HELD, (job.id,)).fetchone() is not None
+    return bool(job.linked) and store.read(HELD, (job.id,)).fetchone() is not None

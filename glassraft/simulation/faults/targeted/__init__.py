@@ -7,9 +7,9 @@ from collections.abc import Callable, Mapping
 from typing import Final
 
 from glassraft.simulation.faults.targeted import elections, leases, membership, reads, replication, snapshots
-from glassraft.simulation.faults.targeted.base import Coup, Story
+from glassraft.simulation.faults.targeted.base import FaultScript, TargetedFault
 
-STORIES: Final[Mapping[str, Callable[[Coup], Story]]] = {
+STORIES: Final[Mapping[str, Callable[[TargetedFault], FaultScript]]] = {
     story.__name__: story
     for story in (
         elections.late_votes,

@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 Awaited = Callable[[], bool] | float
 """True once the story may go on; or after so many seconds."""
 
-Story = Generator[Awaited, None, None]
+FaultScript = Generator[Awaited, None, None]
 
 PATIENCE: Final = 8
 """Longest election timeouts that a coup waits for one condition before it gives up."""
@@ -33,10 +33,12 @@ def has_begun(leader: "Node") -> bool:
     return server.role == "leader" and server.log.term_at(server.commit_index) == server.current_term
 
 
-class Coup:
+class TargetedFault:
     """One coup under way: its cast, and the links and messages that it holds."""
 
-    def __init__(self, world: "World", leader: "Node", which: int, story: Callable[["Coup"], Story]) -> None:
+    def __init__(
+        self, world: "World", leader: "Node", which: int, story: Callable[["TargetedFault"], FaultScript]
+    ) -> None:
         """`which` decides who of the others plays which part."""
         self.world = world
         self.leader = leader
@@ -183,4 +185,4 @@ class Coup:
             held.release()
         for node in self._stand:
             node.queue_stands = False
-        self.world.coup = None
+        self.world.fault = None

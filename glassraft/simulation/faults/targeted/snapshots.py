@@ -5,7 +5,7 @@ from random import Random
 from typing import Final
 
 from glassraft.raft.messages import AppendEntriesReply, Message
-from glassraft.simulation.faults.targeted.base import Coup, Story
+from glassraft.simulation.faults.targeted.base import FaultScript, TargetedFault
 from glassraft.simulation.world.node import ArmedCut, Node
 
 AWAY_S: Final = 3.5
@@ -24,19 +24,19 @@ LATE: Final = 0.6
 """How likely the answers to a new leader come late, rather than the snapshot's check."""
 
 
-def cut_at_a_snapshot(coup: Coup) -> Story:
+def cut_at_a_snapshot(fault: TargetedFault) -> FaultScript:
     """A server votes in the term in which it needs a snapshot, and is cut while it gets it."""
-    if coup.world.settings.raft.kept_entries > MOST_KEPT:
+    if fault.world.settings.raft.kept_entries > MOST_KEPT:
         return
-    returning, *rest = coup.others
-    voters = [coup.leader, *rest]
-    coup.crash(returning, AWAY_S)
+    returning, *rest = fault.others
+    voters = [fault.leader, *rest]
+    fault.crash(returning, AWAY_S)
     yield lambda: all(_is_out_of_reach(node, returning) for node in voters)
-    coup.world.restart(returning)
-    returning.armed.append(receiver_cut(coup.random))
+    fault.world.restart(returning)
+    returning.armed.append(receiver_cut(fault.random))
     for node in voters:
         if node.server.role == "leader":
-            coup.crash(node, DOWN_S)
+            fault.crash(node, DOWN_S)
     yield lambda: returning.replica is None
 
 
@@ -47,29 +47,29 @@ def receiver_cut(random: Random) -> ArmedCut:
     return ArmedCut(effect, left, round(random.uniform(0.05, 0.5), 3), power=random.random() < 0.5)
 
 
-def overtaken_snapshot(coup: Coup) -> Story:
+def overtaken_snapshot(fault: TargetedFault) -> FaultScript:
     """A server has all of a snapshot, and while it is checked another leader sends what it stands for, and more.
 
     The other leader's log reaches back so far because its disk got nowhere with the queue. Either all of
     that is applied before the snapshot is checked; or the new leader is answered late and calls nothing
     committed, so that the snapshot is ahead of what was applied, and the log goes on behind it.
     """
-    if coup.world.settings.raft.kept_entries > MOST_KEPT:
+    if fault.world.settings.raft.kept_entries > MOST_KEPT:
         return
-    leader, (returning, *rest) = coup.leader, coup.others
-    coup.let_queues_stand([returning, *rest])
-    coup.crash(returning, AWAY_S)
+    leader, (returning, *rest) = fault.leader, fault.others
+    fault.let_queues_stand([returning, *rest])
+    fault.crash(returning, AWAY_S)
     yield lambda: _is_out_of_reach(leader, returning) and _know_less(rest, leader)
-    coup.only([leader, returning])
-    coup.restart(returning)
+    fault.only([leader, returning])
+    fault.restart(returning)
     yield lambda: _has_all_of_a_snapshot(returning)
     incoming = returning.server.incoming
     assert incoming is not None
     last_index = incoming.snapshot.last.index
-    coup.only([returning, *rest])
-    successor = yield from coup.next_leader(rest, leader.server.current_term)
-    if coup.random.random() < LATE:
-        coup.hold(lambda message: _lets_commit(message, successor, returning, last_index))
+    fault.only([returning, *rest])
+    successor = yield from fault.next_leader(rest, leader.server.current_term)
+    if fault.random.random() < LATE:
+        fault.hold(lambda message: _lets_commit(message, successor, returning, last_index))
         yield lambda: returning.server.log.last_index > last_index
     else:
         yield lambda: returning.server.last_applied >= last_index
@@ -89,7 +89,7 @@ def _know_less(followers: Sequence[Node], leader: Node) -> bool:
 
 def _has_all_of_a_snapshot(node: Node) -> bool:
     incoming = node.server.incoming
-    return incoming is not None and incoming.is_checked
+    return incoming is not None and incoming.is_verifying
 
 
 def _lets_commit(message: Message, leader: Node, returning: Node, last_index: int) -> bool:

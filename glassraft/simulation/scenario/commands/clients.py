@@ -14,9 +14,9 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
 from glassraft.replica.inputs import (
     Applied,
-    Arrival,
     ChangeArrived,
     CommandArrived,
+    Input,
     ReadArrived,
     Result,
     TakeArrived,
@@ -76,7 +76,7 @@ class Asked:
         self._person = person
         self._committed_before = scenario.world.checks.commit_index
 
-    def settle(self, result: Result) -> None:
+    def resolve(self, result: Result) -> None:
         """Called once, from within the node's turn."""
         self._world.answer(self._node, self._what, result, self._committed_before)
         if self._person is not None and isinstance(result, Applied) and result.outcome.answer:
@@ -300,7 +300,7 @@ def transfer(scenario: "Scenario", words: list[str]) -> None:
     _ask(scenario, words[0], "the transfer", lambda asked: TransferArrived(asked, target))
 
 
-def _ask(scenario: "Scenario", at: str, told: str, arrival: Callable[[Asked], Arrival]) -> None:
+def _ask(scenario: "Scenario", at: str, told: str, item: Callable[[Asked], Input]) -> None:
     """Ask this node, as the transcript tells it."""
     [node] = scenario.running([at])
-    scenario.world.act(node, [arrival(Asked(scenario, node, told))])
+    scenario.world.act(node, [item(Asked(scenario, node, told))])

@@ -23,8 +23,8 @@ from glassraft.simulation.scenario.syntax import (
     word,
 )
 from glassraft.simulation.scenario.world import ScenarioWorld
-from glassraft.simulation.world.components import REAL, Parts
-from glassraft.simulation.world.tunable_table import BOUNDS
+from glassraft.simulation.world.components import REAL, Components
+from glassraft.simulation.world.tunable_table import TUNABLES
 
 if TYPE_CHECKING:
     from glassraft.simulation.scenario.interpreter import Scenario
@@ -36,7 +36,7 @@ AS_PRINTED: Final = Settings(pre_vote=False, check_quorum=False)
 class NoEmptyEntries(Server):
     """The paper's figures show no empty entry at the start of a term."""
 
-    def open_term(self) -> None:
+    def append_noop(self) -> None:
         """A leader waits for a client's."""
 
 
@@ -68,7 +68,7 @@ def cluster(scenario: "Scenario", words: list[str]) -> None:
     count(words, 1)
     given = {current_path(key) if "." in key else key: value for key, value in options(words[1:]).items()}
     for key in given:
-        if key not in BOUNDS:
+        if key not in TUNABLES:
             one_of(key, (*OTHERS, *FIELDS), "option of a cluster")
     scenario.take_up(
         partial(
@@ -81,7 +81,7 @@ def cluster(scenario: "Scenario", words: list[str]) -> None:
             seed=given.get("seed", 0),
             record=scenario.record,
         ),
-        {key: whole(value, key) for key, value in given.items() if key in BOUNDS},
+        {key: whole(value, key) for key, value in given.items() if key in TUNABLES},
     )
     if "leader" in given:
         with scenario.silence():
@@ -96,7 +96,7 @@ def _settings(given: dict[str, str]) -> Settings:
         raise ScenarioError(str(error)) from None
 
 
-def _parts(given: dict[str, str]) -> Parts:
+def _parts(given: dict[str, str]) -> Components:
     """The real parts, or a broken rule's; and what a figure leaves out, on top of them."""
     parts = ZOO[one_of(given["broken"], ZOO, "broken rule")].parts if "broken" in given else REAL
     if not switch(given.get("empty_entries", "on"), "empty_entries"):
@@ -113,6 +113,6 @@ def _elect(scenario: "Scenario", name: str) -> None:
         scenario.world.stand_still(scenario.world.settings.raft.election_shortest_s)
     for _ in range(2):
         scenario.world.fire_timer(node)
-        scenario.world.settle()
+        scenario.world.resolve()
     if node.server.role != "leader":
         raise ScenarioError(f"n{node_id(name)} was not elected")

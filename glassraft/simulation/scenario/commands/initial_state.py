@@ -12,7 +12,7 @@ from itertools import pairwise
 from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.jobqueue.commands import commands
-from glassraft.raft.configuration import Configuration, configuration_text
+from glassraft.raft.configuration import Configuration, encode_configuration
 from glassraft.raft.messages import (
     AppendEntries,
     AppendEntriesReply,
@@ -254,7 +254,7 @@ class _Beginning:
         """What counts for who has no entry of a configuration, and where one's is removed."""
 
     def _text(self, configuration: Configuration) -> str:
-        return configuration_text(configuration, self._world.addresses, STAMP_MS)
+        return encode_configuration(configuration, self._world.addresses, STAMP_MS)
 
     def begin(self) -> None:
         """Disks first, then the processes, then what only they knew; who was down ends at last."""
@@ -288,7 +288,7 @@ class _Beginning:
         """The queue after each node's commit index, as one machine came to it."""
         wanted = sorted({taken.commit for taken in self._given.values()})
         queue = QueueDisk(
-            lambda name: None, self._world.parts.book, RaftDisk(lambda name: None), self._text(self._first)
+            lambda name: None, self._world.parts.store, RaftDisk(lambda name: None), self._text(self._first)
         )
         running, ready = self._jobs
         before = wanted[0] - bool(running or ready) - bool(running)
