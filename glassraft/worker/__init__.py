@@ -1,6 +1,7 @@
-"""The worker: takes jobs, runs them in processes, threads or elsewhere, keeps their leases, and reports.
+"""The worker, which claims jobs, runs them, renews their leases and reports their outcomes.
 
-Begin at worker.py, its life; runners.py says what can run jobs. The program around it is cli/running.py.
+Read worker.py and attempts.py first, then the worker's threads (fetcher.py, leases.py, reporter.py), then the
+executors package. The `worker` command is in cli/commands/run_worker.py.
 """
 
 from glassraft.util.hangup import stop_with_parent

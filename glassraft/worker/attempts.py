@@ -1,8 +1,7 @@
-"""What a worker holds: attempts, from when a job is taken until its end is reported.
+"""The attempts that a worker holds, from claiming a job until reporting its outcome.
 
-One job's attempt is told things by several threads (a time limit, a lost lease, a stopping worker) while the
-task may end by itself: whatever comes first counts. Next: taking.py, which begins them; reporting.py, which
-ends them.
+Several threads may abort an attempt (on a timeout, a lost lease or shutdown) just as the task returns.
+The first of these events wins.
 """
 
 import threading
@@ -14,21 +13,25 @@ from glassraft.tasks.job import Progress
 
 NEVER: Final = float("inf")
 FIRST_EXTEND_S: Final = 1.0
-"""A job that still runs so long after it began is extended, which tells that it was started.
+"""Seconds after an attempt starts until its first lease renewal, which shows the queue that it has started.
 
-It is told before the job's time limit in any case: an attempt that is over then is to count.
+The renewal always precedes the job's timeout, so that an attempt that times out is counted.
 """
 EXTEND_EVERY_S: Final = 10.0
-"""At least so often, however long the lease is: that is how a worker learns that somebody cancelled the job."""
+"""Maximum seconds between lease renewals. The responses are how a worker learns of cancellations."""
 LENT_AT_LEAST: Final = 32
-"""So many slots can be lent, or as many as there are. Far fewer are, since what is waited for comes first: a process
-each. But jobs may wait for jobs that wait, and while one learns that its job is done, its slot may go to another."""
+"""Lower bound of the limit on lent slots. A job lends its slot while it waits for another job.
+
+The limit is this or the slot count, whichever is larger. Each lent slot costs a process, and few are usually lent
+because awaited jobs are claimed first. But waits can be nested, and a slot may be lent again before a waiting job
+learns that its wait is over.
+"""
 STOPPING_EVERY_S: Final = 2.0
-"""One that was told to stop is extended so often, so that it is ended soon after its lease if it does not listen."""
+"""Seconds between lease renewals of a cancelled job, so that it is aborted soon after its lease expires."""
 
 
 class Ending(Enum):
-    """Why an attempt is ended from outside."""
+    """The reason why the worker aborted an attempt."""
 
     LEASE_LOST = "its lease is lost"
     WORKER_STOPS = "the worker stops"
@@ -38,31 +41,31 @@ class Ending(Enum):
 
 
 class ExecutionHandle(Protocol):
-    """How a run is influenced from outside: another for each kind of executor. Any thread may call; none waits."""
+    """Control over a running attempt, implemented by each executor. Methods are thread-safe and do not block."""
 
     def tell_to_stop(self) -> None:
-        """current_job().cancelled() is true from now on; an async task is cancelled, too."""
+        """Make `current_job().cancelled()` return True, and cancel the task if it is async."""
 
     def end(self) -> None:
-        """Its outcome is wanted no more: end it, where that can be done."""
+        """Terminate the task if the executor can, because its outcome is not needed."""
 
     def force(self) -> None:
-        """It did not end for seconds: end it, whatever else that ends."""
+        """Terminate a task that has ignored `abort` for several seconds, even if that kills other jobs."""
 
     def progress(self) -> Progress | None:
-        """What the task told last."""
+        """Return the progress that the task last reported."""
 
     def is_waiting(self) -> bool:
-        """Whether the task waits for another job."""
+        """Return True if the task is waiting for another job."""
 
 
 class Attempt:
-    """One job that this worker runs, has yet to begin, or has yet to report."""
+    """One attempt at a job that this worker has claimed and not yet reported."""
 
     def __init__(self, job: Mapping[str, Any], now: float, lease_s: float) -> None:
-        """`lease_s` is for jobs without a lease of their own. `now` and all times here are monotonic seconds."""
+        """Track a claimed job. `lease_s` applies if the job specifies no lease. Times are monotonic seconds."""
         self._limit_s = NEVER if job["timeout_ms"] is None else job["timeout_ms"] / 1_000
-        own_lease_ms = job.get("lease_ms")  # which the queue goes by, whatever its worker asks for
+        own_lease_ms = job.get("lease_ms")  # the queue prefers this to the lease that the worker requests
         self.job = job
         self.began_at = now
         own_lease_s = lease_s if own_lease_ms is None else own_lease_ms / 1_000
@@ -74,7 +77,7 @@ class Attempt:
         self.ended_because: Ending | None = None
         self.ended_at = NEVER
         self.told: Progress | None = None
-        """The progress that the queue knows of."""
+        """The progress that was last sent to the queue."""
         self._is_over = False
         self._is_to_stop = False
         self._reins: ExecutionHandle | None = None
@@ -82,29 +85,29 @@ class Attempt:
 
     @property
     def is_last(self) -> bool:
-        """Whether the job is not tried again if this one fails."""
+        """Whether this is the job's last allowed attempt."""
         return bool(self.job["failures"] + 1 >= self.job["max_attempts"])
 
     @property
     def is_over(self) -> bool:
-        """Whether it is known what came of it; reporting that may take a while."""
+        """Whether the attempt's outcome is known, though possibly not yet reported."""
         return self._is_over
 
     @property
     def is_wanted(self) -> bool:
-        """Whether it is to go on: its lease is kept."""
+        """Whether the attempt is neither finished nor aborted, so that its lease must be renewed."""
         return not self._is_over and self.ended_because is None
 
     def progress(self) -> Progress | None:
-        """What the task told last."""
+        """Return the progress that the task last reported."""
         return self._reins.progress() if self._reins is not None else None
 
     def is_waiting(self) -> bool:
-        """Whether it does nothing but wait for another job."""
+        """Return True if the task is running but waiting for another job."""
         return self._reins is not None and not self._is_over and self._reins.is_waiting()
 
     def begin(self, reins: ExecutionHandle, now: float) -> bool:
-        """It begins to run; its time limit counts from now. False where it was ended before that."""
+        """Mark the attempt as running and start its timeout. Return False if it is already aborted or finished."""
         with self._lock:
             if self._is_over or self.ended_because is not None:
                 return False
@@ -117,7 +120,7 @@ class Attempt:
             return True
 
     def tell_to_stop(self) -> None:
-        """Somebody wants its job cancelled."""
+        """Ask the task to stop because its job was cancelled."""
         with self._lock:
             if self._is_to_stop or self._is_over:
                 return
@@ -127,25 +130,25 @@ class Attempt:
                 self._reins.tell_to_stop()
 
     def end(self, why: Ending, now: float) -> None:
-        """End it, unless it is over or being ended already."""
+        """Abort the attempt, unless it has finished or is already being aborted."""
         with self._lock:
             if self._mark(why, now) and self._reins is not None:
                 self._reins.end()
 
     def mark(self, why: Ending, now: float) -> None:
-        """What runs it is being ended anyhow, for this reason."""
+        """Record an abort reason without signalling the task, whose process is being killed anyway."""
         with self._lock:
             self._mark(why, now)
 
     def force(self) -> None:
-        """End it, whatever that takes."""
+        """Terminate the task even if that kills other jobs in the same process."""
         with self._lock:
-            self.ended_at = NEVER  # once
+            self.ended_at = NEVER  # prevents a second forced abort
             if not self._is_over and self._reins is not None:
                 self._reins.force()
 
     def over(self) -> bool:
-        """It has ended; nothing is told to whatever ran it any more. False where that was known."""
+        """Mark the attempt as finished, after which its handle is not used. Return False if it already was."""
         with self._lock:
             first = not self._is_over
             self._is_over = True
@@ -159,23 +162,23 @@ class Attempt:
 
 
 class Holding:
-    """All attempts of one worker: never more than it has slots, but for those that wait for other jobs."""
+    """The attempts that a worker holds: at most one per slot, not counting those that wait for other jobs."""
 
     def __init__(self, slots: int, *, lends: bool = False) -> None:
-        """`lends`: one more can run while another waits for a job, which may be the very one."""
+        """Create an empty set. With `lends_slots`, a waiting job lends its slot so that the awaited job can run."""
         self.slots = slots
         self._most_lent = max(slots, LENT_AT_LEAST) if lends else 0
         self._attempts: set[Attempt] = set()
         self._changed = threading.Condition()
 
     def wait_for_free(self, timeout_s: float) -> int:
-        """How many slots are free; waits up to `timeout_s` seconds where none is."""
+        """Return the number of free slots, waiting up to `timeout_s` seconds if there are none."""
         with self._changed:
             self._changed.wait_for(self._free, timeout_s)
             return self._free()
 
     def all_wait(self) -> bool:
-        """Whether every slot is held by a job that waits for another."""
+        """Return True if no slot is free and every held job is waiting for another job."""
         with self._changed:
             return not self._free() and all(attempt.is_waiting() for attempt in self._attempts)
 
@@ -186,18 +189,16 @@ class Holding:
         return max(0, free)
 
     def add(self, attempt: Attempt) -> None:
-        """A job was taken."""
         with self._changed:
             self._attempts.add(attempt)
 
     def remove(self, attempts: Iterable[Attempt]) -> None:
-        """They are reported, or no longer this worker's."""
+        """Free the slots of attempts that have been reported or whose leases were lost."""
         with self._changed:
             self._attempts.difference_update(attempts)
             self._changed.notify_all()
 
     def all(self) -> Sequence[Attempt]:
-        """Those held now."""
         with self._changed:
             return tuple(self._attempts)
 

@@ -1,4 +1,4 @@
-"""Takes jobs, no more than there are free slots, and waits for them at the leader without asking again and again."""
+"""The worker thread that claims jobs for free slots, using long polls at the leader."""
 
 import threading
 import time
@@ -11,13 +11,13 @@ from glassraft.worker.attempts import NEVER, Attempt, Holding
 from glassraft.worker.queue_protocol import LOG, Queue, Queues, Retry
 
 TAKE_WAIT_S: Final = 2.0
-"""How long a Take waits for a job: a worker that stops has to wait for its last one."""
+"""Seconds that a Take request waits for a job. A stopping worker must wait for its last request."""
 QUIET_POLL_S: Final = 2.0
-"""A quiet worker asks so often whether it may take again."""
+"""Seconds between polls by a quiet (paused) worker to learn whether it may claim jobs again."""
 SLOT_WAIT_S: Final = 0.1
-"""Whether a job waits for another, and lends its slot, is looked at so often."""
+"""Seconds between checks for a slot that a job has lent while it waits for another job."""
 STUCK_S: Final = 5.0
-"""While all jobs wait for others for so long, nothing may ever end."""
+"""Seconds for which all held jobs must wait for other jobs before the worker warns of a deadlock."""
 SAID_AGAIN_S: Final = 600.0
 
 _STUCK: Final = (
@@ -27,7 +27,7 @@ _STUCK: Final = (
 
 
 class Taking:
-    """One worker's."""
+    """A loop that claims jobs for a worker's free slots."""
 
     def __init__(
         self,
@@ -47,11 +47,11 @@ class Taking:
         self._about = about
         self._stopping = stopping
         self.is_quiet = False
-        """Told by the leader: take no more for now."""
+        """Whether the leader has instructed this worker to stop claiming jobs for now."""
         self._stuck_at = NEVER
 
     def run(self, accept: Callable[[Sequence[Attempt]], None]) -> None:
-        """Takes until the worker stops, and hands to `accept` what was taken together."""
+        """Claim jobs until the worker stops, passing each batch of attempts to `accept`."""
         retry = Retry("cannot take jobs", self._stopping)
         while not self._stopping.is_set():
             free = self._holding.wait_for_free(SLOT_WAIT_S)

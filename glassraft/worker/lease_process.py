@@ -1,8 +1,8 @@
-"""Keeps the leases of jobs in threads, while one of them keeps the interpreter to itself: from a process of its own.
+"""A separate process that renews job leases while a job in a thread holds the GIL.
 
-A call into C may do so for minutes, and no other thread of the worker can extend anything meanwhile. So the keeper
-is told again and again what runs, and extends that itself once it has heard nothing for as long as a worker waits
-between two Extends. It ends with its worker. Next: leases.py, what is done otherwise.
+A call into C can hold the GIL for minutes, which blocks the worker's own renewals (leases.py). The worker
+therefore sends heartbeats that list its running jobs. If no heartbeat arrives for one renewal interval, the lease
+process renews those leases itself. It exits with the worker.
 """
 
 import json
@@ -27,10 +27,13 @@ from glassraft.worker.attempts import Holding
 from glassraft.worker.queue_protocol import LOG
 
 TELL_EVERY: Final = 1 / 3
-"""Of the time after which a silent worker is taken for frozen: one that is only busy speaks in time."""
+"""Heartbeat interval as a fraction of the silence after which the worker is considered blocked."""
 CLOSE_S: Final = 2.0
 LOOK_EVERY_S: Final = 5.0
-"""A process that has nothing to keep looks so often whether its worker is there: a task's may hold the pipe open."""
+"""Seconds between an idle lease process's checks that its worker is alive.
+
+End of file on the pipe is not enough, because a process forked by a task may hold the pipe open.
+"""
 
 _PROGRAM: Final = (
     "import sys; sys.path.insert(0, sys.argv[1]); "
@@ -39,7 +42,7 @@ _PROGRAM: Final = (
 
 
 class LeaseProcess:
-    """The worker's side. Any thread may call."""
+    """The worker's thread-safe handle to the process that renews job leases while the GIL is held."""
 
     def __init__(self, cluster: Cluster, holding: Holding, worker: str, lease_s: float) -> None:
         self._cluster = cluster
@@ -52,8 +55,8 @@ class LeaseProcess:
         self._told: Sequence[Any] = ()
 
     def start(self) -> None:
-        """Have the process ready. Where there can be none, jobs run all the same."""
-        if getattr(sys, "frozen", False):  # what looks like Python is the program itself
+        """Start the lease process. If that fails, the worker runs jobs without it."""
+        if getattr(sys, "frozen", False):  # in a frozen application, `sys.executable` is not Python
             return
         root = str(Path(glassraft.__file__).parents[1])
         arguments = (root, self._worker, str(self._lease_s), str(os.getpid()))
@@ -63,11 +66,11 @@ class LeaseProcess:
             )
         except (OSError, ValueError, TypeError) as error:
             LOG.warning("a task that keeps the interpreter to itself may lose its lease: %s", error)
-        else:  # not as an argument: others on this machine can see those
+        else:  # Send the credentials through the pipe, because other users can see command-line arguments.
             self._send([self._cluster.addresses, self._cluster.access.written()])
 
     def tell(self, *, now: bool = False) -> None:
-        """What runs; `now`: before it begins, since there may be no later."""
+        """Send the list of running jobs if it is due. Use `force` before starting a job, which may hold the GIL."""
         with self._lock:
             if self._process is None or (not now and time.monotonic() < self._tell_at):
                 return
@@ -80,12 +83,12 @@ class LeaseProcess:
             self._told = held
 
     def close(self) -> None:
-        """Nothing runs any more that is wanted."""
+        """Stop the lease process, and kill it if it does not exit in time."""
         with self._lock:
             process = self._process
             if process is None:
                 return
-            self._send(None)  # what a task forked off may hold the pipe open
+            self._send(None)  # an explicit message, because a forked process may hold the pipe open
             self._process = None
         with suppress(OSError):
             process.stdin.close()  # type: ignore[union-attr]
@@ -99,16 +102,16 @@ class LeaseProcess:
         process = self._process
         assert process is not None, "start comes first"
         assert process.stdin is not None
-        with suppress(OSError):  # it was killed: leases are kept as long as the worker can
+        with suppress(OSError):  # if the process was killed, the worker's own renewals continue
             process.stdin.write(json.dumps(message).encode() + b"\n")
             process.stdin.flush()
 
 
 def keep(worker: str, lease_s: str, parent: str) -> None:
-    """The process: until its worker says that it ends, or has ended."""
+    """Run the main loop of the lease process until the worker closes it or exits."""
     from glassraft.client.client import JobQueue
 
-    # Who stops a worker, or closes its terminal, may signal all its processes.
+    # Stopping a worker or closing its terminal may signal all of its processes.
     for number in (signal.SIGINT, signal.SIGTERM, *hangup()):
         signal.signal(number, signal.SIG_IGN)
     messages: SimpleQueue[Any] = SimpleQueue()
@@ -123,7 +126,8 @@ def keep(worker: str, lease_s: str, parent: str) -> None:
             try:
                 message = messages.get(timeout=every_s if held else LOOK_EVERY_S)
             except Empty:
-                # On Windows nothing can hold the pipe open, and a virtual environment's Python is a parent of its own.
+                # Not on Windows: nothing can hold the pipe open there, and a virtual environment's launcher is
+                # the parent.
                 if sys.platform != "win32" and os.getppid() != int(parent):
                     return
                 with suppress(GlassraftError):
@@ -136,7 +140,7 @@ def keep(worker: str, lease_s: str, parent: str) -> None:
 
 
 def _is_stopped(process: str) -> bool:
-    """Whether somebody paused it (SIGSTOP, a debugger), so that nothing of it runs. Only Linux tells."""
+    """Return True if the process is suspended by SIGSTOP or a debugger. Detected only on Linux."""
     try:
         status = Path("/proc", process, "stat").read_text("utf-8", "replace")
     except OSError:
@@ -145,7 +149,7 @@ def _is_stopped(process: str) -> bool:
 
 
 def _read(messages: "SimpleQueue[Any]") -> None:
-    # Not sys.stdin: Python takes its lock when it ends, and dies where this thread still waits in it.
+    # Avoid `sys.stdin`: Python acquires its lock at exit, and aborts if this thread is still blocked on it.
     for line in open(0, "rb", closefd=False):  # noqa: SIM115
         messages.put(json.loads(line))
     messages.put(None)

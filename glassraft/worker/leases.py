@@ -1,4 +1,4 @@
-"""Keeps the leases of what runs: from a thread of its own, in one call for all that are due, with their progress."""
+"""The worker threads that renew job leases and enforce job timeouts."""
 
 import threading
 import time
@@ -12,11 +12,11 @@ from glassraft.worker.queue_protocol import Queue, Retry
 
 LOOK_EVERY_S: Final = 0.1
 PROGRESS_EVERY_S: Final = 2.0
-"""New progress brings a job's next Extend forward, to so long after the last: each is an entry of the log."""
+"""Minimum seconds between renewals triggered by new progress. Each renewal costs a Raft log entry."""
 
 
 class Leases:
-    """One worker's."""
+    """A loop that renews all of a worker's due job leases in one Extend request, along with their progress."""
 
     def __init__(
         self,
@@ -28,7 +28,7 @@ class Leases:
         ended: threading.Event,
         keeper: LeaseProcess | None = None,
     ) -> None:
-        """`keeper`: where jobs run in threads, which may keep this one from running."""
+        """Create the renewer. `lease_process` is the fallback for jobs in threads, which can starve this loop."""
         self._queue = queue
         self._holding = holding
         self._worker = worker
@@ -38,7 +38,7 @@ class Leases:
         self._keeper = keeper
 
     def tell_of(self, attempts: Sequence[Attempt]) -> None:
-        """Tell the queue that these begin; where that cannot be told, they do not."""
+        """Report the start of attempts by renewing their leases, and abort them if the request fails."""
         now = time.monotonic()
         try:
             self._extend(attempts, now)
@@ -47,7 +47,7 @@ class Leases:
                 attempt.end(Ending.NOT_TOLD, now)
 
     def run(self) -> None:
-        """Extends until the worker has ended."""
+        """Renew leases as they become due, until the worker has stopped."""
         retry = Retry("cannot extend leases", self._ended)
         while not self._ended.wait(LOOK_EVERY_S):
             if self._keeper is not None:
@@ -74,7 +74,7 @@ class Leases:
             if not answer["ok"]:
                 attempt.end(Ending.LEASE_LOST, now)
             elif "cancel_requested" in answer:
-                attempt.tell_to_stop()  # it may look; its lease ends soon if it does not
+                attempt.tell_to_stop()  # if the task ignores this, its lease expires soon
             attempt.extended_at, attempt.extend_at = now, now + attempt.extend_every_s
             attempt.told = told
 
@@ -86,17 +86,17 @@ def _is_due(attempt: Attempt, now: float) -> bool:
 
 
 class TimeLimits:
-    """Ends what runs longer than it may, also while no node answers; and what was ended and does not end."""
+    """A loop that aborts timed-out attempts, even during an outage, and kills those that ignore an abort."""
 
     FORCE_AFTER_S: Final = 5.0
-    """How long an async task may take to end once it is cancelled, before its process is ended."""
+    """Seconds that a cancelled async task may take to finish before its process is killed."""
 
     def __init__(self, holding: Holding, ended: threading.Event) -> None:
         self._holding = holding
         self._ended = ended
 
     def run(self) -> None:
-        """Looks until the worker has ended."""
+        """Check the attempts periodically until the worker has stopped."""
         while not self._ended.wait(LOOK_EVERY_S):
             now = time.monotonic()
             for attempt in self._holding.all():

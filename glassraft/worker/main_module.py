@@ -1,7 +1,7 @@
-"""What the processes for jobs know of the program around a worker: they run its file again, under another name.
+"""Checks related to the application's main module, which each child process imports again under another name.
 
-So tasks may stand in the program itself. What was typed into a notebook or at a prompt they cannot run, and what
-stands in no `if __name__ == "__main__":` they do once more. multiprocessing.spawn has the same rules.
+As with `multiprocessing.spawn`, tasks may be defined in the main module, but not in a notebook or at a prompt.
+Any code outside `if __name__ == "__main__":` runs again in each child process.
 """
 
 import ast
@@ -29,32 +29,32 @@ _is_for_jobs = False
 
 
 def serve_jobs() -> None:
-    """This process was started for the jobs of a worker elsewhere."""
+    """Record that this process was started to run jobs for a worker in another process."""
     global _is_for_jobs
     _is_for_jobs = True
 
 
 def is_started_again() -> bool:
-    """Whether a worker that is made now is that of a module which starts one as it is imported, here for jobs."""
+    """Return True if the caller is a module that creates a worker on import, and a job process is importing it."""
     if _runs_the_program():
         frame: FrameType | None = sys._getframe()
         while frame is not None and frame.f_code.co_name != "<module>":
             frame = frame.f_back
         return frame is not None and frame.f_globals.get("__name__") not in PROGRAM
     try:
-        return _is_for_jobs and not current_job()  # a task may have a worker of its own
+        return _is_for_jobs and not current_job()  # a task may create its own worker
     except NoJob:
         return True
 
 
 def known_here_alone(known: Iterable[Task[..., Any]]) -> set[str]:
-    """The names of those tasks that no other process can have."""
+    """Return the names of the tasks that other processes cannot import."""
     file = _run_again()
     return {task.name for task in known if _is_of_program(task) and (file is None or _is_typed(task))}
 
 
 def changed_file(known: Iterable[Task[..., Any]], since: float) -> str:
-    """The name of a file with tasks that was written since then, so that there may be more by now; "" without one."""
+    """Return the name of a task file modified after `since`, which may define new tasks, or "" if there is none."""
     for module in (*modules_of(known), "__main__"):
         file: str | None = getattr(sys.modules.get(module), "__file__", None)
         with suppress(OSError):
@@ -73,12 +73,12 @@ def _is_of_program(task: Task[..., Any]) -> bool:
 
 
 def _is_typed(task: Task[..., Any]) -> bool:
-    """At a prompt that a program's file has led to."""
+    """Return True if the task was defined at an interactive prompt, as after `python -i script.py`."""
     return hasattr(sys, "ps1") and not os.path.exists(task.place.file)
 
 
 def _run_again() -> Path | None:
-    """The program's file; None where there is none, or where it is a package's or a folder's __main__.py."""
+    """Return the main module's file if child processes run it again. They do not run a __main__.py."""
     main = sys.modules["__main__"]
     name = getattr(getattr(main, "__spec__", None), "name", "")
     file = getattr(main, "__file__", None)
@@ -88,9 +88,9 @@ def _run_again() -> Path | None:
 
 
 def check_main_guard() -> None:
-    """Raises BadArgument where a process for jobs would come to the line that is being run now, and start a worker.
+    """Raise `BadArgument` if child processes would run the main module's current line and start a worker.
 
-    An `if` around that line is taken for the guard, whatever it asks.
+    Any `if` statement around that line counts as a guard, whatever its condition.
     """
     file = _run_again()
     frame: FrameType | None = sys._getframe()
@@ -105,14 +105,14 @@ def check_main_guard() -> None:
 
 
 def end_if_run_again() -> None:
-    """Ends this process where it was started for jobs, and the program's file starts a worker in it after all."""
+    """Exit with an error if this is a job process whose import of the main module is starting a worker."""
     if _runs_the_program():
         print(_AGAIN.format(file="the program's file", where=""), file=sys.stderr, flush=True)
         os._exit(1)
 
 
 def _runs_the_program() -> bool:
-    """Whether this process was started for functions of the program, and runs its file first."""
+    """Return True if this is a spawned process that is still importing the main module."""
     return getattr(multiprocessing.current_process(), "_inheriting", False)
 
 

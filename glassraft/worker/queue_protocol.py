@@ -1,4 +1,4 @@
-"""What a worker needs of its queue, and how it rides out an outage."""
+"""The queue interface that a worker depends on, and the backoff that it uses during an outage."""
 
 import logging
 import threading
@@ -15,13 +15,13 @@ RETRY_LONGEST_S: Final = 5.0
 
 
 Queues: TypeAlias = Sequence[str] | Mapping[str, int]
-"""Names in the order in which they are served, or a weight for each."""
+"""Queue names in order of priority, or a mapping from queue names to weights."""
 
 
 class Queue(Protocol):
-    """client.JobQueue, as far as workers use it. Any of a worker's threads may call.
+    """The subset of `JobQueue` that a worker uses. Implementations must be thread-safe.
 
-    `about` is what the worker tells of itself to whoever lists workers.
+    The `about` parameters carry the worker's details for the leader's worker list.
     """
 
     def take(
@@ -34,40 +34,41 @@ class Queue(Protocol):
         wait: float,
         about: Mapping[str, Any],
     ) -> Sequence[dict[str, Any]]:
-        """Leases up to `count` jobs, waiting up to `wait` seconds for the first.
+        """Claim up to `count` jobs, waiting up to `wait` seconds for the first.
 
-        What it returns has an attribute `is_quiet`: whether the worker is to take no more for now.
+        The result has an attribute `is_quiet`, which is true if the worker should stop claiming jobs for now.
         """
 
     def extend(
         self, worker: str, items: Iterable[Sequence[Any]], *, lease: float, about: Mapping[str, Any]
     ) -> Sequence[Mapping[str, Any]]:
-        """Keeps the leases of (job, token), or (job, token, fraction, note), alive.
+        """Renew job leases, given as (job, token) or (job, token, fraction, note).
 
-        An answer for each, with "ok", and "cancel_requested" where it is to stop.
+        Return one response per item, with the key "ok", and "cancel_requested" if the job should stop.
         """
 
     def complete_many(self, items: Iterable[Sequence[Any]]) -> Sequence[Mapping[str, Any]]:
-        """The attempts (job, token, result, submit) succeeded, and the jobs in `submit` come to be with it."""
+        """Report successful attempts as (job, token, result, submit), atomically creating the jobs in `submit`."""
 
     def fail_many(self, items: Iterable[Sequence[Any]]) -> Sequence[Mapping[str, Any]]:
-        """The attempts (job, token, error, traceback, retry) failed."""
+        """Report failed attempts as (job, token, error, traceback, retry)."""
 
     def release_many(self, items: Iterable[Sequence[Any]]) -> Sequence[Mapping[str, Any]]:
-        """Gives the jobs (job, token, delay, reason, task_is_unknown, cancels_itself) back."""
+        """Release jobs to the queue, given as (job, token, delay, reason, task_is_unknown, cancels_itself)."""
 
     def tell_unknown(self, worker: str, tasks: Iterable[str], queue: str, task: str) -> Mapping[str, bool]:
-        """The worker knows these tasks, and not `task`.
+        """Report that the worker can run `tasks` but not `task`.
 
-        `others`: another of this queue may know it. `at_once`: such a job is given back without a delay.
+        In the response, `others` is true if another worker of `queue` may know the task, and `at_once` is true if
+        the job should be released without a delay.
         """
 
     def tell_end(self, worker: str, life: str) -> None:
-        """The worker ends, and need not be listed any longer."""
+        """Remove a stopping worker from the worker list. `life` identifies its incarnation."""
 
 
 class Retry:
-    """Waits longer and longer between tries, and says once what is wrong and once that it is over."""
+    """Exponential backoff for calls to the cluster, which logs the first failure and the recovery once each."""
 
     def __init__(self, trouble: str, hurry: threading.Event) -> None:
         self._trouble = trouble
@@ -76,7 +77,7 @@ class Retry:
         self._failed = False
 
     def wait(self, error: GlassraftError) -> None:
-        """It failed: wait before the next try, but not for long once somebody is in a hurry."""
+        """Sleep before the next retry after `error`. The sleep is short once the `urgent` event is set."""
         if not self._failed:
             LOG.warning("%s, trying again: %s", self._trouble, error)
         self._failed = True
@@ -85,7 +86,7 @@ class Retry:
         self._delay_s = min(self._delay_s * 2, RETRY_LONGEST_S)
 
     def succeeded(self) -> None:
-        """It worked."""
+        """Reset the delay after a successful call, and log the recovery if earlier calls failed."""
         if self._failed:
             LOG.info("the cluster answers again")
         self._failed = False

@@ -1,7 +1,7 @@
-"""Tells the queue how attempts ended: whatever is ready together goes in one call, and a lone one at once.
+"""The worker thread that reports the outcomes of attempts to the queue.
 
-Whoever reports takes what is there, so batches grow with the load and wait for nobody. A repeated report gets
-the first one's answer, so it is sent as often as it takes.
+Each request carries the reports that are ready, so batches grow with the load and a single report is not delayed.
+Reports are idempotent, so a request is retried until it succeeds.
 """
 
 import logging
@@ -19,21 +19,24 @@ from glassraft.worker.queue_protocol import LOG, Queue, Retry
 
 MOST_AT_ONCE: Final = 500
 MOST_BYTES: Final = 1024 * 1024
-"""Of results, errors and what they submit: a command holds 4 MiB, in which JSON within JSON can take twice its size."""
+"""Size at which a batch of reports is full. A command holds 4 MiB, and nested JSON can double in size."""
 
 COMPLETE: Final = "complete"
 FAIL: Final = "fail"
 RELEASE: Final = "release"
 
 _LOST: Final = ("stale_token", "wrong_state", "not_found")
-"""Refusals that say the job is no longer this worker's."""
+"""Rejection reasons which mean that the job does not belong to this worker any more."""
 _REFUSED: Final = ("bad_argument", "too_large", "full", "key_held", "not_found")
-"""Faults that asking again will not mend; not_found where it is a job to come after that is gone."""
+"""Faults that a retry cannot fix. Here "not_found" means that a follow-up job's dependency is missing."""
 
 
 @dataclass(slots=True)
 class Report:
-    """An attempt's end: `what` follows (job, token) in the call; `said` is for the log, if it is not there yet."""
+    """The outcome of an attempt, to be sent to the queue.
+
+    `arguments` follow (job, token) in the request. `log_message` is empty if the outcome is already logged.
+    """
 
     kind: str
     attempt: Attempt
@@ -43,18 +46,18 @@ class Report:
 
     @property
     def item(self) -> tuple[Any, ...]:
-        """As the queue takes it."""
+        """The report as an item of a Complete, Fail or Release request."""
         job = self.attempt.job
         return (job["id"], job["token"], *self.what)
 
 
 class Reporter:
-    """One worker's. `report` may be called by any thread, `run` has one of its own."""
+    """A loop that sends a worker's reports in batches. `run` needs its own thread; `report` is thread-safe."""
 
     def __init__(
         self, queue: Queue, holding: Holding, stopping_now: threading.Event, ended: threading.Event
     ) -> None:
-        """In a hurry once the worker is `stopping_now`; what cannot be told when it has `ended` is given up."""
+        """Create the reporter. Retries speed up once `stopping_now` is set, and cease once `stopped` is set."""
         self._queue = queue
         self._holding = holding
         self._stopping_now = stopping_now
@@ -62,15 +65,15 @@ class Reporter:
         self._waiting: SimpleQueue[Report | None] = SimpleQueue()
 
     def report(self, report: Report) -> None:
-        """To be told; the attempt is held until it is."""
+        """Enqueue a report. Its attempt occupies a slot until the report has been sent."""
         self._waiting.put(report)
 
     def close(self) -> None:
-        """Nothing more is reported: `run` returns."""
+        """Make `run` return after it has sent the pending reports."""
         self._waiting.put(None)
 
     def run(self) -> None:
-        """Reports until closed."""
+        """Send reports until `close` is called."""
         while (first := self._waiting.get()) is not None:
             batch = self._batch(first)
             for kind in (COMPLETE, FAIL, RELEASE):
@@ -79,7 +82,7 @@ class Reporter:
                     self._send(kind, reports)
 
     def _batch(self, first: Report) -> Sequence[Report]:
-        """With the first, those that are there already."""
+        """Return `first` and the reports that are already pending, up to the batch limits."""
         batch, size = [first], first.size
         while len(batch) < MOST_AT_ONCE and size < MOST_BYTES:
             try:
@@ -87,7 +90,7 @@ class Reporter:
             except Empty:
                 break
             if report is None:
-                self.close()  # again, behind this batch
+                self.close()  # put the sentinel back, to be read after this batch
                 break
             batch.append(report)
             size += report.size
@@ -120,7 +123,7 @@ class Reporter:
         return self._queue.release_many(items)
 
     def _refused(self, kind: str, reports: Sequence[Report], error: GlassraftError) -> None:
-        """One that is wrong has all of a call refused: each goes alone, and is a failure where that is refused, too."""
+        """Handle a rejected request. One invalid report fails the whole batch, so resend each report separately."""
         if len(reports) > 1:
             for report in reports:
                 self._send(kind, [report])
@@ -135,19 +138,22 @@ class Reporter:
             said, level = report.said, logging.INFO
             if report.kind == FAIL:
                 level = logging.ERROR
-                if answer.get("state") != "dead":  # its traceback is in the job's history
+                if answer.get("state") != "dead":  # the traceback is in the job's history
                     said, level = said.partition("\n")[0] + "; it is tried again", logging.WARNING
             if said:
                 LOG.log(level, "%s %s %s", job["id"], job["task"], said)
         elif answer["why"] in _LOST and not (answer["why"] == "not_found" and answer["state"]):
-            # A not_found that knows the job's state found the job, and not what its completion hands on to.
+            # A "not_found" response with a state refers to a job named by the completion, not to this job.
             LOG.warning("%s %s came too late: %s", job["id"], job["task"], answer["message"])
         else:
             self._holding.add(report.attempt)
             self._failed_instead(report, answer["message"], answer["why"])
 
     def _failed_instead(self, report: Report, message: str, why: str) -> None:
-        """Tried again only where another attempt could end otherwise."""
+        """Log a rejected report, and turn a rejected completion into a failure.
+
+        The job is retried only if another attempt could have a different outcome.
+        """
         job = report.attempt.job
         LOG.error("%s %s: %s was refused: %s", job["id"], job["task"], report.kind, message)
         if report.kind != COMPLETE:
@@ -167,7 +173,7 @@ def released(
     task_is_unknown: bool = False,
     cancels_itself: bool = False,
 ) -> Report:
-    """The job is given back, to run in `delay_s` seconds at the earliest; or cancelled, where its task said so."""
+    """Build a report that releases the job to run after `delay_s` seconds, or cancels it if `cancels_itself`."""
     return Report(RELEASE, attempt, (delay_s, why, task_is_unknown, cancels_itself), said)
 
 

@@ -1,4 +1,4 @@
-"""How a program around a worker has it stopped: by signals. hangup.py has it end with its parent."""
+"""Signal handling and process exit for applications that run a worker."""
 
 import multiprocessing
 import os
@@ -16,16 +16,17 @@ from glassraft.util.hangup import hangup
 SIGNALS = (signal.SIGTERM, signal.SIGINT)
 
 LEFT_BEHIND_S: Final = 2.0
-"""How long a program that runs nothing but a worker waits, once that has ended, for what its tasks left behind."""
+"""Seconds that an exiting worker process waits for threads and processes left behind by its tasks."""
 
 _handled: Final[dict[int, tuple[object, Any]]] = {}
-"""What a worker has installed for a signal, and what was there before."""
+"""The worker's handler and the previous handler, by signal number."""
 
 
 def handle(number: int, handler: Callable[[int, FrameType | None], object]) -> Any:
-    """Installs a handler for this process alone, and returns the one before. For the main thread alone.
+    """Install a signal handler for this process only, and return the previous one. Main thread only.
 
-    What a task forks off has the one before: a multiprocessing.Pool, for one, ends its processes by SIGTERM.
+    Processes that a task forks get the previous handler back. This matters because `multiprocessing.Pool`, for
+    example, stops its processes with SIGTERM.
     """
     before = signal.signal(number, handler)
     _handled[number] = (handler, before)
@@ -33,14 +34,17 @@ def handle(number: int, handler: Callable[[int, FrameType | None], object]) -> A
 
 
 def _or_default(handler: Any) -> Any:
-    return signal.SIG_DFL if handler is None else handler  # None: not set by Python
+    # None means that the handler was not installed by Python
+    return signal.SIG_DFL if handler is None else handler
 
 
 if sys.platform != "win32":
     _forking: Final = threading.local()
 
     def _hold_back() -> None:
-        """What comes before the new process has the right handlers would be lost in it."""
+        """Block the handled signals during a fork. The child would lose any that arrive before its handlers are
+        restored.
+        """
         _forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, _handled)
 
     def _let_through() -> None:
@@ -57,9 +61,10 @@ if sys.platform != "win32":
 
 @contextmanager
 def stopped_by_signals(stop: Callable[[], None]) -> Iterator[None]:
-    """Inside, SIGTERM and Ctrl-C call `stop`, on a thread of its own. For the main thread alone.
+    """Call `stop` in a new thread on each SIGTERM or Ctrl-C within the block. Main thread only.
 
-    So does a closed terminal, where nothing was called before: it may send two signals, and is in no hurry.
+    SIGHUP calls `stop` only if it is the first signal, because a closing terminal may send two and should not
+    cause an immediate stop.
     """
     is_told = False
 
@@ -67,7 +72,7 @@ def stopped_by_signals(stop: Callable[[], None]) -> Iterator[None]:
         nonlocal is_told
         if not is_told or number in SIGNALS:
             is_told = True
-            # The signal may have come while the main thread held the very lock.
+            # The signal may have interrupted the main thread while it held a lock that `stop` needs.
             threading.Thread(target=stop, daemon=True).start()
 
     numbers = (*SIGNALS, *hangup())
@@ -80,17 +85,18 @@ def stopped_by_signals(stop: Callable[[], None]) -> Iterator[None]:
 
 
 def is_left_behind() -> bool:
-    """Whether threads or processes of tasks, or of their modules, may keep this program from its end.
+    """Return True if threads or processes started by tasks or their modules may prevent this process from exiting.
 
-    Daemons, too: Python waits for the threads of a pool, whatever they are.
+    Daemon threads count too, because Python joins the threads of a pool even if they are daemons.
     """
     return threading.active_count() > 1 or bool(multiprocessing.active_children())
 
 
 def end_program_soon(status: int = 0) -> None:
-    """The program is about to end: let it, but wait no longer than LEFT_BEHIND_S for threads and processes of tasks.
+    """Force this process to exit with `status` if it is still running after `FORCED_EXIT_DELAY_S`.
 
-    A job in a thread is given back when its worker stops, and goes on; Python would wait for a pool that it began.
+    A job in a thread keeps running after its worker has released it, and Python would wait for any pool that the
+    job started.
     """
 
     def end() -> None:

@@ -1,9 +1,7 @@
-"""A worker: takes jobs, has them run, keeps their leases alive, and reports.
+"""The `Worker` class: startup, shutdown, and the handling of each attempt's outcome.
 
-It never holds more jobs than it has slots, and rides out outages and changes of leader: what it runs goes on,
-and is reported when that is possible again. Four threads: taking.py takes, leases.py extends and limits times,
-reporting.py reports; runners.py says what runs jobs. Here is how a worker begins and ends, and what becomes of
-an outcome.
+A worker uses four threads: one claims jobs (fetcher.py), one renews leases and one enforces timeouts (leases.py),
+and one reports outcomes (reporter.py). A `Runner` executes the jobs (executors/base.py).
 """
 
 import atexit
@@ -47,12 +45,15 @@ from glassraft.worker.signals import stopped_by_signals
 
 LEASE_S: Final = 30.0
 GRACE_S: Final = 25.0
-"""How long a stopping worker lets jobs finish: under the 30 s that Kubernetes gives a process."""
+"""Seconds that a stopping worker lets jobs finish. Kubernetes kills a process after 30 s."""
 GIVE_BACK_S: Final = 2.0
-"""How long a worker that ends tries to give back what it holds."""
+"""Seconds that a stopping worker spends trying to release its unfinished jobs."""
 DELAY_LONGEST_S: Final = 300.0
 MOST_HANDED_ROUND: Final = 100
-"""So often in a row a job is given back at once: far fewer than are taken for an error."""
+"""Maximum number of times in a row that a job with an unknown task is released at once for other workers.
+
+This is far below the number of releases that the queue treats as an error.
+"""
 
 _NUMBERS: Final = count(1)
 
@@ -61,7 +62,27 @@ THREADS: Final = "threads"
 
 
 class Worker:
-    """Runs the jobs of some queues until it is told to stop."""
+    """A worker that claims jobs from one or more queues and runs them until it is stopped.
+
+    The worker renews the leases of its jobs and reports their outcomes. During an outage or a leader change, jobs
+    keep running, and their outcomes are reported once the cluster responds again.
+
+    Example:
+        from glassraft import JobQueue, Worker, task
+
+        @task
+        def add(a: int, b: int) -> int:
+            return a + b
+
+        if __name__ == "__main__":
+            with JobQueue("localhost:7401") as queue:
+                Worker(queue, slots=4).run()
+
+    Attributes:
+        name: The worker's unique name.
+        queues: The names of the queues that the worker serves.
+        slots: The number of jobs that the worker runs concurrently.
+    """
 
     def __init__(
         self,
@@ -81,17 +102,41 @@ class Worker:
         max_jobs_per_process: int = 0,
         max_memory: int = 0,
     ) -> None:
-        """`queues`: served in their order, or, as a mapping of weights, in one drawn by weight for each Take.
+        """Configure the worker. It claims no jobs until `run` is called.
 
-        Unless they are given: "default" and those that the tasks name, all with the same weight.
-        `slots`: how many jobs at a time, plain and async together; 0 for one a processor. `name`: unique.
-        `executor`: where they run, "processes" (the default), "threads" (that of a queue in this process, which no
-        other can use), "dask://host:port" or an Executor: see runners.py.
-        `before`, `after`, `on_failure` and `around`: see hooks.Hooks. `initializer` is called once in each process
-        that runs jobs: to set up logging, say. All of these are functions of a module, but for threads.
-        `max_jobs_per_process`, `max_memory`: a process that ran so many jobs, or holds more bytes after one, is
-        replaced, for tasks that leak; 0: no limit. For processes alone.
-        Raises BadArgument and NoDask.
+        Unless jobs run in threads, the hooks and `initializer` must be module-level functions, so that other
+        processes can import them. An exception in a hook is logged and does not affect the job.
+
+        Args:
+            queue: The `JobQueue` to claim jobs from.
+            known: The tasks that the worker can run, by name. Defaults to all tasks registered with `@task`.
+            queues: The names of the queues to serve, in order of priority, or a mapping from names to weights,
+                from which a random order is drawn for each claim. Defaults to "default" and the queues that the
+                tasks specify, with equal weights.
+            slots: The number of jobs to run concurrently, sync and async together, or 0 for one per CPU.
+            name: A name that is unique among workers. Defaults to the host name and process ID.
+            lease_s: Lease duration in seconds for jobs that specify none. If the worker dies, its jobs become
+                available to other workers when their leases expire.
+            executor: The backend that runs jobs: "processes", "threads", "dask://host:port" or a
+                `concurrent.futures.Executor`. Defaults to "processes", or to "threads" if the queue is in this
+                process or a task cannot be imported by other processes (as in a notebook).
+            before: A hook called with the `CurrentJob` before each task.
+            after: A hook called with the `CurrentJob` after each task, whether or not it succeeded. It is not
+                called if the task's process is killed.
+            on_failure: A hook called with the `CurrentJob` and the exception if a task raises anything other than
+                `Snooze` or `Cancel`. It runs before `after`.
+            around: A hook that is called with the `CurrentJob` and returns a context manager, inside which the
+                other hooks and the task run.
+            initializer: A function called once in each process that runs jobs, for example to set up logging.
+            max_jobs_per_process: The number of jobs after which a child process is replaced, or 0 for no limit.
+                Useful for tasks that leak. Requires the "processes" executor.
+            max_memory: The memory use in bytes above which a child process is replaced after a job, or 0 for no
+                limit. Requires the "processes" executor, and is not supported on Windows.
+
+        Raises:
+            BadArgument: An argument is invalid, or the executor's processes cannot import the hooks or any of the
+                tasks.
+            NoDask: `executor` is a Dask address, but Dask is not installed or its scheduler does not respond.
         """
         if not hasattr(queue, "take"):
             raise BadArgument(f"a worker takes jobs from a queue: Worker(JobQueue({queue!r}))")
@@ -112,7 +157,7 @@ class Worker:
         self._began_at = time.time()
         self._known = dict(known)
         self._missing: set[str] = set()
-        """Tasks of jobs that could not be run here, though some may be known: a process did not find them."""
+        """Names of tasks that this worker failed to find, including registered tasks that a child process lacks."""
         self._stopping = threading.Event()
         self._stopping_now = threading.Event()
         self._ended = threading.Event()
@@ -143,7 +188,7 @@ class Worker:
         self._runner = self._runner_for(executor, setup)
 
     def _leave_out(self, here_alone: Collection[str]) -> None:
-        """Their jobs are for other workers."""
+        """Drop the tasks that other processes cannot import, leaving their jobs to other workers."""
         if not here_alone:
             return
         names = ", ".join(sorted(here_alone))
@@ -172,33 +217,57 @@ class Worker:
             return DaskRunner(executor, setup, self)
         return ExecutorRunner(check_executor(executor), setup, self, to_submit_to)
 
-    # From other threads, and from signal handlers
+    # Safe to call from other threads and from signal handlers
 
     @property
     def is_stopping(self) -> bool:
-        """Whether it was told to stop."""
+        """Whether the worker has been asked to stop, by `stop`, `stop_now` or a signal."""
         return self._stopping.is_set()
 
     def stop(self) -> None:
-        """Take no more; `run` returns when what runs is done, or its grace is over."""
+        """Stop claiming jobs and let the running ones finish.
+
+        This method does not block and may be called from any thread. `run` returns when the running jobs have
+        finished or its grace period has expired.
+        """
         self._stopping.set()
 
     def stop_now(self) -> None:
-        """Take no more, end what runs, and give it back: those attempts do not count."""
+        """Stop claiming jobs, abort the running ones and release them to the queue.
+
+        The aborted attempts do not count towards `max_attempts`. A sync job in a thread cannot be killed: it is
+        released, but its function keeps running. This method does not block and may be called from any thread.
+        """
         self._stopping_now.set()
         self._stopping.set()
 
     def on_signal(self) -> None:
-        """The first lets jobs finish, the second gives them back at once."""
+        """Handle a termination signal: call `stop`, or `stop_now` if the worker is already stopping."""
         (self.stop_now if self.is_stopping else self.stop)()
 
-    # The worker's life
+    # Lifecycle
 
     def run(self, grace_s: float = GRACE_S) -> None:
-        """Work until told to stop, then let jobs finish for `grace_s` seconds and give back the rest.
+        """Run jobs until the worker is stopped, then shut down and return.
 
-        In the main thread it is told by SIGTERM and Ctrl-C: the second gives back at once what still runs.
-        A process for jobs imports the module again that started this worker: there it returns at once.
+        In the main thread, the first SIGTERM or Ctrl-C calls `stop` and the second calls `stop_now`. If a child
+        process that runs jobs imports the module that started the worker, `run` returns immediately in that
+        process.
+
+        Args:
+            grace_s: Seconds that running jobs may take to finish after `stop`. Jobs that are still running then
+                are aborted and released to the queue.
+
+        Raises:
+            BadArgument: Jobs run in processes, and the main module calls `run` outside an
+                `if __name__ == "__main__":` block.
+
+        Example:
+            thread = threading.Thread(target=worker.run)
+            thread.start()
+            ...
+            worker.stop()
+            thread.join()
         """
         if self._is_started_again:
             return
@@ -215,7 +284,7 @@ class Worker:
             atexit.unregister(leave)
 
     def _end_with_program(self, thread: threading.Thread, pid: int) -> None:
-        """Python ends only after the processes for jobs: they go, though the worker's own thread is a daemon."""
+        """Stop the child processes at interpreter exit. Python waits for them even if `thread` is a daemon."""
         if self._executor == PROCESSES and os.getpid() == pid:
             self.stop_now()
             thread.join(GIVE_BACK_S + TAKE_WAIT_S)
@@ -229,7 +298,7 @@ class Worker:
         self._thread("extend", self._leases.run)
         self._thread("limits", self._limits.run)
         taking = self._thread("take", lambda: self._taking.run(self._accept_all))
-        while not self._stopping.wait(0.5):  # on Windows, a wait without an end would not see signals
+        while not self._stopping.wait(0.5):  # on Windows, a wait without a timeout blocks signals
             pass
         if self._holding and not self._stopping_now.is_set():
             text = "takes no more jobs; what runs (%d now) may go on for %g s: a second signal gives it back"
@@ -240,12 +309,13 @@ class Worker:
         self._until(lambda: not self._holding, GIVE_BACK_S / 2)
         self._abandon_all()
         self._until(lambda: not self._holding, GIVE_BACK_S / 2)
-        taking.join(TAKE_WAIT_S + 1.0)  # its last Take may get jobs, even those just given back
+        # The last Take request may still return jobs, even ones that were just released.
+        taking.join(TAKE_WAIT_S + 1.0)
         self._until(lambda: not self._holding, GIVE_BACK_S / 2)
         self._ended.set()
         self._reporter.close()
         reporting.join(1.0)
-        with suppress(RuntimeError):  # from Python 3.12 on, a program that ends starts no thread any more
+        with suppress(RuntimeError):  # since Python 3.12, no thread can start during interpreter shutdown
             self._thread("end", self._tell_end).join(GIVE_BACK_S / 2)
         self._runner.close()
         if self._keeper is not None:
@@ -254,7 +324,7 @@ class Worker:
             raise self._bug
 
     def _tell_end(self) -> None:
-        """Whoever lists workers sees this one no more. Without a leader it is forgotten in a while."""
+        """Remove this worker from the leader's worker list. If that fails, the entry expires later."""
         with suppress(GlassraftError):
             self._queue.tell_end(self.name, self._life)
 
@@ -263,7 +333,7 @@ class Worker:
             attempt.end(Ending.WORKER_STOPS, time.monotonic())
 
     def _abandon_all(self) -> None:
-        """What cannot be ended, such as a thread, goes on, and its job is given back all the same."""
+        """Release the jobs that could not be aborted, such as those in threads, and leave them running."""
         for attempt in self._holding.all():
             if attempt.over():
                 self.ended(attempt, Done(False))
@@ -272,7 +342,8 @@ class Worker:
         def guarded() -> None:
             try:
                 target()
-            except BaseException as error:  # a worker that only seems to work would be worse than none
+            # Stop the worker, which would otherwise appear healthy while doing nothing.
+            except BaseException as error:
                 self._bug = self._bug or error
                 self.stop_now()
 
@@ -286,7 +357,7 @@ class Worker:
             time.sleep(0.02)
 
     def _about(self) -> Mapping[str, Any]:
-        """What whoever lists workers is told of this one."""
+        """Return the details of this worker that the leader shows in its worker list."""
         return {
             "host": socket.gethostname(),
             "pid": os.getpid(),
@@ -297,10 +368,14 @@ class Worker:
             "life": self._life,
         }
 
-    # Jobs, from their taking to their report
+    # Jobs, from claim to report
 
     def _accept_all(self, attempts: Sequence[Attempt]) -> None:
-        """Last attempts begin once the queue was told of them: whatever becomes of this worker, none runs twice."""
+        """Start newly claimed attempts.
+
+        A job's last attempt starts only after the queue has recorded its start, so that it cannot run twice if
+        this worker dies.
+        """
         if self._keeper is not None:
             self._keeper.tell(now=True)
         last = [attempt for attempt in attempts if attempt.is_last]
@@ -333,16 +408,22 @@ class Worker:
             self._runner.run(attempt)
 
     def not_started(self, attempt: Attempt, why: str) -> None:
-        """As runners.Outcomes."""
+        """Release a job that the executor could not start. Called by the runner, not by applications.
+
+        Args:
+            attempt: The attempt that did not start. It does not count towards `max_attempts`.
+            why: The reason, which is logged and sent to the queue.
+        """
         attempt.over()
         self._put_off(attempt, why, task_is_unknown=False)
 
     def _give_to_others(self, attempt: Attempt, why: str) -> None:
-        """Gives a job back whose task is not known here, at once where it is not given to this worker again."""
+        """Release a job whose task is unknown here, without a delay if the job will not return to this worker."""
         job = attempt.job
         self._missing.add(job["task"])
         told: Mapping[str, bool] = {}
-        with suppress(GlassraftError):  # nodes of an earlier release, say: as if there were no others
+        # on an error (from older nodes, for example), act as if this were the only worker
+        with suppress(GlassraftError):
             names = self._known.keys() - self._missing
             told = self._queue.tell_unknown(self.name, names, job["queue"], job["task"])
         if told.get("others") and job.get("releases", 0) < MOST_HANDED_ROUND:
@@ -354,14 +435,19 @@ class Worker:
             self._put_off(attempt, why, task_is_unknown=True)
 
     def _put_off(self, attempt: Attempt, why: str, *, task_is_unknown: bool) -> None:
-        """Gives a job back that cannot be run here, for longer each time."""
+        """Release a job that cannot run here, with a delay that doubles with each release."""
         job = attempt.job
         delay_s = min(2.0 ** min(job.get("releases", 0), 20), DELAY_LONGEST_S)
         LOG.warning("%s %s is given back, for %g s at least: %s", job["id"], job["task"], delay_s, why)
         self._reporter.report(released(attempt, why, "", delay_s=delay_s, task_is_unknown=task_is_unknown))
 
     def ended(self, attempt: Attempt, done: Done) -> None:
-        """As runners.Outcomes."""
+        """Report the outcome of a finished attempt to the queue. Called by the runner, not by applications.
+
+        Args:
+            attempt: The attempt that finished or was aborted.
+            done: The task's result or error.
+        """
         took = f"{time.monotonic() - attempt.began_at:.2f} s"
         if done.is_unknown:
             self._give_to_others(attempt, done.error)
@@ -374,7 +460,7 @@ class Worker:
 
 
 def _report_of(attempt: Attempt, done: Done, took: str) -> Report:
-    """What the queue is told of an attempt for which it still waits."""
+    """Build the Complete, Fail or Release report for an attempt's outcome."""
     why = attempt.ended_because
     if done.ok:
         return Report(
@@ -395,17 +481,17 @@ def _report_of(attempt: Attempt, done: Done, took: str) -> Report:
 
 
 def _own_name() -> str:
-    """Of this machine and process, and where that has several workers, of each."""
+    """Return "host-pid", with a numeric suffix from the second worker of a process onwards."""
     number = next(_NUMBERS)
     return f"{socket.gethostname()}-{os.getpid()}" + (f"-{number}" if number > 1 else "")
 
 
 def _queues_of(known: Iterable[Task[..., Any]]) -> Queues:
-    """Those that jobs of these tasks come to, where nobody says otherwise."""
+    """Return "default" and the queues that the tasks specify, all with weight 1."""
     named = {task.job_options["queue"] for task in known if "queue" in task.job_options}
     return dict.fromkeys(("default", *sorted(named - {"default"})), 1)
 
 
 def _size(done: Done) -> int:
-    """About what a report takes in a command."""
+    """Return the approximate number of bytes that an outcome adds to a command."""
     return len(done.result) + len(done.error) + len(done.traceback) + len(str(done.submit or ""))

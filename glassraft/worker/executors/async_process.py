@@ -1,7 +1,7 @@
-"""The process in which all async jobs of a worker run, in one event loop. child.py is the other side.
+"""The child process that runs all of a worker's async jobs in one event loop (see also child_main.py).
 
-It is started when the first such job comes, and replaced when it dies. A crash in it is a crash of all that
-run in it; where one has to be ended that does not listen, the others are given back, uncounted.
+The process starts with the first async job and is replaced if it dies. A crash fails every job in it. If it is
+killed because one job ignores an abort, the other jobs are released and their attempts do not count.
 """
 
 import pickle
@@ -21,7 +21,7 @@ from glassraft.worker.queue_protocol import LOG
 
 
 class LoopChild:
-    """Any thread may call."""
+    """The worker's thread-safe handle to the child process that runs async jobs."""
 
     def __init__(self, setup: Setup, outcomes: Outcomes) -> None:
         self._setup = setup
@@ -31,18 +31,18 @@ class LoopChild:
         self._last = 0
         self._process: BaseProcess | None = None
         self._connection: Connection | None = None
-        """Closed by its reader alone: once it is closed, its number may be another file's, which must not be read."""
+        """The pipe to the child. Only the reader thread closes it, since a closed descriptor may be reused."""
         self._reader: threading.Thread | None = None
         self._runs: dict[int, tuple[Attempt, _AsyncReins]] = {}
         self._is_worn = False
 
     @property
     def is_over(self) -> bool:
-        """Whether it is worn, and its process has ended."""
+        """Whether the process was due for recycling and has exited."""
         return self._is_worn and self._process is None
 
     def run(self, attempt: Attempt) -> bool:
-        """Begin to run it. False where the process is worn, and ends with what it runs: that is for another."""
+        """Start an attempt. Return False if the process is being recycled and accepts no more jobs."""
         try:
             with self._lock:
                 if self._is_worn:
@@ -54,14 +54,14 @@ class LoopChild:
         except CannotStart as error:
             self._outcomes.not_started(attempt, str(error))
             return True
-        # Sent first, so that whoever cancels it from then on finds it there.
+        # Send the job first, so that any later cancellation finds it in the child.
         self.send(("run", reins.n, attempt.job))
         if not attempt.begin(reins, time.monotonic()):
             self.send(("cancel", reins.n))
         return True
 
     def close(self) -> None:
-        """Nothing is run any more."""
+        """Kill the process and wait briefly for its reader thread."""
         with self._lock:
             process, reader = self._process, self._reader
         if process is not None and reader is not None:
@@ -69,7 +69,7 @@ class LoopChild:
             reader.join(CLOSE_S)
 
     def send(self, message: Any) -> None:
-        """To the process; lost where it has died, which its reader notices."""
+        """Send a message to the process. If the process has died, drop the message; the reader handles the death."""
         connection = self._connection
         if connection is None:
             return
@@ -80,7 +80,7 @@ class LoopChild:
             return
 
     def force(self, n: int) -> None:
-        """End the process for this run; the others' attempts will not count."""
+        """Kill the process to abort one job. The attempts of the other jobs in it do not count."""
         with self._lock:
             process = self._process
             others = [attempt for number, (attempt, _) in self._runs.items() if number != n]
@@ -96,7 +96,7 @@ class LoopChild:
             self._reader = threading.Thread(target=self._read, args=reading, name="async jobs", daemon=True)
             self._reader.start()
 
-    # The reader's thread, one a process
+    # Called in the reader thread, of which there is one per process
 
     def _read(self, process: BaseProcess, connection: Connection) -> None:
         try:
@@ -139,7 +139,7 @@ class LoopChild:
 
 
 class _AsyncReins:
-    """Of one run in that process."""
+    """The `ExecutionHandle` of one job in the process for async jobs."""
 
     def __init__(self, child: LoopChild, n: int) -> None:
         self._child = child
@@ -148,21 +148,16 @@ class _AsyncReins:
         self.waits = False
 
     def tell_to_stop(self) -> None:
-        """As Reins."""
         self._child.send(("cancel", self.n))
 
     def end(self) -> None:
-        """As Reins."""
         self._child.send(("cancel", self.n))
 
     def force(self) -> None:
-        """As Reins."""
         self._child.force(self.n)
 
     def is_waiting(self) -> bool:
-        """As Reins."""
         return self.waits
 
     def progress(self) -> Progress | None:
-        """As Reins."""
         return self.told

@@ -1,12 +1,10 @@
-"""What it takes to run jobs: a Runner for each kind of executor, and what they have in common.
+"""The `Runner` interface, which has one implementation per kind of executor, and the parts that they share.
 
-    executor=            plain tasks                 async tasks                         can be ended
-    "processes"          one child process a job     one child process, one event loop   yes
-    "threads"            threads of the worker       one event loop in the worker        async ones alone
-    "dask://host:port"   the workers of a cluster    like plain ones                     no
-    an Executor          wherever it runs them       like plain ones                     no
-
-processes.py, threads.py and elsewhere.py are these kinds; worker.py decides what becomes of an outcome.
+executor=            sync tasks                  async tasks                         can be aborted
+"processes"          one child process per job   one child process, one event loop   yes
+"threads"            threads of the worker       one event loop in the worker        async tasks only
+"dask://host:port"   the Dask cluster's workers  like sync tasks                     no
+an Executor          wherever it runs them       like sync tasks                     no
 """
 
 import os
@@ -33,29 +31,28 @@ if TYPE_CHECKING:
 
 
 def has_set_django_up() -> bool:
-    """Whether this program has set Django up, as each process has to before it imports a model."""
+    """Return True if this process has set up Django, which every process must do before it imports a model."""
     return bool(getattr(getattr(sys.modules.get("django.apps"), "apps", None), "ready", False))
 
 
 @dataclass(frozen=True, slots=True)
 class Setup:
-    """What a process needs before it can run jobs."""
+    """The settings that a process needs before it can run jobs."""
 
     modules: Sequence[str]
-    """Those whose import registers the tasks."""
+    """The modules to import in order to register the tasks."""
     hooks: Hooks = NO_HOOKS
     initializer: Callable[[], object] | None = None
-    """Called once in each process, when its tasks are known."""
+    """A function called once in each process, after the tasks have been imported."""
     cluster: Cluster | None = None
-    """The worker's cluster, to which its tasks submit where their program names no other."""
+    """The worker's cluster, to which tasks submit jobs unless the application configures another queue."""
     wear: RecyclePolicy = NO_WEAR
-    """When the process is to be replaced."""
     uses_django: bool = field(default_factory=has_set_django_up)
     worker_pid: int = field(default_factory=os.getpid)
-    """Of the process in which this was made: an executor's threads may be there, too."""
+    """The worker's process ID, used to detect an executor whose threads run in the worker's own process."""
 
     def begin(self) -> None:
-        """First in the process."""
+        """Prepare the current process for jobs: set up Django, import the tasks and call the initializer."""
         if os.getpid() != self.worker_pid:
             serve_jobs()
             if self.uses_django:
@@ -69,42 +66,42 @@ class Setup:
 
 @cache
 def _queue_of(cluster: Cluster) -> "JobQueue":
-    from glassraft.client.client import JobQueue  # only for tasks that submit something
+    from glassraft.client.client import JobQueue  # imported only if a task submits a job
 
     return JobQueue(cluster)
 
 
 class Outcomes(Protocol):
-    """Whom a runner tells. Any thread may call; once for each attempt."""
+    """The receiver of a runner's outcomes. Any thread may call it, once per attempt."""
 
     def ended(self, attempt: Attempt, done: Done) -> None:
-        """The run is over."""
+        """Handle the outcome of an attempt that finished or was aborted."""
 
     def not_started(self, attempt: Attempt, why: str) -> None:
-        """It cannot be run here now, which is no fault of the job."""
+        """Handle an attempt that the executor could not start, through no fault of the job."""
 
 
 NOT_BEGUN: Final = Done(False, error="it was ended before it began")
 
 
 class Runner(Protocol):
-    """Runs as many attempts at a time as the worker has slots."""
+    """An executor backend that runs a worker's attempts, as many at a time as the worker has slots."""
 
     def start(self) -> None:
-        """Have ready what can be, so that first jobs begin at once."""
+        """Start threads or processes in advance, so that the first jobs start without delay."""
 
     def run(self, attempt: Attempt) -> None:
-        """Begin to run it. Returns at once."""
+        """Start running an attempt, without waiting for it to finish."""
 
     def close(self) -> None:
-        """Nothing is run any more, and nobody waits for what still runs."""
+        """Shut down the runner without waiting for running jobs."""
 
 
 class InProcessHandle:
-    """The reins of a run in this process, and the channel of its job: two threads that see the same memory."""
+    """The `ExecutionHandle` and `Channel` of a job that runs in the current process."""
 
     def __init__(self, queue: "JobQueue | None" = None, end: Callable[[], None] | None = None) -> None:
-        """`queue` is the worker's, `end` is there where the run can be ended."""
+        """Create a handle. `queue` is the worker's queue, and `cancel` aborts the task if that is possible."""
         self.queue = queue
         self._end = end
         self._is_to_stop = threading.Event()
@@ -112,34 +109,28 @@ class InProcessHandle:
         self._is_waiting = False
 
     def is_told_to_stop(self) -> bool:
-        """As Channel."""
         return self._is_to_stop.is_set()
 
     def tell(self, progress: Progress) -> None:
-        """As Channel."""
         self._progress = progress
 
     def wait(self, is_waiting: bool) -> None:
-        """As Channel."""
         self._is_waiting = is_waiting
 
     def is_waiting(self) -> bool:
-        """As Reins."""
         return self._is_waiting
 
     def progress(self) -> Progress | None:
-        """As Reins."""
         return self._progress
 
     def tell_to_stop(self) -> None:
-        """As Reins."""
         self._is_to_stop.set()
         if self._end is not None:
             self._end()
 
     def end(self) -> None:
-        """As Reins. A thread cannot be ended: it is asked to, and its slot is free when it returns."""
+        """Ask the task to stop. A thread cannot be killed, so its slot is occupied until the task returns."""
         self.tell_to_stop()
 
     def force(self) -> None:
-        """As Reins: nothing more can be done."""
+        """Do nothing, because a task in this process cannot be killed."""

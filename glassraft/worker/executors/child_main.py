@@ -1,7 +1,7 @@
-"""What runs in a worker's processes: plain jobs one after another, or async ones together in one event loop.
+"""The entry points of a worker's child processes, for sync jobs and for async jobs.
 
-Both end when their pipe does, and with the worker, however that ends. slot.py and loop_child.py are the other
-sides; calling.py calls the tasks.
+A child exits when its pipe closes or the worker exits for any reason. The worker's side is in process_slot.py and
+async_process.py.
 """
 
 import multiprocessing
@@ -24,15 +24,18 @@ from glassraft.worker.executors.shared_state import JobMemory
 from glassraft.worker.signals import handle
 
 PROGRESS_EVERY_S: Final = 0.5
-"""How often the loop's process looks for what its jobs told and it has not sent yet."""
+"""Seconds between checks for unsent progress in the process for async jobs."""
 NOTHING: Final = (None, False)
 SAFE_PATH: Final = "PYTHONSAFEPATH"
 FOR_ITSELF: Final = "glassraft"
-"""So SAFE_PATH is set for these processes alone: a program that a task starts may need its own folder."""
+"""The PYTHONSAFEPATH value that marks it as set by the worker.
+
+The child then unsets the variable, because a script that a task starts may import from its own directory.
+"""
 
 
 def serve_slot(connection: Connection, memory: JobMemory, setup: Setup) -> None:
-    """Runs the jobs that come, one at a time, until the pipe ends. Goes: (Done, why this is worn or "")."""
+    """Run sync jobs one at a time until the pipe closes, replying to each with (Done, recycle reason or "")."""
     _begin(connection, setup)
     jobs = 0
     while (job := _received(connection)) is not None:
@@ -42,32 +45,32 @@ def serve_slot(connection: Connection, memory: JobMemory, setup: Setup) -> None:
 
 
 def serve_loop(connection: Connection, setup: Setup) -> None:
-    """Runs the async jobs that come, together, until the pipe ends.
+    """Run async jobs concurrently until the pipe closes.
 
-    Comes: ("run", n, job) and ("cancel", n). Goes: ("done", n, Done), ("worn", n, why),
-    and ("told", n, (Progress or None, whether it waits for another job)).
+    The process receives ("run", run_id, job) and ("cancel", run_id). It sends ("done", run_id, Done), ("worn",
+    run_id, recycle reason) and ("told", run_id, (Progress or None, is_waiting)).
     """
     _begin(connection, setup)
     _Loop(connection, setup).serve()
-    os._exit(0)  # nobody waits for what still runs
+    os._exit(0)  # do not wait for running jobs
 
 
 def _begin(connection: Connection, setup: Setup) -> None:
-    """Leave signals to the worker, end when it ends, know the tasks, and say that this is ready."""
+    """Ignore stop signals, arrange to exit with the worker, import the tasks and report readiness."""
     if sys.platform != "win32":
-        os.setpgid(0, 0)  # what a task starts belongs to this group, and is ended with it
+        os.setpgid(0, 0)  # a task's subprocesses join this group and are killed with it
     if os.environ.get(SAFE_PATH) == FOR_ITSELF:
         del os.environ[SAFE_PATH]
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     if sys.platform != "win32":
-        signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT})  # slot.py held it back until here
-    # Who stops a service may signal all its processes. A handler, since what a task starts would inherit SIG_IGN.
+        signal.pthread_sigmask(signal.SIG_UNBLOCK, {signal.SIGINT})  # blocked by the parent until now
+    # A service manager may signal every process. Use a handler, because subprocesses would inherit SIG_IGN.
     handle(signal.SIGTERM, lambda *_: None)
     parent = multiprocessing.parent_process()
     if parent is not None:
         threading.Thread(target=_end_with, args=(parent.sentinel,), name="parent", daemon=True).start()
-    # Python 3.15 says so in each traceback through the program's file, which multiprocessing ran again without a spec.
-    # Where warnings are errors, the process would die of it instead of reporting how the job failed.
+    # Python 3.15 emits this warning for each traceback through the main module, which multiprocessing imports
+    # without a spec. If warnings are errors, the process would die instead of reporting the failure.
     warnings.filterwarnings("ignore", "Module globals is missing a __spec__", DeprecationWarning)
     setup.begin()
     connection.send_bytes(b"")
@@ -81,7 +84,7 @@ def _end_with(sentinel: int) -> None:
 
 
 def _received(connection: Connection) -> Any:
-    """What comes next; None when the pipe has ended."""
+    """Return the next message from the worker, or None if the pipe has closed."""
     try:
         return pickle.loads(connection.recv_bytes())
     except (EOFError, OSError):
@@ -89,7 +92,7 @@ def _received(connection: Connection) -> Any:
 
 
 class _Loop:
-    """The main thread reads the pipe, the loop's thread runs jobs."""
+    """The child's side of the process for async jobs. The main thread reads the pipe while another runs the jobs."""
 
     def __init__(self, connection: Connection, setup: Setup) -> None:
         self._connection = connection
@@ -102,7 +105,7 @@ class _Loop:
         self._jobs = 0
 
     def serve(self) -> None:
-        """Until the pipe ends."""
+        """Handle messages and send progress updates until the pipe closes."""
         while True:
             if self._connection.poll(PROGRESS_EVERY_S):
                 message = _received(self._connection)
@@ -125,7 +128,7 @@ class _Loop:
         self._channels.pop(n, None)
         self._jobs += 1
         if why := self._wear.worn(self._jobs):
-            self._wear = NO_WEAR  # it is said once
+            self._wear = NO_WEAR  # request recycling only once
             self._send(("worn", n, why))
         self._send(("done", n, invocation.sendable(done)))
 
@@ -143,4 +146,4 @@ class _Loop:
             try:
                 self._connection.send_bytes(pickle.dumps(message, pickle.HIGHEST_PROTOCOL))
             except OSError:
-                os._exit(1)  # the worker is gone
+                os._exit(1)  # the worker has exited

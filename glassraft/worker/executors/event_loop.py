@@ -1,4 +1,4 @@
-"""Async tasks that run together in one event loop, which has a thread of its own: in a worker, or in its child."""
+"""The event loop that runs async tasks, in a thread of the worker or of its child process."""
 
 import asyncio
 import threading
@@ -12,7 +12,10 @@ from glassraft.tasks.invocation import Done
 
 
 class AsyncRuns:
-    """Any thread may call. `ended` is called in the loop's thread, once for each run: it must not wait."""
+    """A thread that runs async jobs in one event loop. Methods are thread-safe.
+
+    `on_finished` is called in the loop's thread once per job, and must not block.
+    """
 
     def __init__(self, hooks: Hooks, ended: Callable[[int, Done], None]) -> None:
         self._hooks = hooks
@@ -22,18 +25,18 @@ class AsyncRuns:
         threading.Thread(target=self._loop.run_forever, name="async tasks", daemon=True).start()
 
     def run(self, n: int, job: Mapping[str, Any], channel: Channel) -> None:
-        """Begin to run a job, known by a number of its own."""
+        """Start a job under the unique number `run_id`."""
         self._loop.call_soon_threadsafe(self._start, n, job, channel)
 
     def cancel(self, n: int) -> None:
-        """Cancel its asyncio task, unless it has ended. It may catch that, and return a result still."""
+        """Cancel a job's asyncio task if it is still running. The task may catch this and return a result."""
         self._loop.call_soon_threadsafe(self._cancel, n)
 
     def close(self) -> None:
-        """What still runs is not waited for."""
+        """Stop the event loop without waiting for running jobs."""
         self._loop.call_soon_threadsafe(self._loop.stop)
 
-    # In the loop's thread
+    # Called in the loop's thread
 
     def _start(self, n: int, job: Mapping[str, Any], channel: Channel) -> None:
         task = self._loop.create_task(invocation.call_async(job, channel, self._hooks))
@@ -46,5 +49,5 @@ class AsyncRuns:
 
     def _finish(self, n: int, task: "asyncio.Task[Done]") -> None:
         del self._tasks[n]
-        # One that is cancelled before its first step has no outcome of its own.
+        # A task that is cancelled before its first step produces no outcome.
         self._ended(n, Done(False, error="cancelled") if task.cancelled() else task.result())

@@ -1,8 +1,8 @@
-"""Jobs in any concurrent.futures.Executor, or on the workers of a Dask cluster: `dask://host:port`.
+"""Runners for any `concurrent.futures.Executor` and for Dask clusters (`dask://host:port`).
 
-Such an executor says nothing of what runs in it, and ends nothing that has begun. So a time limit, or a
-cancellation, that a job outlasts ends its attempt by no longer extending it. Where the executor's threads are
-this process's, a job still can read that it is to stop, and tell its progress.
+These executors cannot inspect or abort a running job. If a job overruns its timeout or ignores a cancellation,
+the worker ends the attempt by not renewing its lease. A job can see stop requests and report progress only if the
+executor uses threads of this process.
 """
 
 import threading
@@ -27,13 +27,13 @@ if TYPE_CHECKING:
 DIED: Final = "the process that ran it died: it crashed, was killed, or was out of memory"
 
 _channels: Final[dict[str, InProcessHandle]] = {}
-"""Of what runs in this process, wherever the executor runs it."""
+"""The handles of running jobs, by run ID. A job finds its handle only if it runs in the worker's process."""
 _begun: Final[set[str]] = set()
 _beginning: Final = threading.Lock()
 
 
 def _call(worker: str, run: str, setup: Setup, job: Mapping[str, Any]) -> Done:
-    """Where the executor runs things: the job, after what the process needs once for each worker."""
+    """Run a job inside the executor, first initialising the process if this worker has not used it before."""
     with _beginning:
         if worker not in _begun:
             setup.begin()
@@ -42,19 +42,19 @@ def _call(worker: str, run: str, setup: Setup, job: Mapping[str, Any]) -> Done:
 
 
 def _call_in_process(worker: str, run: str, setup: Setup, job: Mapping[str, Any]) -> Done:
-    """In Python's own pool of processes, which would call what it cannot send back a failure like any other."""
+    """Run a job in a `ProcessPoolExecutor`, which would treat an unpicklable outcome as a retryable failure."""
     return invocation.sendable(_call(worker, run, setup, job))
 
 
 def _call_once(worker: str, run: str, setup: Setup, job: Mapping[str, Any]) -> Done:
-    """On a Dask worker, whose scheduler would have a job that crashes called four times within one attempt."""
+    """Run a job on a Dask worker at most once. Dask would run a crashing job four times in one attempt."""
     if not begins_first(run):
         return Done(False, error=DIED)
     return _call(worker, run, setup, job)
 
 
 class ExecutorRunner:
-    """Jobs in an executor that somebody else made, and ends."""
+    """A runner for an executor that the caller creates and shuts down."""
 
     _call = staticmethod(_call)
 
@@ -62,7 +62,7 @@ class ExecutorRunner:
         self, executor: Executor, setup: Setup, outcomes: Outcomes, queue: "JobQueue | None" = None
     ) -> None:
         self._queue = queue
-        from concurrent.futures import ProcessPoolExecutor  # takes its time, and most workers need none
+        from concurrent.futures import ProcessPoolExecutor  # slow to import, and rarely needed
 
         self._executor = executor
         if isinstance(executor, ProcessPoolExecutor):
@@ -72,16 +72,15 @@ class ExecutorRunner:
         self._name = uuid4().hex
 
     def start(self) -> None:
-        """As Runner: the executor is there already."""
+        """Do nothing, because the executor is already running."""
 
     def run(self, attempt: Attempt) -> None:
-        """As Runner."""
         run = uuid4().hex
         here = _channels[run] = InProcessHandle(self._queue)
         attempt.begin(here, time.monotonic())
         try:
             future = self._executor.submit(self._call, self._name, run, self._setup, attempt.job)
-        except Exception as error:  # shut down, or broken: each kind of executor has errors of its own
+        except Exception as error:  # the executor is shut down or broken; the exception type varies
             del _channels[run]
             attempt.over()
             self._outcomes.not_started(
@@ -91,7 +90,7 @@ class ExecutorRunner:
             future.add_done_callback(partial(self._ended, attempt, run))
 
     def close(self) -> None:
-        """As Runner: the executor is not ours to end."""
+        """Do nothing, because the caller owns the executor."""
 
     def _ended(self, attempt: Attempt, run: str, future: "Future[Done]") -> None:
         _channels.pop(run, None)
@@ -107,7 +106,7 @@ class ExecutorRunner:
 
 
 class DaskRunner(ExecutorRunner):
-    """Jobs on the workers of a Dask cluster. Raises NoDask."""
+    """A runner for the workers of a Dask cluster. The constructor raises `NoDask` if it cannot connect."""
 
     _call = staticmethod(_call_once)
 
@@ -120,12 +119,11 @@ class DaskRunner(ExecutorRunner):
         super()._ended(attempt, run, future)
 
     def close(self) -> None:
-        """As Runner."""
         self._client.close()
 
 
 def check_executor(executor: Any) -> Executor:
-    """Raises BadArgument where it is none."""
+    """Return `executor`, or raise `BadArgument` if it is not a `concurrent.futures.Executor`."""
     if not isinstance(executor, Executor):
         raise BadArgument(
             f'an executor is "processes", "threads", "{SCHEME}host:port" or a concurrent.futures.Executor, '

@@ -1,8 +1,8 @@
-"""A slot: one process that runs one plain job at a time, and is replaced when it dies.
+"""A child process that runs one sync job at a time, and is replaced if it dies.
 
-So a job that crashes, or has to be ended, takes no other down with it. The process is spawned, never forked,
-on every system. A job and what came of it go through a pipe; what its task tells meanwhile, and is told,
-through memory that both see. Next: child.py, the other side.
+A job that crashes or is killed therefore affects no other job. The process is spawned, never forked, on every
+platform. Jobs and outcomes travel through a pipe, while progress and stop requests use shared memory. The child's
+side is in child_main.py.
 """
 
 import multiprocessing
@@ -26,22 +26,25 @@ from glassraft.worker.executors.shared_state import JobMemory
 
 SPAWN: Final = multiprocessing.get_context("spawn")
 LOOK_EVERY_S: Final = 1.0
-"""A dead process is noticed at once, or after this where something that it started still holds its pipe."""
+"""Seconds between checks that the child is alive, needed if one of its descendants holds the pipe open."""
 CLOSE_S: Final = 1.0
 
 _starting: Final = threading.Lock()
 
 
 class CannotStart(GlassraftError):
-    """No process for jobs could be started: what was wrong stands in the worker's error output."""
+    """A child process could not be started. The cause appears on the worker's standard error."""
 
 
 class ProcessDied(GlassraftError):
-    """The process ended while it ran a job."""
+    """A child process exited while it was running a job."""
 
 
 def started(target: Any, *args: Any) -> tuple[BaseProcess, Connection]:
-    """A new process that runs `target` with its end of a pipe and `args`, once it is ready. Raises CannotStart."""
+    """Spawn a process that calls `target(connection, *args)`, and wait until it is ready.
+
+    Return the process and the parent's end of the pipe, or raise `ProcessStartError`.
+    """
     ours, theirs = SPAWN.Pipe()
     try:
         process = SPAWN.Process(target=target, args=(theirs, *args))
@@ -63,7 +66,7 @@ def started(target: Any, *args: Any) -> tuple[BaseProcess, Connection]:
 
 @contextmanager
 def _undisturbed() -> Iterator[None]:
-    """Ctrl-C is for the worker alone, also while the process still imports: child.py takes this back."""
+    """Block SIGINT while spawning, so that Ctrl-C cannot interrupt the child's imports. The child unblocks it."""
     if sys.platform == "win32":
         yield
         return
@@ -76,9 +79,9 @@ def _undisturbed() -> Iterator[None]:
 
 @contextmanager
 def _without_this_folder() -> Iterator[None]:
-    """A Python that is started inside looks for the standard library's modules where they are.
+    """Set PYTHONSAFEPATH for child processes started within the block.
 
-    Else it would begin by running the queue.py or signal.py of the folder that the worker is in.
+    Otherwise a queue.py or signal.py in the working directory would shadow the standard library at startup.
     """
     with _starting:
         before = os.environ.get(child_main.SAFE_PATH)
@@ -92,8 +95,8 @@ def _without_this_folder() -> Iterator[None]:
 
 
 def closed(process: BaseProcess, connection: Connection) -> None:
-    """The end of a process that runs nothing that is wanted."""
-    connection.close()  # where it waits for a job, it ends now
+    """Close a child's pipe, and kill the child if it does not exit in time."""
+    connection.close()  # an idle child exits now
     process.join(CLOSE_S)
     if process.is_alive():
         kill(process)
@@ -101,7 +104,7 @@ def closed(process: BaseProcess, connection: Connection) -> None:
 
 
 def kill(process: BaseProcess) -> None:
-    """Ends a process at once, and what its tasks started: that would go on beside the next attempt."""
+    """Kill a child and the processes that its tasks started, which would otherwise overlap the next attempt."""
     with suppress(OSError):
         if sys.platform != "win32" and process.pid is not None:
             os.killpg(process.pid, signal.SIGKILL)
@@ -110,7 +113,7 @@ def kill(process: BaseProcess) -> None:
 
 
 def how_it_ended(process: BaseProcess) -> str:
-    """Such as "SIGSEGV" or "exit status 7"; "killed" where it still is on its way."""
+    """Describe how a process exited, such as "SIGSEGV" or "exit status 7". Return "killed" if it has not yet."""
     process.join(CLOSE_S)
     code = process.exitcode
     if code is None:
@@ -123,14 +126,17 @@ def how_it_ended(process: BaseProcess) -> str:
 
 
 def died(process: BaseProcess) -> ProcessDied:
-    """What its job is told."""
+    """Build the error for a job whose process died."""
     return ProcessDied(
         f"the process that ran it died ({how_it_ended(process)}): it crashed, was killed, or was out of memory"
     )
 
 
 class Slot:
-    """One process for plain jobs, and the reins of the one that runs in it. One thread runs; any may hold the reins."""
+    """A child process for sync jobs, and the `ExecutionHandle` of its current job.
+
+    Only one thread may run jobs, but any thread may call the handle's methods.
+    """
 
     def __init__(self, setup: Setup) -> None:
         self._setup = setup
@@ -138,16 +144,16 @@ class Slot:
         self._process: BaseProcess | None = None
         self._connection: Connection | None = None
         self.worn = ""
-        """Why its process is to be replaced before the next job."""
+        """The reason to replace the process before the next job, or "" if there is none."""
 
     def start(self) -> None:
-        """Has a process ready, with nothing left of the job before. Raises CannotStart."""
+        """Clear the previous job's state and start a process if there is none. May raise `ProcessStartError`."""
         self._memory.clear()
         if self._process is None:
             self._process, self._connection = started(child_main.serve_slot, self._memory, self._setup)
 
     def run(self, job: Mapping[str, Any]) -> Done:
-        """Runs a job to its end. Raises ProcessDied; the slot can go on."""
+        """Run a job and return its outcome. If the process dies, raise `ProcessDied`; the slot remains usable."""
         process, connection = self._process, self._connection
         assert process is not None, "start comes first"
         assert connection is not None
@@ -161,38 +167,34 @@ class Slot:
             return done
         except (EOFError, OSError):
             error = died(process)
-            kill(process)  # what the job started may have outlived it
+            kill(process)  # the job's subprocesses may have survived
             self.close()
             raise error from None
 
     def close(self) -> None:
-        """Lets the process go; `start` makes a new one."""
+        """Stop the process. The next call to `start` creates a new one."""
         process, connection = self._process, self._connection
         self._process = self._connection = None
         self.worn = ""
         if process is not None and connection is not None:
             closed(process, connection)
 
-    # Reins
+    # ExecutionHandle
 
     def tell_to_stop(self) -> None:
-        """As attempts.Reins."""
         self._memory.tell_to_stop()
 
     def end(self) -> None:
-        """As attempts.Reins: its process is ended."""
+        """Kill the slot's process."""
         process = self._process
         if process is not None:
             kill(process)
 
     def force(self) -> None:
-        """As attempts.Reins."""
         self.end()
 
     def is_waiting(self) -> bool:
-        """As attempts.Reins."""
         return self._memory.is_waiting()
 
     def progress(self) -> Progress | None:
-        """As attempts.Reins."""
         return self._memory.progress()

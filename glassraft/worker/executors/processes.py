@@ -1,4 +1,4 @@
-"""Jobs in processes: one a plain job, all async jobs together in one. A thread a process talks with it."""
+"""The executor that runs each sync job in a separate child process, and all async jobs in a shared one."""
 
 import os
 import time
@@ -15,7 +15,7 @@ from glassraft.worker.queue_protocol import LOG
 
 
 class ProcessRunner:
-    """Has as many processes as plain jobs ran at a time."""
+    """A runner with one child process per concurrent sync job, each managed by its own thread."""
 
     def __init__(self, slots: int, setup: Setup, is_async: dict[str, bool], outcomes: Outcomes) -> None:
         self._slots = slots
@@ -23,24 +23,22 @@ class ProcessRunner:
         self._is_async = is_async
         self._outcomes = outcomes
         self._loops = [LoopChild(setup, outcomes)]
-        """The last takes jobs; those before it end with what they run."""
+        """The processes for async jobs. The last accepts new jobs, and the others exit when their jobs finish."""
         self._crew = RunnerThreads(slots, self._serve)
 
     def start(self) -> None:
-        """As Runner: one process a processor, the others when they are needed. Raises BadArgument."""
+        """Start up to one process per CPU; more start on demand. Raise `BadArgument` if the main guard is missing."""
         check_main_guard()
         if not all(self._is_async.values()):
             self._crew.start(min(self._slots, os.cpu_count() or 1))
 
     def run(self, attempt: Attempt) -> None:
-        """As Runner."""
         if self._is_async[attempt.job["task"]]:
             self._run_async(attempt)
         else:
             self._crew.run(attempt)
 
     def close(self) -> None:
-        """As Runner."""
         for loop in self._loops:
             loop.close()
         self._crew.close(1.0)
@@ -51,11 +49,11 @@ class ProcessRunner:
             self._loops = [*left, LoopChild(self._setup, self._outcomes)]
             self._loops[-1].run(attempt)
 
-    # A slot's thread
+    # Called in a slot's thread
 
     def _serve(self) -> None:
         slot = Slot(self._setup)
-        with suppress(CannotStart):  # the first job will say why
+        with suppress(CannotStart):  # the error is reported with the first job
             slot.start()
         while (attempt := self._crew.next()) is not None:
             try:
@@ -78,14 +76,14 @@ class ProcessRunner:
     def _run(self, slot: Slot, attempt: Attempt) -> None:
         done = NOT_BEGUN
         has_begun = attempt.begin(slot, time.monotonic())
-        if has_begun:  # whoever ends it from now on, finds a process to end
+        if has_begun:  # from here on, an abort has a process to kill
             try:
                 done = slot.run(attempt.job)
             except ProcessDied as error:
                 done = Done(False, error=str(error))
         is_new = attempt.over()
         if has_begun and attempt.ended_because is not None:
-            slot.close()  # its process was ended, perhaps just after the job
+            slot.close()  # the process was killed, possibly just after the job finished
         self._crew.free()
         if is_new:
             self._outcomes.ended(attempt, done)

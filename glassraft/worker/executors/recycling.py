@@ -1,6 +1,6 @@
-"""When a process for jobs has done enough: for tasks that leak, or libraries that never give memory back.
+"""Replacement of child processes after a job or memory limit, for tasks and libraries that leak memory.
 
-The process looks at itself after each job, and says why it is to be replaced. Next: child.py, which asks.
+Each process checks the limits itself after every job (see child_main.py).
 """
 
 import os
@@ -12,20 +12,20 @@ from typing import Final
 from glassraft.errors import BadArgument
 
 LEAST_MEMORY: Final = 1024 * 1024
-"""Less is no limit but a slip: a number of KiB or MiB, perhaps."""
+"""Smallest valid `max_memory`. A lower value was probably meant as KiB or MiB."""
 _OF_THIS_PROCESS: Final = Path("/proc/self/statm")
 
 
 @dataclass(frozen=True, slots=True)
 class RecyclePolicy:
-    """What a process may do before another takes its place; 0: any number of jobs, or any memory."""
+    """The limits at which a child process is replaced. A limit of 0 means no limit."""
 
     max_jobs: int = 0
     max_memory: int = 0
-    """Bytes that it holds once a job is over."""
+    """Maximum resident memory in bytes after a job."""
 
     def check(self, *, has_processes: bool) -> None:
-        """Raises BadArgument where that cannot be kept."""
+        """Raise `BadArgument` if the limits are invalid or cannot be enforced."""
         if self.max_jobs < 0:
             raise BadArgument(f"max_jobs_per_process must be 0 (no limit) or more, not {self.max_jobs}")
         if self.max_memory and self.max_memory < LEAST_MEMORY:
@@ -41,7 +41,7 @@ class RecyclePolicy:
             )
 
     def worn(self, jobs: int) -> str:
-        """Why this process, which has ended so many, is to be replaced; "" where it is not."""
+        """Return the reason to replace this process after it has run `jobs` jobs, or "" if there is none."""
         if self.max_jobs and jobs >= self.max_jobs:
             return f"it ran {jobs} jobs"
         if self.max_memory and (held := _memory()) > self.max_memory:
@@ -53,9 +53,9 @@ NO_WEAR: Final = RecyclePolicy()
 
 
 def _memory() -> int:
-    """Bytes that this process holds; the most that it ever held where the system tells no more."""
+    """Return this process's resident memory in bytes, or its peak on systems that report only that."""
     if _OF_THIS_PROCESS.exists():
         return int(_OF_THIS_PROCESS.read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
-    import resource  # there is none on Windows
+    import resource  # not available on Windows
 
     return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * (1 if sys.platform == "darwin" else 1024)

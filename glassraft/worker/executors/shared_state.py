@@ -1,8 +1,7 @@
-"""Memory that a worker and one of its processes both see: whether the job is to stop, how far it is, and
-whether it waits for another.
+"""Shared memory between a worker and a child process for a job's stop flag, progress and waiting flag.
 
-There is no lock, which a process that is killed might keep: a number that is odd while progress is written,
-and another one afterwards, tells a reader whether what it read belongs together.
+A killed process could leave a lock held, so progress is protected by a sequence lock instead: a counter is odd
+during a write and changes with each one, which lets a reader detect a torn read.
 """
 
 import multiprocessing
@@ -28,32 +27,33 @@ class _Shared(Structure):
 
 
 class JobMemory:
-    """A job's. The worker calls clear, tell_to_stop and progress; the job's process, as a Channel, the others."""
+    """The state of one job, shared between the worker and the child process that runs it.
+
+    The worker calls `clear`, `request_stop`, `is_waiting` and `progress`. The child uses it as a `Channel`.
+    """
 
     def __init__(self) -> None:
         self._shared: Any = multiprocessing.get_context("spawn").RawValue(_Shared)
 
     @property
     def queue(self) -> None:
-        """As Channel: the worker is another process."""
+        """Always None, because the worker's queue is in another process."""
         return
 
     def clear(self) -> None:
-        """For the next job, while none runs."""
+        """Reset the state for the next job. Call this only while no job is running."""
         self._shared.is_to_stop = 0
         self._shared.is_waiting = 0
         self._shared.written = 0
 
     def tell_to_stop(self) -> None:
-        """As Reins."""
         self._shared.is_to_stop = 1
 
     def is_waiting(self) -> bool:
-        """As Reins."""
         return bool(self._shared.is_waiting)
 
     def progress(self) -> Progress | None:
-        """As Reins; None also where it was just being written each time."""
+        """Return the job's latest progress, or None if there is none or every read overlapped a write."""
         shared = self._shared
         for _ in range(_TRIES):
             before = shared.written
@@ -67,15 +67,12 @@ class JobMemory:
         return Progress(None if fraction == _NO_FRACTION else fraction, note.decode("utf-8", "replace"))
 
     def is_told_to_stop(self) -> bool:
-        """As Channel."""
         return bool(self._shared.is_to_stop)
 
     def wait(self, is_waiting: bool) -> None:
-        """As Channel."""
         self._shared.is_waiting = is_waiting
 
     def tell(self, progress: Progress) -> None:
-        """As Channel."""
         shared = self._shared
         shared.written += 1
         shared.fraction = _NO_FRACTION if progress.fraction is None else progress.fraction

@@ -1,7 +1,7 @@
-"""The threads of a worker that see to a plain job each: processes.py and threads.py say how.
+"""The pool of threads that the thread and process executors use, one per running sync job.
 
-There are as many as jobs are under way: more than slots where some wait for other jobs, and lend theirs
-(attempts.Holding). What is too much afterwards ends.
+The pool grows beyond the slot count while jobs wait for other jobs and lend their slots (see `HeldAttempts`).
+Surplus threads exit once they are idle.
 """
 
 import threading
@@ -12,11 +12,11 @@ from typing import Final
 from glassraft.worker.attempts import Attempt
 
 SURPLUS_S: Final = 10.0
-"""One that is too much ends after so long without a job: a new process takes longer than most jobs."""
+"""Idle seconds before a surplus thread exits. Starting a new process takes longer than most jobs."""
 
 
 class RunnerThreads:
-    """Any thread may call `run`; those that `serve` is called in take `next`, and say `free` after each job."""
+    """A thread-safe pool whose threads run `serve`, which must call `next_attempt` and `mark_idle` for each job."""
 
     def __init__(self, slots: int, serve: Callable[[], None]) -> None:
         self._slots = slots
@@ -28,13 +28,13 @@ class RunnerThreads:
         self._running = 0
 
     def start(self, count: int) -> None:
-        """Have so many threads ready."""
+        """Start `count` threads in advance."""
         with self._lock:
             for _ in range(count):
                 self._add()
 
     def run(self, attempt: Attempt) -> None:
-        """Hand it to the next that is free. Returns at once."""
+        """Enqueue an attempt for the next idle thread, adding a thread if all are busy. Does not block."""
         with self._lock:
             self._running += 1
             if self._running > self._serving:
@@ -42,7 +42,7 @@ class RunnerThreads:
         self._waiting.put(attempt)
 
     def next(self) -> Attempt | None:
-        """What to run next, waiting for it; None: end."""
+        """Wait for the next attempt to run. Return None if the calling thread should exit."""
         while True:
             is_surplus = self._serving > self._slots
             try:
@@ -54,12 +54,12 @@ class RunnerThreads:
                         return None
 
     def free(self) -> None:
-        """A job is no longer run."""
+        """Record that the calling thread has finished its job."""
         with self._lock:
             self._running -= 1
 
     def close(self, join_s: float = 0.0) -> None:
-        """No more comes; waits so long for each thread."""
+        """Ask all threads to exit, and wait up to `join_s` seconds for each."""
         with self._lock:
             threads = tuple(self._threads)
         for _ in threads:
@@ -69,7 +69,7 @@ class RunnerThreads:
 
     def _add(self) -> None:
         self._serving += 1
-        # Not waited for at the program's end, as threads of concurrent.futures are.
+        # Daemon threads, unlike those of `concurrent.futures`, do not delay interpreter exit.
         thread = threading.Thread(target=self._serve, name=f"slot-{self._serving}", daemon=True)
         self._threads = [*(each for each in self._threads if each.is_alive()), thread]
         thread.start()

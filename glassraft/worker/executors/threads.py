@@ -1,7 +1,8 @@
-"""Jobs in threads of the worker's own process: for tasks that wait more than they compute.
+"""The executor that runs jobs in threads of the worker's process, for I/O-bound tasks.
 
-A thread cannot be ended. A job that outlasts its time limit, or its cancellation, is no longer extended, so the
-queue ends the attempt; its slot is free when the function returns. Async jobs run in one event loop, and can be ended.
+A thread cannot be killed. If a job overruns its timeout or ignores a cancellation, the worker stops renewing its
+lease, so the queue ends the attempt. The slot is occupied until the function returns. Async jobs share one event
+loop and can be cancelled.
 """
 
 import threading
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
 
 
 class ThreadRunner:
-    """A thread a plain job, and one more for the loop where there are async tasks."""
+    """A runner with one thread per sync job, and one event loop thread for all async jobs."""
 
     def __init__(
         self,
@@ -41,21 +42,18 @@ class ThreadRunner:
         self._last = 0
 
     def start(self) -> None:
-        """As Runner."""
         if self._setup.initializer is not None:
             self._setup.initializer()
         if any(self._is_async.values()):
             self._loop = AsyncRuns(self._setup.hooks, self._async_ended)
 
     def run(self, attempt: Attempt) -> None:
-        """As Runner."""
         if self._is_async[attempt.job["task"]]:
             self._run_async(attempt)
         else:
             self._crew.run(attempt)
 
     def close(self) -> None:
-        """As Runner."""
         self._crew.close()
         if self._loop is not None:
             self._loop.close()
