@@ -1,19 +1,19 @@
-"""The command line of the queue, the same as `python jobs.py ...` and as the installed `glassraft ...`.
+"""The command-line interface, run as `python jobs.py ...` or as the installed `glassraft ...`.
 
-program.py is where it begins and ends, and lists the groups of commands: each is a file, such as submitting.py.
-What they share: options.py (arguments, and which cluster is meant), calls.py (a task with its
-arguments, which arguments.py reads), output.py (answers), statuses.py (how a command ends).
+Read app.py first, then options.py (shared options) and exit_codes.py. The subcommands are in the commands
+package, and their output is built in the format package. The other modules load tasks and parse jobs.
 """
 
 import sys
 
 if sys.path[:1] == [""]:
-    # `python -c` looks here first: a file of tasks called email.py would be Python's own.
+    # `python -c` searches the working directory first, where a task file such as email.py could shadow the
+    # standard library.
     sys.path.append(sys.path.pop(0))
 
 try:
     from glassraft.cli.app import main
 except KeyboardInterrupt:
-    sys.exit(130)  # statuses.INTERRUPTED, which may not be loaded yet
+    sys.exit(130)  # `exit_codes.INTERRUPTED`, which may not be imported yet
 
 __all__ = ["main"]

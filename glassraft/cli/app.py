@@ -1,7 +1,7 @@
-"""The command line from its first argument to its exit status.
+"""The entry point of the command line, which parses the arguments, runs a command and returns its exit status.
 
-A group of commands is a module with `add_commands`; GROUPS lists them. Every error is one line on
-the error output, and has its exit status in statuses.py.
+Each module in `COMMAND_MODULES` registers its commands in `add_commands`. An error is printed as one line on
+standard error and mapped to an exit status by exit_codes.py.
 """
 
 import argparse
@@ -58,19 +58,23 @@ GROUPS: Final = (
 
 
 class ShowVersion(argparse.Action):
-    """As argparse's own, but the build is only looked up when it is asked for."""
+    """A `--version` action that computes the build ID only when the option is used."""
 
     def __call__(self, parser: argparse.ArgumentParser, *_: object) -> None:
-        """Says it, and ends."""
+        """Print the version and exit."""
         print(f"glassraft {glassraft.__version__}, build {build()}")
         parser.exit()
 
 
 @console.program
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Runs one command with the tasks that are registered; returns the exit status."""
+    """Run one command with the registered tasks, and return its exit status.
+
+    Args:
+        arguments: The command-line arguments, or None to use `sys.argv`.
+    """
     status = _run(arguments)
-    if arguments is None and is_left_behind():  # else somebody's program goes on afterwards
+    if arguments is None and is_left_behind():  # a caller that passes arguments may want to keep running
         end_program_soon(status)
     return status
 
@@ -89,7 +93,7 @@ def _run(arguments: Sequence[str] | None) -> int:
 
 
 def parser() -> argparse.ArgumentParser:
-    """All commands with their arguments."""
+    """Build the argument parser for all commands."""
     made = OneLineParser(
         description="Submit jobs to a Glassraft cluster, see what becomes of them, and run them.",
         epilog=exit_codes.TEXT,
@@ -97,10 +101,10 @@ def parser() -> argparse.ArgumentParser:
         parents=[everywhere()],
     )
     made.add_argument("--version", action=ShowVersion, nargs=0, help="say which version and build this is")
-    # A command's own copies leave alone what was said before its name.
+    # With SUPPRESS, a command's defaults do not overwrite global options given before the command name.
     shared = everywhere(argument_default=argparse.SUPPRESS)
     commands = Commands(made.add_subparsers(metavar="COMMAND", required=True), shared)
     for group in GROUPS:
         group.add_commands(commands)
-    made.set_defaults(parser=parser)  # for `completion`, which shows it
+    made.set_defaults(parser=parser)  # used by the `completion` command
     return made

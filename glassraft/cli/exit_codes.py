@@ -1,4 +1,4 @@
-"""How a command ends: its exit status, for scripts. docs/reference.md shows the same table."""
+"""The exit statuses of the command line. docs/reference.md contains the same table."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -25,7 +25,6 @@ TEXT: Final = """exit status:
 
 
 def status_of(error: GlassraftError) -> int:
-    """The exit status that tells a script what kind of error this was."""
     if isinstance(error, PartlySubmitted) and isinstance(error.__cause__, GlassraftError):
         error = error.__cause__
     statuses: Sequence[tuple[type[GlassraftError], int]] = (

@@ -1,7 +1,6 @@
-"""The jobs in a file that people bring, each checked as the nodes check it before any is submitted.
+"""Parsing of job files for `submit --from`. All jobs pass the nodes' validation before any is submitted.
 
-A line is a job as JobQueue.submit_many takes it, or as `export --full` prints it. Next: from_file.py, which submits
-them.
+Each line is a job in the format of `JobQueue.submit_many` or of `export --full`.
 """
 
 import json
@@ -26,15 +25,15 @@ _NAMES: Final = ("task", "queue", "partition", "key", "batch")
 
 
 class Line(NamedTuple):
-    """A job of the file."""
+    """A job read from a file, with its line number."""
 
     number: int
-    """Of the line in which it begins."""
+    """The number of the line on which the job starts."""
     job: Mapping[str, Any]
-    """As the nodes take it."""
+    """The job in wire format."""
 
     def text(self, name: str, limits: Limits) -> str:
-        """Its JSON. Raises BadArgument where its arguments are larger than the cluster allows."""
+        """Return the job as JSON. Raise `BadArgument` if its arguments exceed the cluster's size limit."""
         text = canonical(self.job)
         if len(text) > limits.max_payload_bytes:
             with named(name, self.number):
@@ -44,7 +43,7 @@ class Line(NamedTuple):
 
 @contextmanager
 def named(name: str, line: int) -> Iterator[None]:
-    """What is refused is refused with the line."""
+    """Prefix any `BadArgument` raised within the block with the file name and line number."""
     try:
         yield
     except BadArgument as error:
@@ -54,11 +53,11 @@ def named(name: str, line: int) -> Iterator[None]:
 def read_jobs(
     text: str, name: str, general: Mapping[str, Any], skip: int = 0, *, is_checked: bool = True
 ) -> list[Line]:
-    """The text's jobs; `general` are options for those that do not say otherwise.
+    """Parse the jobs in `text`, applying `defaults` to the options that a job does not set.
 
-    Raises BadArgument, which names the line, for the first that is wrong. `is_checked`: calls of tasks that this
-    program knows have to fit their signatures. Positions in `after` are those in the file; they become those behind
-    the first `skip` jobs.
+    Raise `BadArgument`, with the line number, for the first invalid job. If `is_checked`, calls of registered
+    tasks must match their signatures. Positions in `after` count from the start of the file, and are adjusted to
+    exclude the first `skip` jobs.
     """
     lines: list[Line] = []
     for number, value in _the_oldest_first(text_input.values(text, name)):
@@ -80,7 +79,7 @@ def read_jobs(
 
 
 def _the_oldest_first(found: Iterable[tuple[int, Any]]) -> Iterable[tuple[int, Any]]:
-    """What `export` printed comes newest first, and names jobs by ids that its copies do not have."""
+    """Sort `export` output oldest first and turn IDs in `after` into positions. Return other input unchanged."""
     values = list(found)
     if not all(isinstance(value, Mapping) and {"id", "submitted_ms"} <= value.keys() for _, value in values):
         return values
@@ -105,7 +104,7 @@ def _check_positions(after: Sequence[Any], own: int, skip: int) -> None:
 
 
 def _job(value: Any, general: Mapping[str, Any]) -> Mapping[str, Any]:
-    """A line's job as JobQueue.submit_many takes it."""
+    """Convert a line's JSON value to the format of `JobQueue.submit_many`."""
     if not isinstance(value, Mapping) or "task" not in value:
         raise BadArgument('a job is an object such as {"task": "primes", "args": [1, 100], "queue": "q"}')
     if "submitted_ms" in value:
@@ -120,14 +119,14 @@ def _job(value: Any, general: Mapping[str, Any]) -> Mapping[str, Any]:
 
 
 def _as_meant(name: str, value: Any) -> Any:
-    """What programs make of a name, or of a column of whole numbers with gaps, such as 5.0."""
+    """Normalise a name, or convert a float such as 5.0 (as data tools write integers) to an int."""
     if name in _NAMES and isinstance(value, str):
         return typed_name(value)
     return int(value) if isinstance(value, float) and value.is_integer() else value
 
 
 def _exported(shown: Mapping[str, Any]) -> Mapping[str, Any]:
-    """What `export --full` prints, as it was submitted: but for its batch, and for times and jobs that are over."""
+    """Convert a job from `export --full` to a submission, without its batch, past times and finished dependencies."""
     if "args" not in shown:
         raise BadArgument("`export` printed this job without its arguments; export --full has them")
     waits = shown.get("state") == WAITING

@@ -1,9 +1,4 @@
-"""What the commands' arguments share: how one is added, which cluster is meant, times.
-
-Next: submitting.py and its neighbours, which add their commands here.
-
-Whole numbers and sizes such as 20GiB, as they are typed.
-"""
+"""Argument parsing shared by all commands: the parser class, global options, cluster selection and value types."""
 
 import argparse
 import os
@@ -24,23 +19,20 @@ SESSION_TTL_S: Final = 600
 PATIENCE_S: Final = 15.0
 
 Run = Callable[[argparse.Namespace], int | None]
-"""Returns the exit status, if that is not 0."""
+"""A function that runs a command and returns its exit status, or None for 0."""
 
 
 _NO_OPTION: Final = "\0"
-"""Marks what stands behind `--` while options are looked for; no argument of a program can have it."""
+"""A prefix that hides the arguments after `--` from option parsing. No real argument can contain it."""
 
 
 class OneLineParser(argparse.ArgumentParser):
-    """Says what is wrong in one line, as every error is said, and where the rest can be read.
-
-    Options stand before, behind and between the arguments.
-    """
+    """An argument parser that reports errors in one line and allows options between positional arguments."""
 
     _is_mixing = False
 
     def parse_known_args(self, args: Any = None, namespace: Any = None) -> Any:
-        """Both kinds by themselves, since argparse takes all arguments that can be empty at the first of them."""
+        """Parse options and positionals separately. Otherwise argparse fills all optional positionals too early."""
         commands = [each for each in self._get_positional_actions() if each.nargs == argparse.PARSER]
         given = list(sys.argv[1:] if args is None else args)
         for each in commands:
@@ -60,7 +52,7 @@ class OneLineParser(argparse.ArgumentParser):
         return found, _as_typed(others)
 
     def parse_args(self, args: Any = None, namespace: Any = None) -> Any:
-        """What is left over is said by the command that does not take it, whose --help shows what it takes."""
+        """Parse the arguments, reporting unrecognised ones through the subcommand so that the hint names its --help."""
         found, left = self.parse_known_args(args, namespace)
         if left:
             named = next((text for text in left if text.endswith(".py")), "")
@@ -73,7 +65,7 @@ class OneLineParser(argparse.ArgumentParser):
         return found
 
     def _refuse_early(self, given: Sequence[str], commands: Mapping[str, argparse.ArgumentParser]) -> None:
-        """An option of a command that stands before it: argparse would take the option's value for the command."""
+        """Reject a command's option that precedes the command. Otherwise argparse reads its value as the command."""
         values = 0
         for text in given:
             name, has_value, _ = text.partition("=")
@@ -94,7 +86,7 @@ class OneLineParser(argparse.ArgumentParser):
                 return
 
     def error(self, message: str) -> NoReturn:
-        """End with the status of what is refused."""
+        """Print a one-line error and exit with the status for a rejected request."""
         print(f"{self.prog}: {message}; {self.prog} --help shows what it takes", file=sys.stderr)
         sys.exit(exit_codes.REFUSED)
 
@@ -106,14 +98,14 @@ def _as_typed(value: Any) -> Any:
 
 
 class Commands:
-    """Where a group of commands adds its own; every one gets the options that all have."""
+    """A builder for subcommands, which adds the global options to each."""
 
     def __init__(self, subparsers: Any, everywhere: argparse.ArgumentParser) -> None:
         self._subparsers = subparsers
         self._everywhere = everywhere
 
     def add(self, name: str, run: Run, about: str) -> argparse.ArgumentParser:
-        """One command, and the function that runs it: it is given the arguments."""
+        """Add a command that calls `handler` with the parsed arguments, and return the command's parser."""
         made: argparse.ArgumentParser = self._subparsers.add_parser(
             name,
             parents=[self._everywhere],
@@ -126,13 +118,13 @@ class Commands:
         return made
 
     def group(self, name: str, run: Run, about: str) -> "Commands":
-        """A command that has commands of its own; `run` is what it does without one."""
+        """Add a command with subcommands. `handler` runs if no subcommand is given."""
         made = self.add(name, run, about)
         return Commands(made.add_subparsers(metavar="COMMAND", title="commands"), self._everywhere)
 
 
 def everywhere(**defaults: Any) -> argparse.ArgumentParser:
-    """The options that every command takes. Given before and after the command's name, the later counts."""
+    """Build a parser for the options that all commands accept. If an option is repeated, the last one wins."""
     parser = argparse.ArgumentParser(add_help=False, **defaults)
     parser.add_argument(
         "--cluster",
@@ -146,37 +138,37 @@ def everywhere(**defaults: Any) -> argparse.ArgumentParser:
 
 
 def queue_of(options: argparse.Namespace) -> JobQueue:
-    """The queue of the cluster that is meant. Raises ConfigError or BadArgument where there is none."""
+    """Return a client for the selected cluster. Raise `ConfigError` or `BadArgument` if there is none."""
     patience_s = PATIENCE_S if options.patience is None else options.patience
     return JobQueue(cluster_of(options), timeout_s=patience_s, session_ttl_s=SESSION_TTL_S)
 
 
 def cluster_of(options: argparse.Namespace) -> str | Path:
-    """Its config.json or its nodes' addresses: as said, or as the environment says, or this checkout's."""
+    """Return the config path or node addresses from --cluster, the environment or the checkout, in that order."""
     return options.cluster or named_here()
 
 
 def config_of(options: argparse.Namespace) -> Path | None:
-    """The config.json that is meant; None where addresses are."""
+    """Return the path of the selected cluster's config.json, or None if the cluster is given by addresses."""
     found = cluster_named(os.fspath(cluster_of(options)))
     return found if isinstance(found, Path) else None
 
 
-# Values
+# Argument types
 
 
 def seconds(text: str) -> float:
-    """A time such as 90, 1.5s, 10m, 1h30m or 7d, in seconds, as an argument."""
+    """Parse a duration argument such as 90, 1.5s, 10m, 1h30m or 7d into seconds."""
     return _argument(times.seconds, text)
 
 
 def instant(text: str) -> float:
-    """A moment to come such as 2026-12-24T18:00, local unless it has an offset, as an argument."""
+    """Parse a future time such as 2026-12-24T18:00 into a Unix timestamp. The default time zone is local."""
     return _argument(lambda text: times.to_come(times.instant(text)), text)
 
 
 def _argument(read: Callable[[str], float], text: str) -> float:
-    """What argparse takes: it names the option where the value is refused."""
+    """Call `parse`, converting `BadArgument` to `ArgumentTypeError` so that argparse names the option."""
     try:
         return read(text)
     except BadArgument as error:
@@ -184,30 +176,30 @@ def _argument(read: Callable[[str], float], text: str) -> float:
 
 
 def given(options: argparse.Namespace, names: Sequence[str]) -> dict[str, Any]:
-    """Those of the options that were given."""
+    """Return the options among `names` that the user specified."""
     return {name: getattr(options, name) for name in names if getattr(options, name) is not None}
 
 
-# Arguments that several commands take
+# Arguments shared by several commands
 
 
 def add_ids(made: argparse.ArgumentParser) -> None:
-    """Jobs' ids, one at least."""
+    """Add a positional argument for one or more job IDs."""
     made.add_argument("ids", nargs="+", metavar="ID")
 
 
 def add_within(made: argparse.ArgumentParser) -> None:
-    """For commands that wait."""
+    """Add --within, the timeout of commands that wait."""
     made.add_argument("--within", type=seconds, metavar="S", help="wait no longer than this (for ever)")
 
 
 def add_stale(made: argparse.ArgumentParser) -> None:
-    """For commands that read."""
+    """Add --stale, which lets any node serve a read."""
     made.add_argument("--stale", action="store_true", help="take any node's word, also without a quorum")
 
 
 def is_stale(options: argparse.Namespace) -> bool:
-    """Whether any node may answer: where a group's command is left out, nobody can say so."""
+    """Return True if --stale was given. The option does not exist if a group's subcommand is omitted."""
     return getattr(options, "stale", False)
 
 
@@ -216,7 +208,7 @@ _SIZE: Final = re.compile(r"(\d+(?:\.\d+)?)\s*([a-z]*)")
 
 
 def whole_number(name: str, text: str, *, is_size: bool) -> int:
-    """A whole number, or, where `is_size`, bytes such as 20GiB. Raises BadArgument."""
+    """Parse an integer, or a byte size such as 20GiB if `is_size`. Raise `BadArgument` if it is invalid."""
     match = _SIZE.fullmatch(text.strip().lower())
     units = _UNITS if is_size else {"": 1}
     if match is None or match[2] not in units:
@@ -226,7 +218,7 @@ def whole_number(name: str, text: str, *, is_size: bool) -> int:
 
 
 def size(text: str) -> int:
-    """Bytes, as an argument: argparse names the option where it is refused."""
+    """Parse a size argument such as 500MiB into bytes."""
     try:
         return whole_number("it", text, is_size=True)
     except BadArgument as error:

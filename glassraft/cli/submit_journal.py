@@ -1,8 +1,8 @@
-"""What is in of a file's jobs, written down beside the file until all are: whoever goes on submits none twice.
+"""The journal that lets an interrupted `submit --from` resume without losing or duplicating jobs.
 
-One command is under way at a time, and is written down with its session and number before it is sent. After an
-interruption it is sent again under the same ones, which does nothing twice while the nodes know the session. So a kill
-at any moment neither loses nor doubles a job. Next: from_file.py, which submits.
+The journal is stored next to the job file until all jobs are submitted. One command is in flight at a time, and
+is recorded with its session and sequence number before it is sent. After an interruption, it is resent with the
+same session and number, so the nodes deduplicate it as long as the session has not expired.
 """
 
 import hashlib
@@ -20,19 +20,21 @@ from glassraft.rpc.faults import Fault
 from glassraft.rpc.leader_search import SILENT_ON_EARLIER
 
 SESSION_TTL_S: Final = 6 * 3_600
-"""For so long the nodes know what was under way. There are only so many sessions, so it is no longer."""
+"""Seconds for which the nodes can deduplicate a resent command. Kept short because sessions are limited."""
 SURE_S: Final = SESSION_TTL_S - 600
 
 ENDING: Final = ".submitting"
 
 _TABLE: Final = """CREATE TABLE IF NOT EXISTS commands (
     n INTEGER PRIMARY KEY, session TEXT, number INTEGER, sent_s REAL, jobs INTEGER, digest TEXT, text TEXT, ids TEXT)"""
-"""A row for each command. `digest` is of the cluster and all jobs up to the command's last; `text` is what was sent,
-and there until `ids` are, which are the answer. The row 0 stands for the jobs that were skipped."""
+"""The journal's schema, with one row per command. Row 0 represents the skipped jobs.
+
+`digest` covers the cluster and all jobs so far. `text` is the request, kept until the response `ids` arrives.
+"""
 
 
 class UnderWay(NamedTuple):
-    """A command whose answer nobody has heard yet."""
+    """A command that was sent and whose response has not arrived."""
 
     n: int
     session: str
@@ -43,13 +45,13 @@ class UnderWay(NamedTuple):
 
 
 class Journal:
-    """One file's, for one cluster. Where it cannot be written, or another program has it, it ends with this one."""
+    """The submission record for one job file and cluster. Held in memory if its file is unwritable or locked."""
 
     def __init__(self, path: Path, cluster: str) -> None:
         self.path = path
         self.lasts = True
         try:
-            path.touch(mode=0o600)  # it has the jobs' arguments
+            path.touch(mode=0o600)  # the journal contains the jobs' arguments
             self._open(path)
         except (OSError, sqlite3.Error):
             self.lasts = False
@@ -59,12 +61,13 @@ class Journal:
         self._session = Session(SESSION_TTL_S).id
         self._number = 0
         self.held = 0
-        """Of the jobs submitted now, so many were there before: they have the key."""
+        """The number of jobs in this run whose key was already held by an existing job."""
 
     def _open(self, path: Path | str) -> None:
         self._rows = sqlite3.connect(path, timeout=0, isolation_level=None)
         try:
-            self._rows.execute("PRAGMA locking_mode=EXCLUSIVE")  # held until it is closed
+            # the lock is held until the connection closes
+            self._rows.execute("PRAGMA locking_mode=EXCLUSIVE")
             self._rows.execute("BEGIN EXCLUSIVE")
             self._rows.execute(_TABLE)
             self._rows.execute("COMMIT")
@@ -73,40 +76,40 @@ class Journal:
             raise
 
     def close(self) -> None:
-        """What is unfinished stays in its file; where nothing is, there is none."""
+        """Close the journal, and delete its file if it is empty."""
         (rows,) = self._rows.execute("SELECT count(*) FROM commands").fetchone()
         self._rows.close()
         if self.lasts and not rows:
             self.path.unlink(missing_ok=True)
 
     def forget(self) -> None:
-        """All is in. The rows go before the file, which another program may have opened by now."""
+        """Delete all rows once every job is submitted. Another process may open the file before it is removed."""
         self._rows.execute("DELETE FROM commands")
 
     @property
     def submitted(self) -> int:
-        """How many jobs are in for sure, with those that were skipped."""
+        """The number of jobs that are known to be submitted, including skipped ones."""
         (count,) = self._rows.execute("SELECT total(jobs) FROM commands WHERE ids IS NOT NULL").fetchone()
         return int(count)
 
     @property
     def ids(self) -> list[str]:
-        """The jobs that are in, in the file's order."""
+        """The IDs of the submitted jobs, in file order."""
         rows = self._rows.execute("SELECT ids FROM commands WHERE ids IS NOT NULL ORDER BY n")
         return [id for (ids,) in rows for id in json.loads(ids)]
 
     @property
     def under_way(self) -> UnderWay | None:
-        """What was sent last, if its answer never came."""
+        """The last command sent, if its response never arrived."""
         columns = "n, session, number, sent_s, jobs, text"
         row = self._rows.execute(f"SELECT {columns} FROM commands WHERE ids IS NULL").fetchone()
         return row and UnderWay(*row)
 
     def go_on(self, queue: JobQueue, jobs: Sequence[str], skip: int | None) -> None:
-        """Begin after the first `skip` jobs; or go on, where that was begun before, and settle what was under way.
+        """Resume an earlier submission, resolving any command in flight, or start after the first `skip` jobs.
 
-        Raises BadArgument where these are other jobs than those submitted, or nobody can know any more what is in,
-        unless `skip` says where to begin; and what JobQueue.submit_many raises.
+        Unless `skip` is given, raise `BadArgument` if the jobs differ from the recorded ones or the last
+        command's outcome cannot be determined any more. Errors of `JobQueue.submit_many` propagate.
         """
         (skipped,) = self._rows.execute("SELECT total(jobs) FROM commands WHERE n = 0").fetchone()
         try:
@@ -123,7 +126,7 @@ class Journal:
             self._write(0, 0, jobs[:skip], None, ids="[]")
 
     def _settle(self, queue: JobQueue, jobs: Sequence[str]) -> None:
-        """Ask again for what was under way, if these are the jobs that were submitted."""
+        """Check that `jobs` match the journal, then resend the command in flight, if any."""
         last = self._rows.execute("SELECT digest FROM commands ORDER BY n DESC LIMIT 1").fetchone()
         command = self.under_way
         known = jobs[: self.submitted + (command.jobs if command else 0)]
@@ -145,9 +148,9 @@ class Journal:
             raise
 
     def submit(self, queue: JobQueue, jobs: Sequence[str], texts: Sequence[str]) -> Sequence[str]:
-        """Submit one command's jobs, the next ones; `texts` are what is sent of them. Returns their ids.
+        """Submit the next `jobs` in one command and return their IDs. `payloads` holds the JSON to send for each.
 
-        Raises what JobQueue.submit_many raises.
+        Errors of `JobQueue.submit_many` propagate.
         """
         self._number += 1
         text = f"[{','.join(texts)}]"
@@ -155,12 +158,12 @@ class Journal:
         command = UnderWay(n, self._session, self._number, time.time(), len(jobs), text)
         try:
             return self._send(queue, command)
-        except (NoQuorum, Fault):  # it surely was not done, and was not sent before
+        except (NoQuorum, Fault):  # this was the first send, and it certainly had no effect
             self._drop(command)
             raise
 
     def told(self) -> str:
-        """How far it has come, and how to go on by hand."""
+        """Return a message that states how many jobs are submitted and how to resume with --skip."""
         submitted, under_way = self.submitted, self.under_way
         if under_way is None:
             return f"the first {submitted} jobs are in; --skip {submitted} goes on after them"
@@ -182,7 +185,7 @@ class Journal:
         try:
             jobs = queue.submit_command(command.text, command.session, command.number)
         except Fault as fault:
-            if fault.name not in SILENT_ON_EARLIER:  # it is this number's answer: none of the jobs is in
+            if fault.name not in SILENT_ON_EARLIER:  # a definitive rejection: none of the jobs was submitted
                 self._drop(command)
             raise
         self.held += sum(job.how != "new" for job in jobs)
@@ -195,7 +198,7 @@ class Journal:
         self._rows.execute("DELETE FROM commands WHERE n = ?", (command.n,))
 
     def _digest_with(self, jobs: Sequence[str]) -> str:
-        """Of the cluster, all jobs before, and these."""
+        """Add `jobs` to the running digest of the cluster and all earlier jobs, and return the digest."""
         for job in jobs:
             self._digest.update(job.encode() + b"\n")
         return self._digest.hexdigest()

@@ -1,7 +1,7 @@
-"""A task's arguments as people type them: what each text means is decided by the task's signature.
+"""Conversion of command-line strings to task arguments, guided by the task's signature.
 
-Where that says nothing, a text is the JSON that it is, unless it would be printed otherwise: 1.10, 1e5 and 007 stay
-texts. Next: calls.py, which makes calls of them.
+If the signature gives no type, a string is parsed as JSON, unless the value would be serialized differently:
+1.10, 1e5 and 007 remain strings.
 """
 
 import enum
@@ -19,27 +19,27 @@ from glassraft.util import text_input
 
 _SCALARS: Final = (str, bool, int, float, type(None))
 _OTHER: Final = object
-"""Lists, objects, and whatever a task makes of a text itself, such as a Path."""
+"""A marker for non-scalar types: lists, objects, and types that a task builds from a string, such as `Path`."""
 _ANY: Final[frozenset[type]] = frozenset((*_SCALARS, _OTHER))
 
 Kinds = frozenset[type]
-"""What a parameter takes, in the types that JSON has."""
+"""The set of JSON types that a parameter accepts."""
 
 
 def read_arguments(texts: Sequence[str], function: Callable[..., Any] | None) -> list[Any]:
-    """The arguments by position, as the function wants them; None: nobody knows it.
+    """Convert strings to positional arguments for `function`, which is None if the task is unknown.
 
-    Raises BadArgument for what no argument of its kind can be.
+    Raise `BadArgument` if a string does not match its parameter's type.
     """
     parameters = chain(_parameters(function) if function else (), repeat(("an argument", Any, _ANY)))
     return [_read(text, *parameter) for text, parameter in zip(texts, parameters, strict=False)]
 
 
 def _parameters(function: Callable[..., Any]) -> Iterator[tuple[str, Any, Kinds]]:
-    """What each place is called and takes, with its annotation; without end where the function takes any number."""
+    """Yield the name, annotation and JSON types of each positional parameter. `*args` repeats indefinitely."""
     try:
         signature = inspect.signature(function, eval_str=True)
-    except Exception:  # an annotation that only type checkers can read
+    except Exception:  # an annotation that only a type checker can resolve
         signature = signature_of(function)
     for parameter in signature.parameters.values():
         named = parameter.name, parameter.annotation, _taken(parameter)
@@ -50,11 +50,11 @@ def _parameters(function: Callable[..., Any]) -> Iterator[tuple[str, Any, Kinds]
 
 
 def _taken(parameter: inspect.Parameter) -> Kinds:
-    """As its annotation says, and its default."""
+    """Return the JSON types that a parameter accepts, based on its annotation and default."""
     if parameter.default is None:
         return _kinds(parameter.annotation) | _kinds(None)
     if parameter.annotation is parameter.empty and type(parameter.default) in (int, float):
-        return _ANY - {str}  # a number rather than a text
+        return _ANY - {str}  # a numeric default excludes strings
     return _kinds(parameter.annotation)
 
 
@@ -85,7 +85,7 @@ def _fits(value: Any, kinds: Kinds) -> bool:
 
 
 def _kinds(wanted: Any) -> Kinds:
-    """What an annotation means for JSON."""
+    """Return the JSON types that match a type annotation."""
     origin, inner = typing.get_origin(wanted), typing.get_args(wanted)
     if origin in (typing.Union, types.UnionType):
         return frozenset(kind for each in inner for kind in _kinds(each))

@@ -1,7 +1,4 @@
-"""A task with its arguments on the command line, checked where this program knows the task.
-
-Next: submitting.py, from_file.py and schedules.py, which make jobs of it.
-"""
+"""Parsing of a task name and its arguments from the command line, with validation if the task is registered."""
 
 import argparse
 import sys
@@ -17,7 +14,7 @@ from glassraft.util import text_input
 
 
 def add_call(made: argparse.ArgumentParser, nargs: str | None = None) -> None:
-    """A task with its arguments."""
+    """Add the task name, the task's arguments and the related options to a command's parser."""
     made.add_argument(
         "task", type=typed_name, metavar="TASK", nargs=nargs, help="its name; `tasks` lists them"
     )
@@ -34,7 +31,7 @@ def add_call(made: argparse.ArgumentParser, nargs: str | None = None) -> None:
 
 
 def call_of(options: argparse.Namespace) -> tuple[list[Any], dict[str, Any]]:
-    """The arguments of the task that is to be called, checked unless that is not wanted."""
+    """Return the task's positional and keyword arguments, validated unless --unchecked is given."""
     kwargs = _kwargs(options.kwargs)
     load_tasks(options)
     known = None if options.unchecked else TASKS.get(options.task)
@@ -54,7 +51,7 @@ def _kwargs(text: str | None) -> dict[str, Any]:
 
 
 def check_call(name: str, arguments: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
-    """Raises BadArgument for a call that this program knows to fail. One that knows no task checks nothing."""
+    """Raise `BadArgument` for an unknown task or invalid arguments. Check nothing if no tasks are registered."""
     if not TASKS:
         return
     if name not in TASKS:
@@ -67,7 +64,7 @@ def check_call(name: str, arguments: Sequence[Any], kwargs: Mapping[str, Any]) -
 
 
 def tell_of_unknown(tasks: Collection[str]) -> None:
-    """What @task says of a task's jobs counts only where the task is known: whoever names another is told."""
+    """Warn about tasks that are not registered here, because the job options in their `@task` do not apply."""
     unknown = sorted(set(tasks) - TASKS.keys())
     if unknown:
         what = f"the task {unknown[0]!r} is" if len(unknown) == 1 else f"{len(unknown)} of the tasks are"

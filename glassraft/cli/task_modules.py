@@ -1,4 +1,4 @@
-"""Where the functions are that are marked with @task: the option --tasks, or a variable of the environment."""
+"""Loading of the task modules named by --tasks or the GLASSRAFT_TASKS environment variable."""
 
 import argparse
 import os
@@ -16,7 +16,6 @@ TASKS_VARIABLE: Final = "GLASSRAFT_TASKS"
 
 
 def add_task_modules(made: argparse.ArgumentParser) -> None:
-    """Where the functions are that are marked with @task."""
     made.add_argument(
         "--tasks",
         action="append",
@@ -26,10 +25,7 @@ def add_task_modules(made: argparse.ArgumentParser) -> None:
 
 
 def load_tasks(options: argparse.Namespace) -> None:
-    """Registers the tasks of the modules that are named. BadArgument where one cannot be imported.
-
-    With --unchecked only those that --tasks names.
-    """
+    """Import the task modules, raising `BadArgument` on failure. --unchecked ignores GLASSRAFT_TASKS."""
     usual = "" if getattr(options, "unchecked", False) else os.environ.get(TASKS_VARIABLE, "")
     named: Sequence[str] = options.tasks or usual.split(",")
     for module in filter(None, map(str.strip, named)):
@@ -37,7 +33,7 @@ def load_tasks(options: argparse.Namespace) -> None:
 
 
 def _import(module: str) -> None:
-    """One of them; what is wrong with it in one line."""
+    """Import one task module, converting any error into a one-line `BadArgument`."""
     before = dict(TASKS)
     try:
         found = import_named(module)
@@ -55,7 +51,7 @@ def _import(module: str) -> None:
         where = f"it is looked for in {Path.cwd()}" if is_itself else f"which {Path(module).stem} imports"
         raise BadArgument(f"--tasks {module}: {error}, {where}") from None
     except SyntaxError as error:
-        if error.filename is None:  # of zeros between the letters Python says no place
+        if error.filename is None:  # Python gives no location for null bytes, as in a UTF-16 file
             raise BadArgument(f"--tasks {module}: {error.msg}; save it as UTF-8 text") from None
         raise BadArgument(f"--tasks {module}: {error.msg}, at {error.filename}:{error.lineno}") from None
     except Exception as error:
@@ -70,7 +66,7 @@ def _dotted(file: str) -> str:
 
 
 def _has_tasks(module: ModuleType) -> bool:
-    """Whether tasks that were known before are its own, or of modules that it imports: it may only gather some."""
+    """Return True if a registered task belongs to `module` or to a module that it imports."""
     named = {each.__name__ for each in vars(module).values() if isinstance(each, ModuleType)}
     holders = tuple(f"{name}." for name in (module.__name__, *named))
     return any(

@@ -1,4 +1,4 @@
-"""The commands `secrets` and `certs`: who may call a cluster, and by which certificates its nodes are known."""
+"""The `secrets` and `certs` commands, which create credentials and TLS certificates."""
 
 import argparse
 from pathlib import Path
@@ -13,7 +13,6 @@ from glassraft.util.diagnostics import log_info
 
 
 def add_commands(commands: Commands) -> None:
-    """secrets and certs."""
     made = commands.add("secrets", _secrets, "make a file of secrets, or give somebody in it another one")
     made.add_argument("file", type=Path, metavar="FILE", help='as config.json names it under "secrets"')
     made.add_argument("name", nargs="?", help="who gets a new secret; he keeps his old ones, too")

@@ -1,4 +1,4 @@
-"""The command `backup`: take one, or see what is in one. node.py and cluster.py restore it."""
+"""The `backup` command, which creates or verifies a backup. node.py and cluster.py restore backups."""
 
 import argparse
 import time
@@ -20,7 +20,6 @@ SCHEDULES: Final = "SELECT count(*) FROM schedules"
 
 
 def add_commands(commands: Commands) -> None:
-    """backup."""
     made = commands.add("backup", _backup, "write the whole queue to a file while its nodes go on")
     made.add_argument("file", type=Path, metavar="FILE", help="appears whole or not at all")
     made.add_argument("--check", action="store_true", help="see whether a backup is sound, and what is in it")
@@ -37,7 +36,7 @@ def _backup(options: argparse.Namespace) -> None:
 
 
 def _about(backup: Backup) -> dict[str, Any]:
-    """What is in it."""
+    """Return a backup's metadata and its counts of queues, schedules and jobs."""
     with backup_file.opened(backup.path) as connection:
         applied = backup_file.applied(connection, backup.path)
         stats = QueueReader(connection).stats()

@@ -1,4 +1,4 @@
-"""The command `batches`: list, show, open, close. What is shown is formatted in display_many.py."""
+"""The `batches` command, which lists, shows, opens and closes batches."""
 
 import argparse
 
@@ -9,7 +9,6 @@ from glassraft.cli.options import Commands
 
 
 def add_commands(commands: Commands) -> None:
-    """batches, with list, show, open and close."""
     group = commands.group("batches", _list, "named sets of jobs: list, show, open or close them")
     args.add_stale(group.add("list", _list, "list the newest batches, with their counts"))
     made = group.add("show", _show, "show one batch, by its name or id")

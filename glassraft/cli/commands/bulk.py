@@ -1,7 +1,4 @@
-"""cancel, retry and purge of all jobs that a filter means, with a bar; and the command `bulk`, which looks at one.
-
-Next: by_hand.py, whose commands come here where they are given no ids.
-"""
+"""Bulk operations, which cancel, retry or purge all jobs that match a filter, and the `bulk` command."""
 
 import argparse
 import sys
@@ -23,14 +20,13 @@ _FILTERS: Final = ("state", "queue", "task", "tag", "batch", "partition")
 
 
 def add_commands(commands: Commands) -> None:
-    """bulk."""
     made = commands.add("bulk", _bulk, "show how far cancel, retry or purge of many jobs has come")
     made.add_argument("id", metavar="ID")
     made.add_argument("--wait", action="store_true", help="wait until it is done")
 
 
 def add_ids_or_filter(made: argparse.ArgumentParser) -> None:
-    """Jobs by id, or what all of them have in common."""
+    """Add the arguments that select jobs, either by ID or by filter."""
     made.add_argument("ids", nargs="*", metavar="ID")
     filters = made.add_argument_group("all jobs that have in common, instead of ids")
     filters.add_argument("--state", choices=STATES)
@@ -41,7 +37,7 @@ def add_ids_or_filter(made: argparse.ArgumentParser) -> None:
 
 
 def wanted_by(options: argparse.Namespace) -> dict[str, Any]:
-    """The filter; empty where ids were given. Raises BadArgument where there is neither, or both."""
+    """Return the job filter, which is empty if IDs were given. Raise `BadArgument` for neither or both."""
     wanted = args.given(options, _FILTERS)
     if options.older_than is not None:
         wanted["before"] = time.time() - options.older_than
@@ -51,7 +47,7 @@ def wanted_by(options: argparse.Namespace) -> dict[str, Any]:
 
 
 def follow(options: argparse.Namespace, begin: Callable[[], Bulk]) -> int:
-    """Begins an operation and shows it until it is done. It goes on when this is interrupted."""
+    """Start a bulk operation and show its progress unless --detach is given. Ctrl-C does not stop the operation."""
     bulk = begin()
     if options.detach:
         show(options, {"bulk": bulk}, lambda _: bulk)

@@ -1,4 +1,4 @@
-"""The command `cluster`: how its nodes are, and what it allows."""
+"""The `cluster` command, which shows the status of the nodes and changes the cluster's settings."""
 
 import argparse
 from typing import Any, Final
@@ -15,7 +15,7 @@ DEFAULT: Final = "default"
 
 
 def add_commands(commands: Commands) -> None:
-    """cluster, with show, set, pause and resume; `run` and those of members are cluster.py's (programs.py)."""
+    """Register `cluster`. Its `run` and membership subcommands are dispatched by launch.py."""
     cluster = commands.group(
         "cluster", _show, "show how the nodes are and what the cluster allows; change that"
     )

@@ -1,6 +1,6 @@
-"""The command `completion`: a script for bash, zsh or fish that completes commands, options and their values.
+"""The `completion` command, which prints a completion script for bash, zsh or fish.
 
-Made from the parser itself, so it never lacks what was added. Nothing is asked of a cluster.
+The script is generated from the argument parser, so it is always complete. It never contacts a cluster.
 """
 
 import argparse
@@ -16,17 +16,16 @@ from glassraft.cli.options import Commands
 
 @dataclass(frozen=True, slots=True)
 class Level:
-    """What can follow after these commands: further commands, options, and the values of options."""
+    """The subcommands, options and option values that can follow the command at `path`."""
 
     path: tuple[str, ...]
     commands: dict[str, str]
     options: dict[str, str]
-    """By name, with a line about each."""
+    """The help string of each option, by name."""
     values: dict[str, Sequence[str]]
 
 
 def add_commands(commands: Commands) -> None:
-    """completion."""
     about = 'print a script that completes this command: eval "$(glassraft completion bash)"'
     made = commands.add("completion", _completion, about)
     made.add_argument("shell", choices=tuple(SCRIPTS))
@@ -37,12 +36,11 @@ def _completion(options: argparse.Namespace) -> None:
 
 
 def script(shell: str, program: str, parser: argparse.ArgumentParser) -> str:
-    """The shell's script for this program."""
     return SCRIPTS[shell](program, list(levels(parser)))
 
 
 def levels(parser: argparse.ArgumentParser, path: tuple[str, ...] = ()) -> Iterator[Level]:
-    """Every command with what can follow it, the program itself first."""
+    """Yield the completions for `parser` and then, recursively, for each of its subcommands."""
     level = Level(path, {}, {}, {})
     nested: dict[str, argparse.ArgumentParser] = {}
     for action in parser._actions:
@@ -131,12 +129,12 @@ def _function(program: str) -> str:
 
 
 def _paths(all_levels: Sequence[Level]) -> list[str]:
-    """The commands that lead on, each as its path."""
+    """Return each command's path as a quoted shell `case` pattern."""
     return [f'" {" ".join(level.path)}"' for level in all_levels if level.path]
 
 
 def _cases(all_levels: Sequence[Level], values: bool, variable: str = "words") -> str:
-    """What is offered after each path; or with `values`, after each path and option that takes set values."""
+    """Return the shell `case` branches for each command path or, with `values`, for each option with choices."""
     cases = []
     for level in all_levels:
         path = "".join(f" {command}" for command in level.path)

@@ -1,7 +1,7 @@
-"""The command `doctor`: looks at a cluster from here, and says what should be seen to.
+"""The `doctor` command, which diagnoses a cluster from this host and suggests remedies.
 
-It only looks. What the leader warns of itself (clocks, disks, schedules) is told as it says it. Each check is a
-function that gives findings; `examine` has them in the order in which one would ask.
+The command changes nothing. Each check is a function that produces findings, and `run_checks` calls them in
+troubleshooting order. The leader's own warnings (clocks, disks, schedules) are shown verbatim.
 """
 
 import argparse
@@ -31,13 +31,13 @@ from glassraft.util.console import command_line
 
 ANSWER_S: Final = 3.0
 CERTIFICATE_DAYS: Final = 30
-"""So long before a certificate ends one is warned."""
+"""Days before a certificate expires from which `doctor` warns."""
 
 SOON_S: Final = 60.0
-"""Jobs that wait for longer than this, while nobody takes of their queue, are worth a word."""
+"""Seconds that a job may be ready before `doctor` checks whether any worker can run it."""
 
 ELECTION_S: Final = 1.5
-"""So long after a leader was lost there is another, which has heard of all nodes."""
+"""Seconds to allow for a new leader to be elected and to contact all nodes."""
 
 TO_BE_HEARD: Final = (
     "see in its journal and the leader's who refuses whom: secrets, authority.pem and addresses must be the same "
@@ -57,7 +57,7 @@ T = TypeVar("T")
 
 
 class Finding(NamedTuple):
-    """Something that was looked at: what about, how it is, and what to do; nothing where it is well."""
+    """The result of a check: its subject (`about`), status (`is_so`) and remedy (`to_do`, empty if healthy)."""
 
     about: str
     is_so: str
@@ -65,7 +65,6 @@ class Finding(NamedTuple):
 
 
 def add_commands(commands: Commands) -> None:
-    """doctor."""
     commands.add("doctor", _doctor, "look at everything about a cluster, and say what to do")
 
 
@@ -89,7 +88,7 @@ def _text(found: list[Finding]) -> str:
 
 
 def examine(options: argparse.Namespace, config: Config) -> Iterator[Finding]:
-    """All that is found, from config.json to the jobs."""
+    """Yield the findings of all checks, from config.json to the waiting jobs."""
     yield from of_config(config)
     yield from of_secrets(config)
     yield from of_authority(config)
@@ -115,7 +114,7 @@ def examine(options: argparse.Namespace, config: Config) -> Iterator[Finding]:
 
 
 def of_config(config: Config) -> Iterator[Finding]:
-    """What config.json says that is probably not meant."""
+    """Report probable mistakes in config.json."""
     if not config.warnings:
         yield Finding("config.json", f"{config.path} has {len(config.nodes)} nodes")
     for warning in config.warnings:
@@ -123,7 +122,7 @@ def of_config(config: Config) -> Iterator[Finding]:
 
 
 def of_secrets(config: Config) -> Iterator[Finding]:
-    """Who may call, and old secrets that are still taken."""
+    """Report an unreadable secrets file, old secrets that are still accepted, and optional authentication."""
     if config.secrets is None:
         return
     try:
@@ -143,10 +142,10 @@ def of_secrets(config: Config) -> Iterator[Finding]:
 
 
 def of_authority(config: Config) -> Iterator[Finding]:
-    """For how long it can vouch for the nodes."""
+    """Report how long the certificate authority remains valid."""
     if config.tls is None:
         return
-    with contextlib.suppress(OSError):  # the calls that follow say what is wrong with it
+    with contextlib.suppress(OSError):  # the node checks that follow report an unreadable file
         days = (authority_ends(config.tls / AUTHORITY) - time.time()) / 86_400
         how_long = (
             f"is valid for {days:,.0f} days" if days > 0 else "has ended, and no node is believed any more"
@@ -155,7 +154,7 @@ def of_authority(config: Config) -> Iterator[Finding]:
 
 
 def of_this_machine(config: Config) -> Iterator[Finding]:
-    """Its disk, where a node's files are on it."""
+    """Report the free disk space, if a node stores its data on this host."""
     if not any(config.folders.data.glob("node-*.raft.db")):
         return
     disk = shutil.disk_usage(config.folders.data)
@@ -166,7 +165,7 @@ def of_this_machine(config: Config) -> Iterator[Finding]:
 
 
 def of_nodes(config: Config, access: Access) -> tuple[list[Finding], dict[int, Mapping[str, Any]]]:
-    """What `of_node` finds of each, and the States. A member that the cluster has elsewhere is looked at there."""
+    """Check every node and return the findings and State responses. A moved member is checked at its new address."""
     looked = {node.id: of_node(config, node, access) for node in config.nodes}
     for node in _moved(config, {id: state for id, (_, state) in looked.items() if state is not None}):
         found, state = of_node(config, node, access)
@@ -182,19 +181,19 @@ def of_nodes(config: Config, access: Access) -> tuple[list[Finding], dict[int, M
             state,
         )
     states = {id: state for id, (_, state) in looked.items() if state is not None}
-    gone = _removed(config, states) - states.keys()  # of_members says what to do about them
+    gone = _removed(config, states) - states.keys()  # `check_membership` reports these
     return [finding for id, (found, _) in looked.items() if id not in gone for finding in found], states
 
 
 def _removed(config: Config, states: Mapping[int, Mapping[str, Any]]) -> set[int]:
-    """Nodes of config.json that are no members, where somebody says so who knows a leader."""
+    """Return the nodes in config.json that are not members, if the most up-to-date node knows a leader."""
     if not _are_of_one_cluster(states) or not _newest(states)["leader_id"]:
         return set()
     return set(config.members()) - _members(states)
 
 
 def _moved(config: Config, states: Mapping[int, Mapping[str, Any]]) -> Iterator[NodeAddress]:
-    """Members that the cluster has elsewhere than config.json, but for those that answer there under another name."""
+    """Yield the members whose registered address differs from config.json, unless both addresses reach the node."""
     addresses = _newest(states)["addresses"] if _are_of_one_cluster(states) else {}
     for node in config.nodes:
         address = addresses.get(str(node.id), str(node))
@@ -206,7 +205,7 @@ def _moved(config: Config, states: Mapping[int, Mapping[str, Any]]) -> Iterator[
 def of_node(
     config: Config, node: NodeAddress, access: Access
 ) -> tuple[list[Finding], Mapping[str, Any] | None]:
-    """Whether it answers, as what, and for how long its certificate is valid; and its State."""
+    """Check a node's reachability, ID, version and certificate. Return the findings and its State response."""
     try:
         with contextlib.closing(Connection(node.host, node.port, access=access)) as connection:
             about = connection.call("Ping", timeout_s=ANSWER_S)
@@ -238,7 +237,7 @@ def of_node(
 
 
 def _after_elections(ask: Callable[[], T], is_well: Callable[[T], bool]) -> T:
-    """What is answered; where that is not well, what is answered a moment later: an election may have been on."""
+    """Return `query()`. If the result is unhealthy, wait for a possible election and query once more."""
     answer = ask()
     if is_well(answer):
         return answer
@@ -257,7 +256,7 @@ def _how_to_renew(config: Config, node: NodeAddress) -> str:
 
 
 def of_certificate(config: Config, node: NodeAddress, access: Access) -> Iterator[Finding]:
-    """How long it is valid; or that there is none yet, where the nodes may be called without."""
+    """Report how long a node's certificate remains valid, or that the node does not use TLS yet."""
     if config.tls is None:
         return
     try:
@@ -268,7 +267,7 @@ def of_certificate(config: Config, node: NodeAddress, access: Access) -> Iterato
     except TlsFailed:
         yield Finding(node.name, "speaks no TLS yet", 'restart it with a config.json that has "tls"')
     except OSError:
-        return  # it has just ended
+        return  # the node has just stopped
     else:
         days = (ends - time.time()) / 86_400
         to_do = _how_to_renew(config, node) if days < CERTIFICATE_DAYS else ""
@@ -276,7 +275,7 @@ def of_certificate(config: Config, node: NodeAddress, access: Access) -> Iterato
 
 
 def of_members(config: Config, states: Mapping[int, Mapping[str, Any]]) -> Iterator[Finding]:
-    """Whether all are of one cluster and know its leader, and config.json lists whoever belongs to it."""
+    """Check that all nodes belong to one cluster and know a leader, and that config.json lists the members."""
     if not states:
         return
     if not _are_of_one_cluster(states):
@@ -319,7 +318,7 @@ def _members(states: Mapping[int, Mapping[str, Any]]) -> set[int]:
 def of_hearing(
     config: Config, states: Mapping[int, Mapping[str, Any]], nodes: Mapping[str, Mapping[str, Any]]
 ) -> Iterator[Finding]:
-    """Members that the leader does not hear, but for those that do not answer here or know no leader: they are told."""
+    """Report the members that have no contact with the leader, except those that other checks have reported."""
     told = {id for id in config.members() if id not in states or not states[id]["leader_id"]}
     for id, seen in nodes.items():
         if not seen["machine"] and int(id) not in told:
@@ -327,14 +326,14 @@ def of_hearing(
 
 
 def of_unreached_leader(config: Config, states: Mapping[int, Mapping[str, Any]]) -> Iterator[Finding]:
-    """One that a majority follows and nobody can call: it reaches them, and so they elect no other."""
+    """Report a leader that clients cannot reach. Its heartbeats still arrive, so no other node is elected."""
     leader = _newest(states)["leader_id"] if len(states) >= config.majority else 0
     if leader and leader not in states:
         yield Finding(f"n{leader}", "leads, and cannot be called", TO_LEAD_ELSEWHERE)
 
 
 def of_queues(stats: Mapping[str, Any], workers: Sequence[Mapping[str, Any]]) -> Iterator[Finding]:
-    """Jobs that wait where nobody takes any."""
+    """Report the queues that have long-waiting jobs and no active worker."""
     served = {queue for worker in workers if not worker["quiet"] for queue in worker["queues"]}
     idle = {queue: s for queue, s in _waiting(stats).items() if queue not in served}
     for queue, seconds in idle.items():
@@ -349,15 +348,15 @@ def of_queues(stats: Mapping[str, Any], workers: Sequence[Mapping[str, Any]]) ->
 
 
 def _waiting(stats: Mapping[str, Any]) -> Mapping[str, float]:
-    """Queues with jobs that are ready for long, each with the seconds."""
+    """Return the age in seconds of the oldest ready job, for each queue in which it exceeds `LONG_WAIT_S`."""
     return {queue: ms / 1_000 for queue, ms in stats["oldest_ready_ms"].items() if ms > SOON_S * 1_000}
 
 
 def of_tasks(queue: JobQueue, name: str) -> Iterator[Finding]:
-    """Tasks that no worker of this queue knows, among the hundred newest jobs that are ready for long."""
+    """Report the tasks that no worker of a queue knows, among the 100 newest long-waiting jobs."""
     page = queue.list(queue=name, state="ready", before=time.time() - SOON_S)
     for task, job in {job["task"]: job["id"] for job in page["jobs"]}.items():
-        with contextlib.suppress(Fault):  # it is gone, or the node of an earlier release
+        with contextlib.suppress(Fault):  # the job was removed, or the node runs an older version
             answer = queue.why(job)
             if answer.reason is not None and answer.reason.values == task:
                 yield Finding(f"queue {name}", f"its jobs of task {task} wait", answer.conclusion)

@@ -1,4 +1,4 @@
-"""The commands that ask and wait: list, show, why, stats, wait, result."""
+"""The commands that query or wait for jobs: `list`, `show`, `why`, `stats`, `wait` and `result`."""
 
 import argparse
 import sys
@@ -23,13 +23,12 @@ from glassraft.util import console
 from glassraft.util.argparse_types import at_least
 
 PAGE: Final = 1_000
-"""The most jobs that a node lists at once."""
+"""Maximum number of jobs that a node returns per page."""
 WHY_AFTER_S: Final = 3.0
-"""Who has waited for so long is told why."""
+"""Seconds that a command waits for a job before it explains why the job has not finished."""
 
 
 def add_commands(commands: Commands) -> None:
-    """list, show, why, stats, wait, result."""
     made = commands.add("list", _list, "list jobs, the newest first")
     add_filters(made)
     made.add_argument("--limit", type=at_least(1), default=20, metavar="N", help="how many at most (20)")
@@ -49,7 +48,6 @@ def add_commands(commands: Commands) -> None:
 
 
 def add_filters(made: argparse.ArgumentParser) -> None:
-    """Which jobs are meant."""
     made.add_argument("--state", choices=STATES)
     made.add_argument("--queue")
     made.add_argument("--task")
@@ -79,7 +77,7 @@ def _list(options: argparse.Namespace) -> None:
 def wanted_jobs(
     queue: JobQueue, options: argparse.Namespace, page: int, limit: int | None, *, whole: bool = False
 ) -> Iterator[Mapping[str, Any]]:
-    """What add_filters' options mean, the newest first, `page` in a call, up to `limit`; `whole`: all about each."""
+    """Yield up to `limit` jobs that match the filter options, newest first. With `full`, include all fields."""
     wanted = args.given(options, ("state", "queue", "task", "tag", "batch", "partition"))
     for name, age_s in (("since", options.newer_than), ("before", options.older_than)):
         if age_s is not None:
@@ -99,13 +97,13 @@ def wanted_jobs(
 
 
 def _whole_page(queue: JobQueue, *, stale: bool, **wanted: Any) -> Mapping[str, Any]:
-    """All about each job of a page."""
+    """Fetch a page of jobs with all of their fields."""
     try:
         return queue.list(stale=stale, whole=True, **wanted)
     except Fault as fault:
         if fault.name != "bad_argument" or '"whole"' not in fault.message:
             raise
-    found = queue.list(stale=stale, **wanted)  # nodes of release ef30842 tell all of one job at a time
+    found = queue.list(stale=stale, **wanted)  # nodes of release ef30842 return details only per job
     return {**found, "jobs": [queue.get(job["id"], stale=stale) for job in found["jobs"]]}
 
 
@@ -133,7 +131,7 @@ def _wait(options: argparse.Namespace) -> int:
     outcomes = list(finished.values())
     if outcomes or options.json:
         show(options, outcomes, display.outcomes)
-    asked = {ids.from_text(job) for job in options.ids}  # one may be given twice, as c16j00 and C16J00
+    asked = {ids.from_text(job) for job in options.ids}  # an ID may be given twice, as c16j00 and C16J00
     if len(finished) < len(asked):
         missing = len(asked) - len(finished)
         raise NotFinished(f"{missing} of {len(asked)} jobs have not finished; they go on")
@@ -141,7 +139,10 @@ def _wait(options: argparse.Namespace) -> int:
 
 
 def finished_of(queue: JobQueue, jobs: Sequence[str], within_s: float | None) -> dict[str, dict[str, Any]]:
-    """As JobQueue.wait. Says once why the first still waits, if it does after a while; and at Ctrl-C that all go on."""
+    """Wait for jobs like `JobQueue.wait`, and explain once why the first is unfinished if the wait is long.
+
+    On Ctrl-C, print a reminder that the jobs continue.
+    """
     first_s = WHY_AFTER_S if within_s is None else min(within_s, WHY_AFTER_S)
     try:
         finished = queue.wait(jobs, first_s)
@@ -163,7 +164,7 @@ def _result(options: argparse.Namespace) -> int:
 
 
 def answer_with_result(queue: JobQueue, job: str, options: argparse.Namespace) -> int:
-    """Wait for a job and print its result. Raises JobFailed or, after --within, NotFinished."""
+    """Wait for a job and print its result. Raise `JobFailed`, or `NotFinished` if --within expires."""
     finished = finished_of(queue, [job], options.within)
     outcome = next(iter(finished.values()), None) or finished_since(queue, job, options.within)
     if options.json:

@@ -1,6 +1,6 @@
-"""The commands that start something: a node, a cluster on this machine, or the window.
+"""The commands that start a node, a local cluster or the window.
 
-Each is a program of its own (node.py, cluster.py, visualizer.py), with its own arguments, and runs in this process.
+Each runs a separate script (node.py, cluster.py or visualizer.py) in this process, with its own arguments.
 """
 
 import argparse
@@ -22,7 +22,7 @@ MEMBERSHIP: Final = {
     "add": "make a server that runs a member, once it has caught up",
     "remove": "let a member be none any more, once that is committed",
 }
-"""Commands of `cluster` that cluster.py has, under the same names."""
+"""Help strings of the `cluster` subcommands that are forwarded to cluster.py under the same names."""
 
 PROGRAM_OF: Final[dict[tuple[str, ...], str]] = {
     ("node",): "node.py",
@@ -32,7 +32,7 @@ PROGRAM_OF: Final[dict[tuple[str, ...], str]] = {
 
 
 def add_commands(commands: Commands) -> None:
-    """Only their names and what they are for: `run_program` comes before any of this is read."""
+    """Register the commands for --help only. `dispatch_to_script` handles them before the main parser runs."""
     commands.add("node", not_run, "start a node of a cluster here (node --help)")
     commands.add(
         "window", not_run, "open the window on a cluster, a recorded run or a playground (window --help)"
@@ -40,16 +40,16 @@ def add_commands(commands: Commands) -> None:
 
 
 def not_run(options: argparse.Namespace) -> NoReturn:
-    """For what `run_program` did not recognize, behind an option that is cut short."""
+    """Reject a script command that `dispatch_to_script` missed because an abbreviated option preceded it."""
     raise BadArgument(f"options belong behind the command: {options.command.prog} --config FILE")
 
 
 def run_program(arguments: Sequence[str]) -> None:
-    """Run the program that is asked for, and end with it; returns where none is."""
+    """Run the script that the arguments select, which then exits. Return if they select no script."""
     try:
         options, given = everywhere(allow_abbrev=False, exit_on_error=False).parse_known_args(arguments)
     except argparse.ArgumentError:
-        return  # the command's own parser says what is wrong
+        return  # the main parser reports the error
     for words, program in PROGRAM_OF.items():
         if tuple(given[: len(words)]) == words:
             rest = given[1:] if words[-1] in MEMBERSHIP else given[len(words) :]
@@ -59,7 +59,7 @@ def run_program(arguments: Sequence[str]) -> None:
 
 
 def _config_for(words: Sequence[str], options: argparse.Namespace) -> list[str]:
-    """What tells a program its config.json. Raises BadArgument for what no program takes."""
+    """Return the --config arguments for a script. Raise `BadArgument` for options that it does not accept."""
     command = " ".join(words)
     if options.json or options.patience is not None:
         raise BadArgument(f"{command} takes no {'--json' if options.json else '--patience'}")
@@ -67,7 +67,7 @@ def _config_for(words: Sequence[str], options: argparse.Namespace) -> list[str]:
     if named is None and words[-1] in MEMBERSHIP:
         named = os.environ.get(CLUSTER_VARIABLE) or None
     if named is None:
-        # A checkout's programs read the config.json beside them; installed ones, that of the current folder.
+        # Scripts in a checkout read the config.json next to them; installed ones use the working directory.
         return ["--config", "config.json"] if IS_INSTALLED else []
     if words[-1] not in MEMBERSHIP and not isinstance(cluster_named(named), Path):
         raise BadArgument(f"{command} wants the cluster's config.json: {command} --config FILE")

@@ -1,4 +1,4 @@
-"""The commands that change jobs by hand: cancel, retry, purge, update."""
+"""The commands that modify jobs: `cancel`, `retry`, `purge` and `update`."""
 
 import argparse
 from collections.abc import Mapping, Sequence
@@ -15,7 +15,6 @@ from glassraft.util import text_input
 
 
 def add_commands(commands: Commands) -> None:
-    """cancel, retry, purge, update."""
     bulk.add_ids_or_filter(
         commands.add("cancel", _cancel, "cancel jobs; what runs is told to stop, and has 30 s for it")
     )

@@ -1,4 +1,4 @@
-"""The command `queues`: list and show them, pause and resume them, limit what runs of them and their partitions."""
+"""The `queues` command, which lists, shows, pauses, resumes, limits and drops queues."""
 
 import argparse
 import sys
@@ -18,7 +18,6 @@ NO_LIMIT: Final = "none"
 
 
 def add_commands(commands: Commands) -> None:
-    """queues, with list, show, pause, resume, limit and drop."""
     queues = commands.group(
         "queues", _list, "list queues with their settings; show, pause, resume, limit or drop one"
     )
@@ -85,7 +84,7 @@ def _limit(options: argparse.Namespace) -> int:
 
 
 def _limits(max_running: str | None, rate: str | None) -> dict[str, Any]:
-    """Those of the limits that were given."""
+    """Parse the concurrency limit and the rate limit, omitting any that was not given."""
     wanted: dict[str, Any] = {}
     if max_running is not None:
         wanted["max_running"] = None if max_running == NO_LIMIT else _number(max_running)
@@ -111,7 +110,7 @@ def _set(options: argparse.Namespace, **wanted: Any) -> int:
         is_new = not _is_there(queue, options.name)
         settings = queue.set_queue(options.name, **wanted)
     show(options, settings, queues.settings)
-    if is_new:  # whoever mistypes a name would take the queue that he meant for paused
+    if is_new:  # after a typo, the user would otherwise believe that the intended queue is paused
         print(f"queue {options.name!r} is new: there was none of this name", file=sys.stderr)
     return 0
 

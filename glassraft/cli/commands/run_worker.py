@@ -1,4 +1,4 @@
-"""The commands of those who run jobs: worker, tasks."""
+"""The `worker` and `tasks` commands."""
 
 import argparse
 import csv
@@ -24,12 +24,11 @@ from glassraft.worker import GRACE_S, Worker, stop_with_parent
 from glassraft.worker.worker import PROCESSES, THREADS
 
 SUPERVISED_GRACE_S: Final = 2.0
-"""A worker that another program started is given little time to stop."""
+"""Seconds that a supervised worker lets jobs finish when it stops."""
 LOG_LEVELS: Final = ("debug", "info", "warning", "error")
 
 
 def add_commands(commands: Commands) -> None:
-    """worker, tasks."""
     made = commands.add("tasks", _tasks, "list the tasks that this program can run")
     add_task_modules(made)
     made = commands.add("worker", _worker, "run jobs here until stopped")
@@ -112,9 +111,10 @@ def _worker(options: argparse.Namespace) -> None:
 
 
 def served_queues(texts: Sequence[str]) -> Sequence[str] | Mapping[str, int]:
-    """A,B or A=3,B=1, all that were given together; a name with a comma stands in double quotes, "a,b".
+    """Parse the --queues values into names (A,B) or weights (A=3,B=1).
 
-    What ends in `=` and a whole number is a weight, so eu=west is a name.
+    A name that contains a comma must be in double quotes. Only `=` followed by an integer is a weight, so eu=west
+    is a name.
     """
     parts = [typed_name(part) for row in csv.reader(texts, skipinitialspace=True) for part in row]
     weights = [part.rpartition("=") for part in parts]
@@ -129,10 +129,10 @@ def served_queues(texts: Sequence[str]) -> Sequence[str] | Mapping[str, int]:
 
 
 def log_to_stdout(level: str = "info") -> None:
-    """In the worker, and in each of its processes: what tasks log shows for which job it was."""
+    """Send log records to standard output, tagged with their job. Called in the worker and each child process."""
     for name, logger in logging.root.manager.loggerDict.items():
         if name.startswith("glassraft") and isinstance(logger, logging.Logger):
-            logger.disabled = False  # as logging.config leaves it, where a module of tasks sets logging up
+            logger.disabled = False  # a task module that uses `logging.config` may have disabled it
     go_on_unread()
     handler = logging.StreamHandler(sys.stdout)
     handler.addFilter(JobLogFilter())
@@ -141,10 +141,10 @@ def log_to_stdout(level: str = "info") -> None:
 
 
 class _Lines(logging.Formatter):
-    """The time, in a task also its job, and the message."""
+    """A log formatter that prints the time, the current job if there is one, and the message."""
 
     def formatMessage(self, record: logging.LogRecord) -> str:
-        """As logging.Formatter, which adds tracebacks; JobLogFilter has told of the job."""
+        """Format a record using the job attributes set by `JobLogFilter`. The base class appends tracebacks."""
         job = getattr(record, "job", "-")
         where = "" if job == "-" else f"{job} {vars(record)['task']} (try {vars(record)['tried']}): "
         return f"{self.formatTime(record, self.datefmt)} {where}{console.in_lines(record.message)}"

@@ -1,4 +1,4 @@
-"""The command `schedules`: add, list, show, drop, run. What is shown is formatted in display_schedules.py."""
+"""The `schedules` command, which adds, lists, shows, drops and fires schedules."""
 
 import argparse
 from typing import Final
@@ -20,7 +20,6 @@ _OPTIONS: Final = (
 
 
 def add_commands(commands: Commands) -> None:
-    """schedules, with add, list, show, drop and run."""
     about = "submit jobs again and again: add, list, show, drop or run schedules"
     add = commands.group("schedules", _list, about).add
     made = add("add", _add, "make a schedule, or change the one of this name")

@@ -1,4 +1,4 @@
-"""The command `submit`."""
+"""The `submit` command."""
 
 import argparse
 import sys
@@ -23,11 +23,10 @@ JOB_OPTIONS: Final = (
     *("retention", "after", "on_dependency", "key", "on_conflict", "unique_for", "tags", "batch", "on_dead"),
     "partition",
 )
-"""A job's options that are given on the command line under the name that the client has for them."""
+"""The command-line options that are passed to the client as job options of the same name."""
 
 
 def add_commands(commands: Commands) -> None:
-    """submit."""
     made = commands.add("submit", _submit, "submit a job; prints its id, or with --wait its result")
     add_call(made, nargs="?")
     many = made.add_argument_group("many jobs from a file, instead of one task")
@@ -96,10 +95,11 @@ def _submit(options: argparse.Namespace) -> int:
 
 
 def _came_of(queue: JobQueue, job: Job[Any]) -> str:
-    """What a submission did whose key this job holds; and what helps where that will not do the work."""
+    """Describe the effect of a submission whose key `job` holds, with a remedy if that job is dead or cancelled."""
     if job.how == "replaced":
         return "it has the new arguments"
-    with suppress(GlassraftError):  # it may be gone, or nobody leads just now: the submission was answered
+    # The submission succeeded, even if the job has since been removed or the cluster has lost its leader.
+    with suppress(GlassraftError):
         state = queue.get(job)["state"]
         if state in (DEAD, CANCELLED):
             return f"nothing was submitted. It is {state}: retry it, or purge it, which frees the key"

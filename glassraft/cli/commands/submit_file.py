@@ -1,7 +1,7 @@
-"""`submit --from`: many jobs from a file, with a progress bar.
+"""The `submit --from` command, which submits the jobs in a file and shows a progress bar.
 
-All are read and checked (job_lines.py) before the first is submitted, and journal.py knows what is in, so that the same
-command goes on after whatever interrupted it. Next: submitting.py, one job.
+All jobs are validated (job_file.py) before the first is submitted. A journal (submit_journal.py) records the
+progress, so that repeating the command resumes it after an interruption.
 """
 
 import argparse
@@ -32,7 +32,7 @@ from glassraft.util.progress_bar import Progress
 
 
 def submit_from(options: argparse.Namespace, wanted: Mapping[str, Any]) -> int:
-    """Submits the file's jobs; `wanted` are options for those lines that do not say otherwise."""
+    """Submit the file's jobs, applying `defaults` to the options that a job does not set."""
     if options.skip is not None and options.skip < 0:
         raise BadArgument(f"--skip must be 0 or more, not {options.skip}")
     load_tasks(options)
@@ -54,7 +54,7 @@ def submit_from(options: argparse.Namespace, wanted: Mapping[str, Any]) -> int:
 
 
 def _read(source: str) -> tuple[str, str, Path]:
-    """What a refusal calls the source, its text, and where its journal is: beside it, if it is a file."""
+    """Return the source's display name, contents and journal path. A regular file's journal is next to it."""
     path = Path(source)
     if source == "-":
         source = "standard input"
@@ -70,7 +70,7 @@ def _read(source: str) -> tuple[str, str, Path]:
 def _submit(
     queue: JobQueue, journal: Journal, jobs: Sequence[str], lines: Sequence[Line], skip: int | None
 ) -> list[str]:
-    """A command's worth at a time; jobs that name each other by position have to go in one."""
+    """Submit the jobs that the journal has not recorded, one command at a time, and return all job IDs."""
     try:
         journal.go_on(queue, jobs, skip)
         first = journal.submitted
@@ -96,7 +96,7 @@ def _submit(
 
 
 def _placed(line: Line, text: str, ids: Sequence[str]) -> str:
-    """The job's JSON in a command of its own, when `ids` are in: it comes after those by their ids."""
+    """Return a job's JSON with its `after` positions resolved, given the `ids` of the jobs already submitted."""
     if not ids or not has_positions(line.job):
         return text
     after = [_place(each, ids) if isinstance(each, int) else each for each in line.job["after"]]

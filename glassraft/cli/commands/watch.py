@@ -1,4 +1,4 @@
-"""The commands of those who look on: watch, export. workers.py lists workers."""
+"""The `watch` and `export` commands."""
 
 import argparse
 import json
@@ -24,7 +24,6 @@ _CLEAR: Final = "\x1b[H\x1b[J"
 
 
 def add_commands(commands: Commands) -> None:
-    """watch, export."""
     made = commands.add("watch", _watch, "show queues, rates and workers until stopped with Ctrl-C")
     made.add_argument("--every", type=seconds, default=EVERY_S, metavar="S", help="how often (1 s)")
     made.add_argument("--times", type=int, default=0, metavar="N", help="how often in all (without end)")
@@ -49,7 +48,7 @@ def _watch(options: argparse.Namespace) -> None:
 def _look(
     queue: JobQueue, before: Mapping[str, Any] | None, options: argparse.Namespace
 ) -> Mapping[str, Any] | None:
-    """One look at the queue; where no node leads for a while, that is what is seen."""
+    """Poll and print the statistics, and return them. Without a quorum, print the error and return `previous`."""
     try:
         stats, workers = queue.stats(), workers_of(queue)
     except NoQuorum as error:

@@ -1,4 +1,4 @@
-"""The command `workers`: who runs jobs, and who is to take no more."""
+"""The `workers` command, which lists workers, and pauses or resumes their claiming of jobs."""
 
 import argparse
 from collections.abc import Mapping, Sequence
@@ -12,11 +12,10 @@ from glassraft.client.client import JobQueue
 from glassraft.jobqueue.states import RUNNING
 
 RUNNING_SEEN: Final = 1_000
-"""Of so many running jobs, the latest, the workers are shown."""
+"""Maximum number of running jobs, newest first, that are fetched to show what each worker runs."""
 
 
 def add_commands(commands: Commands) -> None:
-    """workers, with list, quiet and resume."""
     workers = commands.group("workers", _list, "list the workers, and what they run; have one take no more")
     workers.add("list", _list, "list the workers that were heard of lately, and what they run")
     made = workers.add("quiet", _quiet, "have a worker take no more jobs; what it runs goes on")
@@ -26,7 +25,7 @@ def add_commands(commands: Commands) -> None:
 
 
 def workers_of(queue: JobQueue) -> Sequence[Mapping[str, Any]]:
-    """By name: worker, running, queues, tasks; and of those that the leader has heard, what it knows of them."""
+    """Return the workers sorted by name, combining the leader's worker list with the running jobs."""
     running: dict[str, list[Mapping[str, Any]]] = {}
     for job in queue.list(state=RUNNING, limit=RUNNING_SEEN)["jobs"]:
         running.setdefault(job["worker"], []).append(job)

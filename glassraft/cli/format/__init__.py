@@ -1,1 +1,1 @@
-"""Formatting of command output."""
+"""Formatting of command output. output.py prints; the other modules are pure functions, starting with jobs.py."""

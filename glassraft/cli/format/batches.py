@@ -1,4 +1,4 @@
-"""What the command line shows of batches and of operations on many jobs. Pure."""
+"""Pure functions that format batches and bulk operations."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -10,14 +10,13 @@ _DID: Final = {"Cancel": "cancelled or told to stop", "Retry": "retried", "Purge
 
 
 def bulk(found: Mapping[str, Any]) -> str:
-    """How far an operation on many jobs has come, or what it did."""
+    """Format the progress or final result of a bulk operation."""
     did = f"{found['changed']:,} jobs {_DID[found['op']]}"
     refused = f"; {found['refused']:,} could not be" if found["refused"] else ""
     return did + ("" if found["is_done"] else " so far") + refused
 
 
 def batches(listed: Sequence[Mapping[str, Any]]) -> str:
-    """One line each."""
     if not listed:
         return "no batches"
     rows = [
@@ -35,7 +34,6 @@ def batches(listed: Sequence[Mapping[str, Any]]) -> str:
 
 
 def batch(found: Mapping[str, Any]) -> str:
-    """Everything about one."""
     times = [
         f"  {name:<10} {jobs.moment(found[f'{name}_ms'])}"
         for name in ("opened", "closed", "finished")

@@ -1,4 +1,4 @@
-"""What the command line shows of the cluster: its settings, and how its nodes are. Pure."""
+"""Pure functions that format the cluster's settings and the status of its nodes."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -11,14 +11,13 @@ SIZES: Final = ("payload_bytes", "max_bytes")
 
 
 def settings(found: Mapping[str, float]) -> str:
-    """What the cluster allows."""
     meaning = {name.removesuffix("_ms"): text for name, text in MEANING.items()}
     rows = [[name, setting(name, value), meaning.get(name, "")] for name, value in found.items()]
     return table(["SETTING", "VALUE", ""], rows)
 
 
 def cluster(found: Mapping[str, Any]) -> str:
-    """All about the cluster: what is amiss, how each node is as its leader sees it, and what it allows."""
+    """Format the cluster's health warnings, each node's status as the leader sees it, and the settings."""
     parts = [f"warning: {text}" for text in found["troubles"]]
     if found["nodes"]:
         rows = [[f"n{node}", *_node(seen)] for node, seen in found["nodes"].items()]
@@ -35,7 +34,7 @@ def _node(seen: Mapping[str, Any]) -> Sequence[str]:
 
 
 def size(count: float) -> str:
-    """About how many bytes: 512 B, 256 KiB, 8 GiB."""
+    """Format a byte count approximately, such as "512 B", "256 KiB" or "8 GiB"."""
     for unit, one in (("TiB", 1024**4), ("GiB", 1024**3), ("MiB", 1024**2), ("KiB", 1024)):
         if count >= one:
             return f"{count / one:.4g} {unit}"
@@ -43,7 +42,7 @@ def size(count: float) -> str:
 
 
 def exactly(seconds: float) -> str:
-    """A time in the largest unit that it is a whole number of: 90 min, 12 h, 2.5 s."""
+    """Format a duration in the largest unit that divides it exactly, such as "90 min", "12 h" or "2.5 s"."""
     for unit, size in (("d", 86_400), ("h", 3_600), ("min", 60)):
         if seconds >= size and seconds % size == 0:
             return f"{seconds / size:.0f} {unit}"
@@ -51,7 +50,7 @@ def exactly(seconds: float) -> str:
 
 
 def setting(name: str, value: float) -> str:
-    """A setting's value with its unit."""
+    """Format a setting's value with its unit."""
     if name in TIMES:
         return exactly(value)
     return size(value) if name in SIZES else f"{value:,}"

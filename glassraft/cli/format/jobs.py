@@ -1,6 +1,7 @@
-"""What the command line shows of jobs: tables and lines, from the answers of client.py. Pure.
+"""Pure functions that format jobs, statistics and workers as tables and lines.
 
-`table`, `labelled` and `value_in_line` make users' text safe for a terminal; what else holds some asks printing.py.
+`format_table`, `format_field` and `format_value_inline` escape control characters in user data. Other functions
+that show user data must escape it with `glassraft.util.console`.
 """
 
 import json
@@ -20,17 +21,17 @@ _ESCAPES: Final = re.compile(r"(?:\\u[0-9a-f]{4})+|\\.")
 
 
 def value(result: Any) -> str:
-    """A job's result: text as it is, anything else as JSON."""
+    """Return a string unchanged, and any other value as JSON."""
     return result if isinstance(result, str) else json.dumps(result, ensure_ascii=False)
 
 
 def value_in_line(result: Any) -> str:
-    """The same where it has a part of a line."""
+    """Format a value on a single line, with control characters escaped."""
     return console.in_line(value(result))
 
 
 def table(heads: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
-    """Columns as wide as they have to be."""
+    """Format a table in which each column is as wide as its widest cell."""
     cells = [heads, *([console.in_line(cell) for cell in row] for row in rows)]
     widths = [max(console.width(row[column]) for row in cells) for column in range(len(heads))]
     lines = [
@@ -41,18 +42,18 @@ def table(heads: Sequence[str], rows: Sequence[Sequence[str]]) -> str:
 
 
 def labelled(label: str, text: str) -> str:
-    """A line of what is shown of one thing, and more where the text has some; the longest label is cancel_requested."""
+    """Format a label and its value for a detail view. The label column fits "cancel_requested"."""
     indented = console.in_lines(text).rstrip("\n").replace("\n", "\n" + " " * 19)
     return f"  {label:<16} {indented}"
 
 
 def moment(ms: int) -> str:
-    """A time of day, in local time, with its day."""
+    """Format a Unix timestamp in milliseconds as a local date and time."""
     return time.strftime("%Y-%m-%d %H:%M:%S", time.localtime(ms / 1_000)) + f".{ms % 1_000:03d}"
 
 
 def jobs(page: Mapping[str, Any], width: int | None = None) -> str:
-    """A page of a list, no wider than `width` columns if that is given."""
+    """Format a page of jobs as a table, truncated to `width` columns if given."""
     if not page["jobs"]:
         return "no jobs"
     now_ms = time.time_ns() // 1_000_000
@@ -88,7 +89,7 @@ def _cut(text: str, width: int = _WIDEST) -> str:
 
 
 def _readable(beginning: str) -> str:
-    r"""The beginning of a JSON text with its characters as people write them, not as \u0141."""
+    """Decode the Unicode escapes in a possibly truncated JSON string."""
     return _ESCAPES.sub(lambda found: _characters(found[0]) if found[0][1] == "u" else found[0], beginning)
 
 
@@ -97,7 +98,7 @@ def _characters(escapes: str) -> str:
 
 
 def job(shown: Mapping[str, Any]) -> str:
-    """Everything about one job."""
+    """Format all fields of a job, with its history and last traceback."""
     history = shown["history"]
     lines = [f"{shown['id']}  {shown['state']}"]
     for key in (*sorted({*shown, "tries"} - _ELSEWHERE), "result", "error"):
@@ -128,7 +129,7 @@ def job(shown: Mapping[str, Any]) -> str:
 
 
 def _timings(shown: Mapping[str, Any]) -> list[str]:
-    """How long the job waited to be taken last, how long that attempt ran, and all together."""
+    """Format the last attempt's queueing time and run time, and the job's total time."""
     rows = shown["history"]
     taken = [row["ms"] for row in rows if row["event"] == "taken"]
     if not taken:
@@ -146,10 +147,10 @@ def _timings(shown: Mapping[str, Any]) -> list[str]:
 _ELSEWHERE: Final = frozenset(
     ("id", "state", "history", "error", "result", "attempt", "attempts_allowed", "failures", "max_attempts")
 )
-"""What stands in no line of its own, or in the last ones; those that count attempts are in `tries`."""
+"""Job fields that are left out of the sorted list because they are shown elsewhere, such as under `tries`."""
 
 _DULL: Final = ("kwargs", "never_started", "priority", "releases")
-"""Not worth a line where they are zero or empty."""
+"""Job fields that are omitted if they are zero or empty."""
 
 _MOMENTS: Final = (
     "submitted_ms",
@@ -164,7 +165,7 @@ _MOMENTS: Final = (
 
 
 def outcomes(finished: Sequence[Mapping[str, Any]]) -> str:
-    """What became of jobs that were waited for."""
+    """Format the state and the result or error of each finished job."""
     return "\n".join(
         f"{each['id']}  {each['state']}  {value_in_line(each['result'] if 'result' in each else each['error'])}"
         for each in finished
@@ -172,7 +173,7 @@ def outcomes(finished: Sequence[Mapping[str, Any]]) -> str:
 
 
 def done_by_hand(answers: Sequence[Mapping[str, Any]]) -> str:
-    """What became of jobs that were cancelled, retried or purged."""
+    """Format the per-job responses to a cancel, retry or purge request."""
     return "\n".join(_done(answer) for answer in answers)
 
 
@@ -184,7 +185,7 @@ def _done(answer: Mapping[str, Any]) -> str:
 
 
 def stats(counted: Mapping[str, Any]) -> str:
-    """Jobs by queue and state, and what is amiss."""
+    """Format the cluster's health warnings and the job counts by queue and state."""
     warned = "".join(f"warning: {text}\n" for text in counted.get("troubles", ()))
     return warned + _counts(counted)
 
@@ -211,9 +212,9 @@ def _counts(counted: Mapping[str, Any]) -> str:
 def watched(
     now: Mapping[str, Any], before: Mapping[str, Any] | None, workers_now: Sequence[Mapping[str, Any]]
 ) -> str:
-    """Queues with what came in, was done and failed a second since the look before, and the workers.
+    """Format one screen of `watch`: the queues, their rates since the previous poll, and the workers.
 
-    The first look shows what it was in the last minute.
+    The first screen shows the rates of the last minute.
     """
     passed_s = (now["now_ms"] - before["now_ms"]) / 1_000 if before else 0.0
     rows = []
@@ -240,7 +241,6 @@ _TOTALS: Final = ("submitted", "completed", "failed")
 
 
 def workers(running: Sequence[Mapping[str, Any]]) -> str:
-    """Those that run jobs, or wait for some."""
     rows = [
         [
             each["worker"] + _standing(each),
@@ -264,5 +264,5 @@ def _standing(worker: Mapping[str, Any]) -> str:
 
 
 def tasks(known: Sequence[Mapping[str, str]]) -> str:
-    """Each task with what it does."""
+    """Format each task's signature and summary."""
     return "\n".join(f"{each['call']}\n    {each['about']}" for each in known) or "no tasks"

@@ -1,6 +1,6 @@
-"""How commands answer: a value as JSON for programs, or as text for people.
+"""Printing of command results, as JSON or as human-readable text.
 
-Text for people at a terminal: coloured where `rich` is installed, else as it is. Pipes never get colour.
+Text is coloured if standard output is a terminal and `rich` is installed.
 """
 
 import argparse
@@ -15,7 +15,7 @@ from glassraft.util import console
 
 
 def show(options: argparse.Namespace, value: Any, as_text: Callable[[Any], str]) -> None:
-    """The answer of a command, on the standard output."""
+    """Print `value` as JSON if --json was given, and otherwise as formatted by `as_text`."""
     if options.json:
         print(json.dumps(value, indent=2))
     else:
@@ -23,7 +23,7 @@ def show(options: argparse.Namespace, value: Any, as_text: Callable[[Any], str])
 
 
 def width() -> int | None:
-    """How many columns people see; None where nobody looks, and nothing is to be cut."""
+    """Return the terminal's width in columns, or None if standard output is not a terminal."""
     return shutil.get_terminal_size().columns if is_seen() else None
 
 
@@ -35,34 +35,33 @@ STYLES: Final = {
     r"\bdead\b": "red",
     r"\b(?:cancelled|paused)\b": "yellow",
 }
-"""The heads of tables, and states; rich itself heeds NO_COLOR and terminals without colours."""
+"""Styles for table headers and job states, by pattern. `rich` handles NO_COLOR and monochrome terminals."""
 
 
 def is_seen() -> bool:
-    """Whether people look at the standard output."""
     return sys.stdout.isatty()
 
 
 def fitted(text: str) -> str:
-    """As much of it as the terminal shows at a time."""
+    """Crop `text` to the terminal's width and height."""
     columns, rows = shutil.get_terminal_size()
     return "\n".join(console.cut(line, columns) for line in text.splitlines()[: rows - 2])
 
 
 def write(text: str) -> None:
-    """One answer for people, on the standard output."""
+    """Print human-readable text with control characters escaped, in colour if possible."""
     text = console.in_lines(text)
     if not is_seen() or not _write_in_colour(text):
         print(text, flush=True)
 
 
 def write_exactly(text: str) -> None:
-    """A text of a job: made safe where people look at it, and as it is for a program or a file."""
+    """Print a job's output unchanged to a pipe or file, or with control characters escaped to a terminal."""
     print(console.in_lines(text) if is_seen() else text, flush=True)
 
 
 def _write_in_colour(text: str) -> bool:
-    """False where rich is not installed; it is imported only here, as it takes its time."""
+    """Print `text` in colour, or return False if `rich` is not installed. The slow import is deferred to here."""
     try:
         from rich.console import Console
         from rich.text import Text

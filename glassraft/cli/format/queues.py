@@ -1,4 +1,4 @@
-"""What the command line shows of queues, their limits and their partitions. Pure. Part of display.py."""
+"""Pure functions that format queues, their limits and their partitions."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -7,11 +7,10 @@ from glassraft.cli.format.jobs import table
 from glassraft.jobqueue.states import READY, RUNNING, SCHEDULED, STATES
 
 WITHOUT_NAME = "(none)"
-"""How the partition of the jobs that have none is shown."""
+"""The label of the queue partition that holds jobs submitted without one."""
 
 
 def settings(queue: Mapping[str, Any]) -> str:
-    """A queue's settings."""
     lines = [
         "paused" if queue["paused"] else "not paused",
         f"at most {queue['max_running']} running" if queue["max_running"] else "any number running",
@@ -24,7 +23,7 @@ def settings(queue: Mapping[str, Any]) -> str:
 
 
 def one(queue: Mapping[str, Any]) -> str:
-    """A queue with its limits and the partitions that have work."""
+    """Format a queue's job counts, its limits and the partitions that have ready or running jobs."""
     jobs = [f"{queue['jobs'][state]:,} {state}" for state in STATES if state in queue["jobs"]]
     lines = [queue["queue"], f"  jobs      {', '.join(jobs) or 'none'}"]
     short = _in_short(queue["settings"])
@@ -47,7 +46,7 @@ def _exceptions(exceptions: Mapping[str, Mapping[str, Any] | None]) -> Sequence[
 
 
 def queues(listed: Sequence[Mapping[str, Any]]) -> str:
-    """Every queue, what waits in it, and its settings where it has any."""
+    """Format a table of queues with their job counts and settings."""
     rows = [
         [
             each["queue"],
@@ -67,7 +66,7 @@ def _in_short(settings: Mapping[str, Any]) -> str:
 
 
 def _limits(limits: Mapping[str, Any], prefix: str = "") -> str:
-    """Those that are given; one that is None is said not to be, where `prefix` does not make it a default."""
+    """Format the limits that are set. A limit of None is shown as unlimited, or omitted if `prefix` is given."""
     words = []
     for name, shown in ((f"{prefix}max_running", "running"), (f"{prefix}rate", "rate")):
         limit = limits.get(name)

@@ -1,4 +1,4 @@
-"""What the command line shows of schedules, from the answers of client_schedules.py. Pure."""
+"""Pure functions that format schedules."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any
@@ -7,7 +7,6 @@ from glassraft.cli.format import jobs
 
 
 def schedules(listed: Sequence[Mapping[str, Any]]) -> str:
-    """One line each."""
     rows = [
         [each["name"], times(each), _next(each), each.get("last_job", ""), each["queue"], each["task"]]
         for each in listed
@@ -21,7 +20,7 @@ def schedules(listed: Sequence[Mapping[str, Any]]) -> str:
 
 
 def schedule(shown: Mapping[str, Any]) -> str:
-    """Everything about one."""
+    """Format a schedule's settings, job options and history."""
     lines = [f"{shown['name']}  {times(shown)}", jobs.labelled("next", _next(shown))]
     lines += [jobs.labelled("cannot fire", shown["held"])] if "held" in shown else []
     lines += [jobs.labelled(key, shown[key]) for key in ("overlap", "catch_up", "last_job") if key in shown]
@@ -43,19 +42,19 @@ def schedule(shown: Mapping[str, Any]) -> str:
 
 
 def times(schedule: Mapping[str, Any]) -> str:
-    """When it fires, as it was said."""
+    """Format a schedule's cron expression or interval."""
     if "cron" in schedule:
         return f"{schedule['cron']} ({schedule['zone']})"
     return f"every {schedule['every_ms'] / 1_000:g} s"
 
 
 def was_set(answer: Mapping[str, Any]) -> str:
-    """A schedule was made or changed."""
+    """Format the confirmation that a schedule was created or changed."""
     return f"next due {_next(answer)}"
 
 
 def firing(answer: Mapping[str, Any]) -> str:
-    """What came of running one by hand."""
+    """Format the result of firing a schedule manually."""
     return "  ".join(part for part in (answer["event"], answer["job"], answer["reason"]) if part)
 
 
