@@ -1,17 +1,16 @@
-"""The jobs this cluster can run, and their command line. A template for your own.
+"""Example tasks and their command line. Copy this file as a template for your own tasks.
 
     python jobs.py submit primes 1 200000 --wait        submit a job and wait for its result
-    python jobs.py list                                 what became of the latest jobs
+    python jobs.py list                                 list the latest jobs
     python jobs.py worker                               run jobs here (cluster.py starts one worker itself)
-    python jobs.py --help                               everything else
+    python jobs.py --help                               show all commands
 
-A job is a call of a function that is marked with @task: its arguments and its result are JSON,
-and it runs in a process of its own, on any machine where a worker runs this file. It may run more
-than once (a worker can die after the work and before the report), so it should do no harm then.
-The command line itself is in glassraft/cli/.
+A task is a function decorated with `@task`, and a job is one call of a task. Its arguments and result must be
+JSON-serializable. It runs in a separate process, on any host where a worker runs this file. Tasks should be
+idempotent: a job runs again if its worker dies before reporting the result.
 """
 
-import glassraft.loading  # noqa: F401 - first: it says where this cannot run
+import glassraft.loading  # noqa: F401 - must come first, to report an unsupported Python version
 
 # isort: split
 import math
@@ -24,16 +23,16 @@ import zlib
 from collections import Counter
 from pathlib import Path
 
+from glassraft import task
 from glassraft.cli import main
-from glassraft.tasks.registry import task
 
 
 @task
 def primes(start: int, stop: int) -> int:
-    """How many primes there are from `start` to `stop`, both included."""
+    """Count the primes from `start` to `stop`, inclusive."""
     small = _primes_below(math.isqrt(max(stop, 0)) + 1)
     count = 0
-    step = 1 << 18  # sieve a piece at a time: the memory stays small however large the range
+    step = 1 << 18  # sieve one segment at a time, so that memory use stays small for any range
     for low in range(max(start, 2), stop + 1, step):
         high = min(low + step, stop + 1)
         is_prime = bytearray(b"\1") * (high - low)
@@ -54,7 +53,7 @@ def _primes_below(limit: int) -> list[int]:
 
 @task
 def word_count(file: str, top: int = 5) -> dict[str, object]:
-    """How many lines and words a text file has, and its `top` most frequent words."""
+    """Count the lines and words in a text file, and find its `top` most frequent words."""
     lines = 0
     words: Counter[str] = Counter()
     with open(file, encoding="utf-8", errors="replace") as text:
@@ -67,7 +66,7 @@ def word_count(file: str, top: int = 5) -> dict[str, object]:
 
 @task
 def pi(samples: int, seed: int = 0) -> float:
-    """Pi, from throwing `samples` darts at a square and counting those that hit the circle."""
+    """Estimate pi from the fraction of `samples` random points in a square that fall inside a circle."""
     throw = random.Random(seed).random
     hits = sum(throw() ** 2 + throw() ** 2 <= 1.0 for _ in range(samples))
     return 4 * hits / samples
@@ -75,12 +74,12 @@ def pi(samples: int, seed: int = 0) -> float:
 
 @task
 def mandelbrot(path: str = "", width: int = 640, height: int = 480, depth: int = 80) -> dict[str, object]:
-    """Paints the Mandelbrot set into a PNG file, by default in the folder for temporary files."""
+    """Render the Mandelbrot set to a PNG file, by default in the temporary directory."""
     colours = [_colour(step / depth) for step in range(depth)] + [b"\0\0\0"]
     rows = bytearray()
     for y in range(height):
         imaginary = 2.4 * y / height - 1.2
-        rows += b"\0"  # PNG: this row is stored as it is
+        rows += b"\0"  # PNG filter type 0: the row is unfiltered
         for x in range(width):
             rows += colours[_escape(complex(3.2 * x / width - 2.3, imaginary), depth)]
     file = Path(path) if path else Path(tempfile.gettempdir()) / "glassraft-mandelbrot.png"
@@ -94,7 +93,7 @@ def mandelbrot(path: str = "", width: int = 640, height: int = 480, depth: int =
 
 
 def _escape(point: complex, depth: int) -> int:
-    """After how many steps of z*z + point it is clear that z grows for ever; `depth` if it is not."""
+    """Return the number of iterations of z*z + point before z diverges, or `depth` if it does not."""
     z = 0j
     for step in range(depth):
         z = z * z + point
@@ -104,7 +103,7 @@ def _escape(point: complex, depth: int) -> int:
 
 
 def _colour(part: float) -> bytes:
-    """From night blue over teal to pale yellow."""
+    """Map a fraction from 0 to 1 to an RGB colour, from dark blue through teal to pale yellow."""
     glow = math.sqrt(part)
     return bytes((int(250 * glow**2), int(40 + 205 * glow), int(80 + 60 * math.sin(math.pi * glow))))
 
@@ -115,7 +114,7 @@ def _chunk(kind: bytes, data: bytes) -> bytes:
 
 @task
 def collatz(limit: int) -> dict[str, int]:
-    """Which number below `limit` takes the most steps of "halve it, or triple it and add one" to reach 1."""
+    """Find the number below `limit` whose Collatz sequence takes the most steps to reach 1."""
     steps = [0] * max(limit, 2)
     steps[1] = 1
     for number in range(2, limit):
@@ -130,7 +129,7 @@ def collatz(limit: int) -> dict[str, int]:
 
 @task
 def sorting_race(size: int = 2_000, seed: int = 0) -> dict[str, float]:
-    """Sorts the same shuffled numbers in four ways; the milliseconds that each took, the fastest first."""
+    """Time four sorting algorithms on the same numbers, and return their milliseconds, fastest first."""
     numbers = random.Random(seed).sample(range(size), size)
     times = {}
     for racer in (_bubble, _insertion, _merge, sorted):
@@ -171,7 +170,7 @@ def _merge(numbers: list[int]) -> list[int]:
 
 @task
 def flaky(probability: float = 0.5) -> str:
-    """Fails with this probability: watch it being tried again, later and later."""
+    """Fail with the given probability, to demonstrate retries with backoff."""
     if random.random() < probability:
         raise RuntimeError(f"bad luck: this happens with a probability of {probability:g}")
     return "good luck"
@@ -179,7 +178,7 @@ def flaky(probability: float = 0.5) -> str:
 
 @task
 def nap(seconds: float = 1.0) -> float:
-    """Sleeps; pleasant to watch while nodes and workers are killed."""
+    """Sleep for `seconds`. Useful for watching a job while you kill nodes and workers."""
     time.sleep(seconds)
     return seconds
 
