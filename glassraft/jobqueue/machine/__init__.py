@@ -1,5 +1,7 @@
-"""What the log drives: the queue's state in tables, and what each command does to it, alike on every node.
+"""The replicated state machine of the job queue: its SQLite tables and the effect of each command on them.
 
-machine.py applies a command; book.py writes, and keeps the digest; schema.py has the tables. Nothing here
-knows a clock, a thread or a socket.
+The code is deterministic and uses no clock, thread or socket. Read machine.py (applying an entry), store.py
+(writes and the digest) and schema.py (the tables) first. Then read jobs/ (the job life cycle), sessions.py,
+timers.py, dispatch/ (which jobs a worker receives), workflows/ (dependencies and batches), retention/ and
+schedules.py. The other modules support these.
 """

@@ -1,7 +1,4 @@
-"""SetCluster and SetMachineVersion: what holds for the whole cluster, not for one queue.
-
-Next: cluster_settings.py, the settings with their ranges; machine.py, which operations a version has.
-"""
+"""The SetCluster and SetMachineVersion commands, which change cluster-wide settings."""
 
 from dataclasses import asdict, replace
 from typing import Any
@@ -13,7 +10,7 @@ from glassraft.jobqueue.machine.versions import V3
 
 
 def set_cluster(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Changes the settings that are given, null to the default. Answers {"settings": all as they are now}."""
+    """Apply SetCluster and return all cluster settings as {"settings"}. A null value restores the default."""
     changes: dict[str, int | None] = arguments["set"]
     defaults = asdict(cluster_settings.DEFAULTS)
     now = {name: defaults[name] if value is None else value for name, value in changes.items()}
@@ -21,13 +18,14 @@ def set_cluster(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
     store.write("cluster default", [(name,) for name, value in changes.items() if value is None])
     store.write("cluster setting", [(name, value) for name, value in changes.items() if value is not None])
     settings = asdict(store.cluster)
-    if not store.since(V3):  # answers are stored, and so in the digest: older nodes must give the same
+    # Responses are stored and enter the digest, so they must match those of nodes that run an older version.
+    if not store.since(V3):
         del settings["paused"]
     return {"settings": settings}
 
 
 def set_machine_version(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Commands of this version may follow from now on. It never falls. Answers {"version"}."""
+    """Apply SetMachineVersion and return {"version"}. The state machine version never decreases."""
     if arguments["version"] > store.machine_version:
         store.machine_version = arguments["version"]
         store.write("machine version", [(store.machine_version,)])
@@ -35,5 +33,5 @@ def set_machine_version(store: Store, arguments: dict[str, Any]) -> dict[str, An
 
 
 def machine_version(version: int) -> str:
-    """SetMachineVersion's arguments."""
+    """Return the JSON arguments of a SetMachineVersion command."""
     return canonical({"version": version})

@@ -1,11 +1,11 @@
-"""What a cluster's id says of its beginning, so that a node that makes its queue's file late begins as all others did.
+"""The initial state encoded in a cluster ID, so that a node that creates its queue late starts like the others.
 
-Such an id is "3-SEED": the version of the machine, and what no other cluster has. Jobs' ids count on from a number that
-the seed gives, and so are unique over clusters: whoever stores one never finds another cluster's job under it. The ids
-of ef30842's clusters have no version: their queues began with the second, and their jobs' ids with the log.
+A cluster ID has the form "3-SEED": the initial state machine version and a random seed. Job IDs start at an
+offset derived from the seed, so a stored job ID never refers to a job of another cluster. Clusters created by
+release ef30842 have IDs without a version. They started at version 2 with an offset of 0.
 
-A restored cluster's is "3.FIRST-SEED". Its jobs' ids go on from those that the backup holds, so FIRST, in hex, is the
-number from which these counted.
+A restored cluster has an ID of the form "3.OFFSET-SEED". Its job IDs continue those in the backup, so OFFSET is
+the original cluster's offset, in hexadecimal.
 """
 
 import hashlib
@@ -15,29 +15,31 @@ from typing import Final
 from glassraft.jobqueue.machine.versions import V2, VERSION
 
 FIRST_ENTRIES: Final = 2**51
-"""From so many entries on, and among so many, a cluster's ids begin. That leaves room for as many, and all are equally
-long."""
+"""Smallest job ID offset, and the width of the range from which offsets are drawn.
+
+This leaves room for at least as many log entries again, and gives all job IDs the same length.
+"""
 
 
 def new_cluster_id(name: str = "", seed: str = "") -> str:
-    """The id of a cluster that begins with this program. `name` is what people call it by, `seed` what is drawn."""
+    """Return the ID for a new cluster, given its display name and a seed (random by default)."""
     return "-".join(part for part in (str(VERSION), seed or secrets.token_hex(16), name) if part)
 
 
 def restored_cluster_id(old: str, name: str = "", seed: str = "") -> str:
-    """The id of a cluster that goes on with the queue of the cluster `old`."""
+    """Return the ID for a cluster that is restored from the queue of the cluster `old_id`."""
     version, _, rest = new_cluster_id(name, seed).partition("-")
     return f"{version}.{first_entry(old):x}-{rest}"
 
 
 def first_version(cluster_id: str) -> int:
-    """The version of the machine with which the cluster's queue began."""
+    """Return the state machine version with which the cluster was created."""
     version, dash, _ = cluster_id.partition("-")
     return int(version.partition(".")[0]) if dash else V2
 
 
 def first_entry(cluster_id: str) -> int:
-    """What is added to an entry's index in the ids of its jobs."""
+    """Return the offset that is added to a log index to form the job IDs of this cluster."""
     version, _, seed = cluster_id.partition("-")
     if not seed:
         return 0

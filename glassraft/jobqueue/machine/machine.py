@@ -1,9 +1,11 @@
-"""The state machine that the log drives: the same commands give the same queue on every node.
+"""The job queue's state machine: the same log produces the same queue on every node.
 
-`apply` reads the command, the tables and the constants of the machine's version, and nothing
-else: no clock, option, environment, `hash()` or time zone. A command first moves time on by a
-bounded step (due.py, sessions.py, pruning.py), then its session is asked whether it was answered before, then
-its operation is run (submitting.py, running.py, by_hand.py); book.py writes and keeps the digest.
+`StateMachine.apply` reads only the command, the tables and the constants of the state machine version. It never
+reads a clock, an option, the environment, `hash()` or a time zone. A command is applied in three steps:
+
+1. Cluster time advances, and a bounded number of timers, expired sessions and old jobs are processed.
+2. The client's session is checked for a stored response, in case the command is a retry.
+3. The function in `OPERATIONS` runs. It writes through `Store`, which maintains the digest.
 """
 
 import json
@@ -30,25 +32,24 @@ from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.jobqueue.machine.workflows import batches
 
 LEASE_TICK_MS: Final = 1_000
-"""While jobs are leased, so long may pass without a command: less than a change of leader takes anyway."""
+"""Maximum milliseconds without a command while jobs are running. A leader change takes longer anyway."""
 
 
 class UnknownCommand(GlassraftError):
-    """The log, or the queue's file, needs a newer program than this. The node must stop, not skip anything."""
+    """The log or the queue database needs a newer Glassraft version. The node must stop, not skip the entry."""
 
 
 class WrongOrder(GlassraftError):
-    """An entry was to be applied that is not the next one: a bug, which must stop the node."""
+    """A log entry was applied out of order. This is a bug, and the node must stop."""
 
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What came of an entry: an answer or a refusal for who proposed it, and the jobs that moved.
+    """The result of applying a log entry: the response or rejection for its proposer, and its side effects.
 
-    The answers' shapes are in the docstrings of the operations. A transition is (job's number,
-    from, to), in the order they happened; "" is where a job is before it is submitted.
-    What became of schedules is told as book.ScheduleEvent says. `rows_read` is how many rows of jobs and
-    partitions a Take looked at: a small number for each job that it granted, however many wait or are blocked.
+    The docstring of each operation describes its response. `transitions` lists (job ID, old state, new state) in
+    order of occurrence, with "" as the state before submission. `rows_read` is the number of job and partition
+    rows that a Take examined. It is a small multiple of the jobs granted, however many are waiting or blocked.
     """
 
     answer: dict[str, Any] | None
@@ -56,16 +57,16 @@ class Outcome:
     transitions: list[tuple[int, str, str]]
     schedule_events: Sequence[ScheduleEvent] = ()
     events: Sequence[tuple[str, dict[str, Any]]] = ()
-    """What became of batches and bulk operations: an event's name and its fields."""
+    """Events of batches and bulk operations, as (event name, fields)."""
     rows_read: int = 0
     done_at: int = 0
-    """The index of the entry that did what is answered: an earlier one, where the command was repeated."""
+    """Index of the log entry that executed the command. For a retried command, this is an earlier entry."""
     removed: Sequence[tuple[str, Sequence[int]]] = ()
-    """Jobs that are there no more, after the transitions: in lots, each of one state and with rising numbers."""
+    """Jobs that were deleted after the transitions, as groups of (state, ascending job IDs)."""
 
 
 def _ids_needed(op: str, arguments: Mapping[str, Any]) -> int:
-    """How many ids of its entry a command may need: for what it submits, and for what its items' deaths do."""
+    """Return the maximum number of IDs that a command needs for the jobs it submits, including `on_dead` jobs."""
     if op == "Submit":
         return len(arguments["jobs"])
     if op == "Complete":
@@ -74,13 +75,13 @@ def _ids_needed(op: str, arguments: Mapping[str, Any]) -> int:
 
 
 def _tick(_store: Store, _arguments: dict[str, Any]) -> dict[str, Any]:
-    """Time has advanced already. Answers {}."""
+    """Apply Tick and return {}. The command only advances time, which has already happened."""
     return {}
 
 
 _Operation = Callable[[Store, dict[str, Any]], "dict[str, Any] | Rejection"]
 
-# One that is added here also goes into CAPABILITIES.since, or nodes of the version before would stop at it.
+# Add each new operation to `CAPABILITIES.since` too. Otherwise, nodes of an older version would stop at it.
 OPERATIONS: Final[Mapping[str, _Operation]] = {
     "Submit": submit.submit,
     "Take": attempts.take,
@@ -108,19 +109,17 @@ OPERATIONS: Final[Mapping[str, _Operation]] = {
 
 @dataclass(frozen=True, slots=True)
 class Capabilities:
-    """What a program can apply: its operations, and the highest version of the machine that it knows.
+    """The operations that a Glassraft release can apply, and the highest state machine version it supports.
 
-    A later version keeps all operations of the earlier ones. What an operation does may differ between
-    versions; then it asks the book for the version that a command has raised the machine to.
+    A later version keeps all earlier operations. Version-dependent behaviour checks `Store.has_version`.
     """
 
     version: int
     operations: Mapping[str, _Operation]
     since: Mapping[str, int]
-    """Of the operations that the first version did not have, the version that brought them."""
+    """The state machine version that introduced each operation added after version 1."""
 
     def needs(self, op: str) -> int:
-        """The version that the operation needs."""
         return self.since.get(op, 1)
 
 
@@ -128,11 +127,11 @@ CAPABILITIES: Final = Capabilities(VERSION, OPERATIONS, since={})
 
 
 class StateMachine:
-    """The queue of one node, in the tables behind `connection`.
+    """One node's replica of the job queue, stored in the tables of an SQLite connection.
 
-    The caller owns the transactions: any number of `apply`, then `flush`, then commit. All that
-    is kept in memory is read from the tables here, so a restart is just a new Machine. After an
-    error, or a transaction that was rolled back, make a new one or `read_again`.
+    The caller owns the transactions: it calls `apply` any number of times, then `flush`, and then commits. All
+    in-memory state is loaded from the tables, so a restart only needs a new instance. After an error or a
+    rollback, create a new instance or call `reload`.
     """
 
     def __init__(
@@ -141,72 +140,70 @@ class StateMachine:
         store: type[Store] = Store,
         capabilities: Capabilities = CAPABILITIES,
     ) -> None:
-        """Raises UnknownCommand where the tables are those of a newer version than this program knows."""
+        """Load the state from the tables. Raise `UnknownCommand` if they need a newer Glassraft version."""
         self.capabilities = capabilities
         self._open_book = partial(store, connection)
         self.read_again()
 
     def read_again(self) -> None:
-        """Forgets all that is kept in memory, and reads it from the tables."""
+        """Discard all in-memory state and load it from the tables."""
         self._store = self._open_book()
         self._check_version()
         self.matching = Matching(self._store)
-        """For leaders: which jobs are for a worker that does not know all tasks."""
+        """The leader's search for jobs that suit a worker that supports only some tasks."""
         self._tick_known_at = -1
         self._tick_ms: int | None = None
 
     @property
     def version(self) -> int:
-        """The version that a command has raised the machine to: what leaders may use."""
+        """The active state machine version, which limits the features that a leader may use."""
         return self._store.machine_version
 
     @property
     def cluster(self) -> ClusterSettings:
-        """What the cluster allows."""
         return self._store.cluster
 
     @property
     def applied_index(self) -> int:
-        """The index of the last entry applied; 0 in the beginning."""
+        """Index of the last applied log entry, initially 0."""
         return self._store.index
 
     @property
     def applied_term(self) -> int:
-        """The term of the last entry applied."""
         return self._store.term
 
     @property
     def digest(self) -> str:
-        """The chain of SHA-256 over all that was written, in hex; "" in the beginning."""
+        """The SHA-256 hash chain over all writes, in hexadecimal, initially ""."""
         return self._store.digest
 
     @property
     def now_ms(self) -> int:
-        """Cluster time: the last stamp, UTC in ms. It never goes back."""
+        """Cluster time: the latest applied timestamp, in milliseconds UTC. It never decreases."""
         return self._store.now_ms
 
     @property
     def lease_now_ms(self) -> int:
-        """Lease time: cluster time less the gaps at changes of leader."""
+        """Lease time in milliseconds: cluster time minus the gaps at leader changes."""
         return self._store.lease_now_ms
 
     def apply(self, index: int, term: int, kind: str, command: str) -> Outcome:
-        """Applies the next entry. Raises UnknownCommand, WrongOrder: then the node must stop."""
+        """Apply the next log entry. The node must stop if this raises `UnknownCommand` or `OutOfOrderEntry`."""
         [outcome] = self.apply_all([(index, term, kind, command)])
         return outcome
 
     def apply_all(self, entries: Iterable[tuple[int, int, str, str]]) -> list[Outcome]:
-        """Applies the next entries, (index, term, kind, command) each, as `apply` does one after another.
+        """Apply consecutive log entries, each given as (index, term, kind, command).
 
-        Their rows may wait for others, which is cheaper and lets an answer go out before they are
-        written: the tables hold them after `drain`, or `flush`.
+        Their rows may be buffered, which is cheaper and lets responses be sent before the rows are written. The
+        tables are up to date after `drain` or `flush`.
         """
         outcomes = [self._apply(*entry) for entry in entries]
         self._store.drain_if_many()
         return outcomes
 
     def drain(self) -> None:
-        """Brings the rows that wait into the tables, for whoever reads them beside the machine."""
+        """Write buffered rows to the tables, so that code outside the state machine can read them."""
         self._store.drain()
 
     def _apply(self, index: int, term: int, kind: str, command: str) -> Outcome:
@@ -218,7 +215,7 @@ class StateMachine:
             self._open_term(commands.stamp_of(command))
             answer: dict[str, Any] | Rejection | None = None
         elif kind == "configuration":
-            # Who belongs to the cluster is Raft's; a snapshot of the queue carries it along.
+            # Membership belongs to Raft. It is stored here so that a snapshot of the queue includes it.
             store.now_ms = max(store.now_ms, commands.stamp_of(command))
             store.keep_configuration(command)
             answer = None
@@ -238,54 +235,54 @@ class StateMachine:
         return Outcome(answer, refusal, *happened, store.rows_read, store.done_at, store.removed)
 
     def flush(self) -> None:
-        """Writes what is kept in memory to the tables: once a transaction, before it is committed."""
+        """Write all in-memory state to the tables. Call this once per transaction, before committing."""
         self._store.flush()
 
-    # What the leader asks
+    # Queries for the leader
 
     def ready_count(self, queues: Sequence[str]) -> int:
-        """How many jobs of these queues could be taken now."""
+        """Return the number of jobs in these queues that workers could claim at present."""
         return sum(may_start(self._store, queue) for queue in queues)
 
     def is_free(self, queue: str) -> bool:
-        """Whether nothing keeps the queue's ready jobs from being taken."""
+        """Return whether the cluster is unpaused and the queue has no settings that could hold jobs back."""
         return not self._store.cluster.paused and queue not in self._store.settings
 
     def counts(self) -> dict[str, int]:
-        """Each state with its number of jobs."""
+        """Return the number of jobs in each state, over all queues."""
         return self._store.counts.by_state()
 
     def why_waiting(self, job: int, seen: wait_reasons.Seen) -> Answer | None:
-        """Why a job is not taken, or that it does not wait; None where there is none, as find_missing explains."""
+        """Explain why a job is or is not waiting. Return None if it does not exist (see `explain_missing_job`)."""
         return wait_reasons.why_waiting(self._store, self.matching, job, seen)
 
     def find_missing(self, job: int, last_index: int) -> str:
-        """Why there is no job of this id, where the log ends at `last_index`."""
+        """Explain why no job has this ID, given that the log ends at `last_index`."""
         return wait_reasons.find_missing(self._store, job, last_index)
 
     def was_answered(self, session: str, number: int) -> bool:
-        """Whether a command of this session would be answered, or refused, without being run."""
+        """Return whether a session's command would get a stored response or a rejection instead of running."""
         return sessions.is_settled(self._store, session, number)
 
     def next_firing_ms(self) -> int | None:
-        """The cluster time at which a schedule is due; None where none will be."""
+        """Return the cluster time at which the next schedule is due, or None if none is."""
         return self._store.first_schedule_ms()
 
     def due_schedules(self, now_ms: int, limit: int) -> list[Schedule]:
-        """The schedules that are due by `now_ms`, the earliest first."""
+        """Return up to `limit` schedules that are due by `now_ms`, earliest first."""
         return schedules.due(self._store, now_ms, limit)
 
     def next_due_ms(self) -> int | None:
-        """The cluster time at which something comes due; None where nothing will."""
+        """Return the cluster time of the next timer, such as a lease expiry, or None if there is none."""
         return self._store.first_due_ms()
 
     def next_tick_ms(self) -> int | None:
-        """The cluster time at which a Tick is wanted, if nothing else comes by; None where none is.
+        """Return the cluster time at which to propose a Tick unless another command arrives, or None for never.
 
-        When something comes due; and while jobs are leased, soon after the last command in any case:
-        lease time leaves out what passed between the last stamp and a new leader's first, so without
-        stamps a lease would not run out under leaders that change all the time. And when finished jobs have
-        been kept for long enough. A leader asks several times a turn, so it is worked out once an entry.
+        A Tick is needed when a timer is due and when finished jobs should be pruned. While jobs are running, one
+        is also needed soon after each command. Lease time excludes the gap between the last timestamp and a new
+        leader's first, so without regular timestamps no lease would expire under frequent leader changes. The
+        result is cached per log entry, because the leader calls this several times per iteration.
         """
         if self._tick_known_at != self._store.index:
             self._tick_known_at, self._tick_ms = self._store.index, self._find_next_tick_ms()
@@ -297,14 +294,13 @@ class StateMachine:
         return min((ms for ms in times if ms is not None), default=None)
 
     def wants_tick(self, now_ms: int) -> bool:
-        """Whether a Tick is wanted by `now_ms`."""
         next_ms = self.next_tick_ms()
         return next_ms is not None and next_ms <= now_ms
 
-    # Applying
+    # Applying entries
 
     def _open_term(self, stamp_ms: int) -> None:
-        """A term's empty entry moves time on, but not lease time: without a leader no lease grows old."""
+        """Apply a new term's no-op entry. Only cluster time advances, because leases do not age without a leader."""
         store = self._store
         if stamp_ms > store.now_ms:
             if store.now_ms:

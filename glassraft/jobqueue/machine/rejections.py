@@ -1,4 +1,4 @@
-"""Refusals: of a command whose items are all or none, which names each that is wrong; and of one item by itself."""
+"""Construction of rejections, for a whole all-or-nothing command or for a single item."""
 
 from collections.abc import Sequence
 from typing import Any, Final
@@ -6,16 +6,16 @@ from typing import Any, Final
 from glassraft.jobqueue.machine.store import Job, Rejection
 
 TOLD: Final = 5
-"""So many are told with the reason; who mends those sees the next ones."""
+"""Maximum number of invalid items whose reasons appear in a rejection's message."""
 NAMED: Final = 100
 
 
 def refuse(
     code_name: str, items: Sequence[Any], wrong: Sequence[tuple[int, str]], first: dict[str, Any]
 ) -> Rejection | None:
-    """Why a command of these items is refused: some are `wrong`, each by position with its reason. None where none is.
+    """Return the rejection of an all-or-nothing command, or None if it has no invalid items.
 
-    `first` is what else is told of the first of them.
+    `invalid` lists (position, reason) pairs. `first_detail` holds extra details about the first invalid item.
     """
     if not wrong:
         return None
@@ -31,5 +31,5 @@ def refuse(
 
 
 def refused_item(text: str, job: Job | None, why: str, message: str) -> dict[str, Any]:
-    """The answer for one job of a command that answers each on its own; `why` is a fault's name."""
+    """Return the failure response for one job of a command that responds per job. `code_name` names the fault."""
     return {"job": text, "ok": False, "why": why, "message": message, "state": job.state if job else ""}

@@ -1,8 +1,9 @@
-"""What the queue of a backup, or of a last survivor, becomes in a new cluster, before its first entry is applied.
+"""Preparation of a queue from a backup, or from the last surviving node, for use in a new cluster.
 
-The log of the new cluster begins far behind the old one's end, so that neither ids nor tokens come again, whatever
-the old cluster has done since. A survivor's queue just goes on. In a backup's, attempts end as if their workers had
-died, and clients begin new sessions; schedules pass over what was due while the cluster is paused.
+The new log starts far beyond the end of the old one, so that job IDs and fencing tokens are never reused,
+whatever the old cluster has done since. A survivor's queue continues unchanged. In a backup's queue, running
+attempts end as if their workers had crashed, and clients must start new sessions. The cluster starts paused, and
+schedules skip the times that are due while it is paused.
 """
 
 import sqlite3
@@ -12,26 +13,29 @@ from glassraft.jobqueue.fields import SECOND_MS
 
 LEAST_GAP: Final = 2**32
 ENTRIES_A_SECOND: Final = 2**20
-"""Far more than any cluster commits: so a later restore begins behind whatever an earlier one has come to."""
+"""Log indexes reserved per second of wall-clock time.
+
+No cluster commits at this rate, so a later restore starts beyond any index that an earlier one has reached.
+"""
 
 
 class Beginning(NamedTuple):
-    """What the nodes of a restored cluster have agreed on."""
+    """The values that the nodes of a restored cluster have agreed on."""
 
     cluster_id: str
     configuration: str
-    """As text: who belongs to it."""
+    """The serialized cluster membership."""
     at_ms: int
-    """When that was, since 1970."""
+    """Time of the restore, in milliseconds since the Unix epoch."""
 
 
 def first_index(last: int, at_ms: int) -> int:
-    """Where the log of a cluster that is restored then begins, if the backup's ended at `last`."""
+    """Return the log index at which a cluster restored at `at_ms` starts, if the old log ended at `last_index`."""
     return max(last + LEAST_GAP, at_ms // SECOND_MS * ENTRIES_A_SECOND)
 
 
 def go_on(connection: sqlite3.Connection, beginning: Beginning, node_id: int) -> None:
-    """Change the tables of a survivor. The caller opens and commits the transaction."""
+    """Assign a surviving node's queue to the new cluster. The caller opens and commits the transaction."""
     (last,) = connection.execute("SELECT applied_index FROM applied WHERE one = 1").fetchone()
     connection.execute(
         "UPDATE applied SET cluster_id = ?, node_id = ?, configuration = ?, applied_index = ?",
@@ -40,11 +44,11 @@ def go_on(connection: sqlite3.Connection, beginning: Beginning, node_id: int) ->
 
 
 def begin_anew(connection: sqlite3.Connection, beginning: Beginning, node_id: int) -> None:
-    """Change the tables of a backup. The caller opens and commits the transaction."""
+    """Prepare a backup's queue for the new cluster. The caller opens and commits the transaction."""
     go_on(connection, beginning, node_id)
     execute = connection.execute
     now_ms, gap_ms = execute("SELECT now_ms, lease_gap_ms FROM applied WHERE one = 1").fetchone()
-    # Over by lease time, and not by the job's own time-out: so the first commands end them as lost.
+    # Expire the leases and clear their caps, so that the attempts end as lease expiries and not as timeouts.
     execute(
         "UPDATE jobs SET lease_until_ms = ?, lease_cap_ms = NULL WHERE state = 'running'", (now_ms - gap_ms,)
     )

@@ -1,50 +1,50 @@
-"""What the queue's machine decides a job's fate by, one small named function a sentence of docs/guarantees.md.
+"""The rules of docs/guarantees.md that decide what happens to a job, each as a small named predicate.
 
-The machine asks these by name, so that a run can have exactly one of them broken.
+The state machine calls them by name, so that a simulation can break exactly one of them.
 """
 
 from glassraft.jobqueue.states import RUNNING
 
 
 class QueueRules:
-    """The queue as promised. Override one method to see what it was for."""
+    """The predicates behind the queue's guarantees. Override one to see what fails without it."""
 
     # Sessions (diss. §6.3)
 
     def number_is_over(self, number: int, low: int) -> bool:
-        """A number below the lowest that its client still waits for is never run."""
+        """Return whether a sequence number is below the lowest that its client awaits, and so must never run."""
         return number < low
 
     # Attempts
 
     def token_is_valid(self, state: str, current_token: int, token: int) -> bool:
-        """A token is valid from its Take until the attempt's end is applied, and no other beside it."""
+        """Return whether a fencing token is the job's only valid one: that of an attempt whose end is not applied."""
         return state == RUNNING and token == current_token
 
     def is_to_stop(self, cancel_requested_ms: int | None, event: str) -> bool:
-        """A job that was told to stop ends cancelled, however (`event`) its attempt fails to succeed."""
+        """Return whether an unsuccessful attempt cancels its job: true after a cancel request, for any `event`."""
         return cancel_requested_ms is not None
 
     def deadline_has_passed(self, deadline_ms: int | None, now_ms: int) -> bool:
-        """No attempt starts at the deadline or later."""
+        """Return whether a job's deadline has been reached. No attempt starts at or after the deadline."""
         return deadline_ms is not None and now_ms >= deadline_ms
 
     # Dependencies
 
     def waits_on(self, waits_for: int) -> bool:
-        """A job waits for the last of those that it comes after; so many are not done, the one that ends now too."""
+        """Return whether a job still waits after one of its `waits_for` outstanding dependencies finishes."""
         return waits_for > 1
 
     def bad_end_cancels(self, is_bad: bool, runs_anyway: bool) -> bool:
-        """The first bad end cancels a job that comes after, unless it was to run anyway."""
+        """Return whether a dependency cancels its dependent: it failed, and the dependent does not run anyway."""
         return is_bad and not runs_anyway
 
     def may_be_removed(self, *, is_needed: bool) -> bool:
-        """A job is neither purged nor pruned while an unfinished one comes after it."""
+        """Return whether a finished job may be purged or pruned. It may not while it has unfinished dependents."""
         return not is_needed
 
     # Schedules
 
     def firing_is_due(self, kept: tuple[int, int | None], meant: tuple[int, int]) -> bool:
-        """A firing counts only while the schedule has the version and the due time that its leader saw."""
+        """Return whether a schedule still has the (version, due time) that the leader saw when it proposed a firing."""
         return kept == meant

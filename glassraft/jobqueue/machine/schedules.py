@@ -1,10 +1,9 @@
-"""Schedules: what submits a job again and again, as the machine keeps them and applies their commands.
+"""Schedules, which submit a job periodically, and the commands that manage and fire them.
 
-No calendar is read here. When a schedule is due is worked out by the leader and comes with the
-command; FireSchedule is applied only where version and due time are still those that the leader
-saw, so each due time fires once, over any change of leader or edit. A version is the log index of
-the SetSchedule, so that a schedule that was dropped and made anew never has one of the old.
-Next: replica/schedules.py, which proposes what is due; schedule_options.py, what can be asked for.
+The state machine does no calendar arithmetic. The leader computes the due times and puts them in the commands.
+FireSchedule takes effect only if the schedule still has the version and due time that the leader saw, so each due
+time fires once across leader changes and edits. A version is the log index of the SetSchedule command, so a
+schedule that is dropped and created again never reuses a version.
 """
 
 import json
@@ -29,8 +28,6 @@ REFUSED: Final = "refused"
 
 
 class Schedule(NamedTuple):
-    """A row of schedules."""
-
     name: str
     version: int
     every_ms: int | None
@@ -45,7 +42,7 @@ class Schedule(NamedTuple):
 
     @property
     def times(self) -> tuple[int | None, str | None, str | None]:
-        """What its due times follow from."""
+        """The fields that determine the schedule's due times: its interval, cron expression and time zone."""
         return self.every_ms, self.cron, self.zone
 
 
@@ -59,9 +56,9 @@ COUNT: Final = "SELECT count(*) FROM schedules"
 
 
 def set_schedule(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """Makes a schedule, or gives one other options. Answers {"version", "due_ms"}.
+    """Apply SetSchedule, which creates or replaces a schedule. Return {"version", "due_ms"}.
 
-    Where its times stay the same it is due when it was: whoever sets it each day does not put it off each day.
+    If the timing is unchanged, so is the next due time. Setting a schedule daily thus does not keep postponing it.
     """
     name: str = arguments["name"]
     known = find(store, name)
@@ -92,9 +89,9 @@ def set_schedule(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Re
 
 
 def _still_last(store: Store, known: Schedule, task: str) -> int | None:
-    """The job that the next one must not overlap with.
+    """Return the ID of the job with which an edited schedule's next job must not overlap, or None.
 
-    One of another task may wait for ever: it was renamed, and no worker knows it by its old name.
+    A job of a different task is ignored unless it is running. It may wait forever if the task was renamed.
     """
     last = None if known.last_job is None else store.job(known.last_job)
     is_over = last is not None and last.task != task and last.state != RUNNING and store.since(V3)
@@ -102,7 +99,7 @@ def _still_last(store: Store, known: Schedule, task: str) -> int | None:
 
 
 def drop_schedule(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """A schedule and its history are there no more; the jobs that it submitted stay. Answers {}."""
+    """Apply DropSchedule and return {}. The schedule and its history are deleted, but its jobs remain."""
     schedule = find(store, arguments["name"])
     if schedule is None:
         return _not_found(arguments["name"])
@@ -114,7 +111,10 @@ def drop_schedule(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | R
 
 
 def run_schedule(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """Fires now, and leaves alone when it is due. Answers {"event", "job", "reason"}: fired, skipped or refused."""
+    """Apply RunSchedule, which fires a schedule immediately without changing its next due time.
+
+    Return {"event", "job", "reason"}. The event is "fired", "skipped" or "refused".
+    """
     schedule = find(store, arguments["name"])
     if schedule is None:
         return _not_found(arguments["name"])
@@ -122,7 +122,7 @@ def run_schedule(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Re
 
 
 def fire_schedule(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Fires what is due, if it is still this. Answers as RunSchedule, or {"event": ""}: nothing was changed."""
+    """Apply FireSchedule and respond like `run_schedule`, or with {"event": ""} if the command is outdated."""
     schedule = find(store, arguments["name"])
     due_ms: int = arguments["due_ms"]
     if schedule is None or not store.rules.firing_is_due(
@@ -147,13 +147,12 @@ def fire_schedule(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
 
 
 def find(store: Store, name: str) -> Schedule | None:
-    """The schedule's row as it is now."""
     row = store.read(ONE, (name,)).fetchone()
     return None if row is None else Schedule._make(row)
 
 
 def due(store: Store, now_ms: int, limit: int) -> list[Schedule]:
-    """The schedules that are due, the earliest first."""
+    """Return up to `limit` schedules that are due by `now_ms`, earliest first."""
     return [Schedule._make(row) for row in store.read(DUE, (now_ms, limit))]
 
 
@@ -179,7 +178,7 @@ def _fire(store: Store, schedule: Schedule, due_ms: int | None, reason: str) -> 
 def _note(
     store: Store, schedule: Schedule, due_ms: int | None, event: str, job: int | None, reason: str
 ) -> dict[str, Any]:
-    """What came of a firing goes into the schedule's history, of which the last 50 rows are kept."""
+    """Add the outcome of a firing to the schedule's history, which keeps 50 rows, and return the response."""
     n = schedule.history_n + 1
     store.write("firing", [(schedule.name, n, store.now_ms, due_ms, event, job, reason)])
     if n > HISTORY_KEPT:

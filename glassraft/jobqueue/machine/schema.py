@@ -1,10 +1,10 @@
-"""The tables of queue.db: the machine's whole state, which a user can read with `sqlite3` too.
+"""The tables of queue.db, which hold the whole state of the queue and can be inspected with `sqlite3`.
 
-A file of another FORMAT is refused, so who changes a column of released files also writes their migration.
-A wider row changes the digest: until all members know it, it is written as before (versions.py). Times are
-cluster time in milliseconds UTC, but for lease_until_ms and lease_cap_ms, which are lease time: cluster
-time less applied.lease_gap_ms. Every write to these tables goes through book.py; reader.py reads them for
-people and workers.
+A file with a different `FORMAT_VERSION` is rejected, so a change to a released column needs a migration. Adding a
+value to a written row changes the digest, so the old form must be written until all members support the new one
+(versions.py). Times are cluster time in milliseconds UTC, except `lease_until_ms` and `lease_cap_ms`, which are
+lease time: cluster time minus `applied.lease_gap_ms`. Commands write to these tables only through `Store`. The
+`queries` package reads them for users and workers.
 """
 
 import sqlite3
@@ -16,13 +16,13 @@ from glassraft.jobqueue.machine.initial_state import first_version
 from glassraft.jobqueue.machine.versions import VERSION
 
 FORMAT: Final = 13
-"""The version of these tables. A file with another one is refused: queue_store.py says what to do."""
+"""Version of the table layout. A queue database with a different version is rejected when it is opened."""
 
 KIND_DEADLINE: Final = 1
 KIND_COMES_DUE: Final = 2
 KIND_CASCADE: Final = 3
 KIND_KEY: Final = 4
-"""What a row of `due` stands for. Kind 0 is a lease's end, which is kept with the job."""
+"""The kinds of timer in the `due` table. Kind 0 is a lease expiry, which is stored in the job's row instead."""
 
 TABLES: Final = """
 CREATE TABLE applied (
@@ -305,13 +305,13 @@ CREATE TABLE counts (
 """
 
 GOES_WITH_NEXT: Final = "state = 'succeeded' AND prune_ms IS NULL AND NOT linked"
-"""Of a job's row: it is in a run, and not the last (runs.py)."""
+"""SQL condition for a job that belongs to an ID range and is not its last job (retention/id_ranges.py)."""
 
 PRUNE_MS_OF_RUN: Final = (
     "(SELECT prune_ms FROM jobs AS later NOT INDEXED"
     " WHERE id > jobs.id AND prune_ms IS NOT NULL ORDER BY id LIMIT 1)"
 )
-"""Of such a row: when it may go."""
+"""SQL expression for the prune time of a job in an ID range, which is stored with the range's last job."""
 
 WRITES: Final[Mapping[str, str]] = {
     "plain job": "INSERT INTO jobs (id, state, queue, task, priority, submitted_ms, at_ms, max_attempts,"
@@ -415,15 +415,15 @@ WRITES: Final[Mapping[str, str]] = {
     "answers below": "DELETE FROM answers WHERE session = ? AND number < ?",
     "answers of": "DELETE FROM answers WHERE session = ?",
 }
-"""Every statement with which a command may change the tables, by the name that the digest records."""
+"""The SQL statements with which commands change the tables, keyed by the names that the digest records."""
 
 
 @cache
 def of_many(name: str, count: int) -> str:
-    """The statement of WRITES that inserts a row, for so many rows.
+    """Return a version of the named INSERT statement in `WRITES` that inserts `count` rows.
 
-    An error undoes the whole transaction. To be able to undo the statement alone, SQLite would copy each page that it
-    changes or uses again to a temporary file (sqlite.org/tempfiles.html, "Statement Journal Files").
+    An error rolls back the whole transaction. To undo only the statement, SQLite would have to copy each page
+    that it changes or reuses to a temporary file (sqlite.org/tempfiles.html, "Statement Journal Files").
     """
     head, values = WRITES[name].replace("INSERT INTO", "INSERT OR ROLLBACK INTO").split(" VALUES ")
     return f"{head} VALUES {','.join([values] * count)}"
@@ -436,11 +436,11 @@ REMOVALS: Final[Mapping[str, str]] = {
     "history gone": "DELETE FROM history WHERE job BETWEEN ? AND ?",
     "tracebacks gone": "DELETE FROM tracebacks WHERE job BETWEEN ? AND ?",
 }
-"""Those that take jobs out of the tables, by ranges of their ids."""
+"""The SQL statements that delete the rows of all jobs between two IDs."""
 
 
 def create(connection: sqlite3.Connection, cluster_id: str = f"{VERSION}-", node_id: int = 0) -> None:
-    """Makes the tables of an empty queue. The caller opens and commits the transaction, if it wants one."""
+    """Create the tables of an empty queue. The caller opens and commits the transaction, if it needs one."""
     for statement in TABLES.split(";\n"):
         if statement.strip():
             connection.execute(statement)

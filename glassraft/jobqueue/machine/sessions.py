@@ -1,8 +1,9 @@
-"""Exactly once (diss. §6.3): a client's session, its commands' numbers, and the answers stored for them.
+"""Client sessions, which make commands execute exactly once (diss. §6.3).
 
-A session begins with its first command. A number already answered gets the same answer; one
-below the lowest still awaited is refused, never run; so is one that cannot be answered truly: it was
-another command's, or a Take's whose jobs are its no more. A session unused for its ttl expires.
+A session starts with its first command, and each command carries a sequence number. A repeated number receives
+the stored response. A number below the lowest that the client still awaits is rejected without running. So is a
+number whose stored response would be wrong: it was used for a different command, or for a Take whose job leases
+have all ended. A session expires when it has been unused for its time to live.
 """
 
 import json
@@ -16,31 +17,32 @@ from glassraft.jobqueue.machine.versions import V3
 from glassraft.util.json_encoder import make_encoder
 
 MARKS_KEPT: Final = 10_000
-"""How many sessions are remembered between two commands; the tables have all."""
+"""Maximum number of sessions that are cached in memory. The tables hold all sessions."""
 EXPIRY_BUDGET: Final = 64
-"""How many sessions a command looks at for expiry: apart from, and beside, the rows that come due."""
+"""Maximum number of sessions that one command checks for expiry, in addition to the timers it handles."""
 
 RESERVED_SHARE: Final = 10
-"""A tenth of all sessions is for whoever does not submit: workers must go on, and people must be able to help."""
+"""One session in this many is reserved for commands other than Submit, so workers and operators can proceed."""
 
 SESSION: Final = "SELECT low FROM sessions WHERE id = ?"
 HIGHEST: Final = "SELECT max(number) FROM answers WHERE session = ?"
 ANSWER: Final = "SELECT answer FROM answers WHERE session = ? AND number = ?"
 TO_CHECK: Final = "SELECT id, used_ms FROM sessions WHERE check_ms <= ? ORDER BY check_ms, id LIMIT ?"
 
-_encode = make_encoder(sort_keys=True)  # canonical JSON; the machine's own answers need no check
+# Canonical JSON. The state machine's own responses need no validation.
+_encode = make_encoder(sort_keys=True)
 
 
 def ttl_ms(session: str) -> int:
-    """How long a session lives unused: it is written in the session's name where it is not an hour."""
+    """Return how long a session may stay unused: one hour, unless its ID ends with a number of seconds."""
     _, _, seconds = session.partition("-")
     return int(seconds) * SECOND_MS if seconds else HOUR_MS
 
 
 def mark_of(op: str, command: str) -> int:
-    """By which a command is known again as its client wrote it; 0 where a node writes some of it anew each time.
+    """Return a checksum that identifies a retried command, or 0 if the node rewrites part of it on each retry.
 
-    Against mistakes, not against malice: a checksum does.
+    The check guards against mistakes and not against attacks, so a CRC is sufficient.
     """
     if op in ("Take", "SetSchedule"):
         return 0
@@ -50,7 +52,7 @@ def mark_of(op: str, command: str) -> int:
 def recall(
     store: Store, op: str, session: str, number: int, low: int, mark: int
 ) -> dict[str, Any] | Rejection | None:
-    """The answer that this number already has, or why it gets none; None when it is to be run now."""
+    """Update the session, and return the command's stored response, a rejection, or None if it should run."""
     marks = _marks(store, session)
     if marks is None:
         return _open(store, op, session, number, low)
@@ -74,7 +76,7 @@ def recall(
             f"number {number} of the session was a {first_op}, so it cannot be a {op}: number commands anew"
         )
         return Rejection("bad_argument", message, {"number": number})
-    if first:  # the machine was at THIRD
+    if first:  # stored by version 3 or later
         store.done_at, first_mark = first
         if first_mark != mark:
             message = f"number {number} of the session was another {op}, which is done: number commands anew"
@@ -94,7 +96,7 @@ def recall(
 
 
 def is_settled(store: Store, session: str, number: int) -> bool:
-    """Whether `recall` has an answer for this number, so that it need not wait for anything."""
+    """Return whether a sequence number would get a stored response or a rejection instead of running."""
     if not session:
         return False
     row = store.read(SESSION, (session,)).fetchone()
@@ -108,7 +110,7 @@ def is_settled(store: Store, session: str, number: int) -> bool:
 def remember(
     store: Store, op: str, session: str, number: int, answer: dict[str, Any] | Rejection, mark: int
 ) -> None:
-    """Stores the answer of a command that was run, or refused for what it asked: [op, answer, refusal, index, mark]."""
+    """Store the result of an executed command as [op, response, rejection, log index, checksum]."""
     stored: list[Any] = [op, None, list(answer)] if isinstance(answer, Rejection) else [op, answer, None]
     if store.since(V3):
         if op == "Take" and not isinstance(answer, Rejection) and not answer["jobs"]:
@@ -120,9 +122,9 @@ def remember(
 
 
 def expire(store: Store) -> None:
-    """Looks at the sessions whose time to look has come: ends those unused for their ttl, puts off the rest.
+    """Delete the sessions that are due for a check and have expired, and postpone the check of the others.
 
-    A session in use is not touched on the way, so using it costs no write to the index.
+    Using a session does not change its check time, and so costs no write to the index.
     """
     if store.first_session_check_ms is None or store.first_session_check_ms > store.now_ms:
         return
@@ -139,9 +141,9 @@ def expire(store: Store) -> None:
 
 
 def _marks(store: Store, session: str) -> tuple[int, int] | None:
-    """The session's low and the highest number that has an answer; None where there is no such session.
+    """Return a session's lowest awaited and highest stored sequence numbers, or None if it does not exist.
 
-    Remembered, since nearly every command of a session is its newest: that one needs no look into the tables.
+    The result is cached. Nearly every command has its session's newest number, and then needs no query.
     """
     marks = store.session_marks.get(session)
     if marks is None:
@@ -180,7 +182,7 @@ def _open(store: Store, op: str, session: str, number: int, low: int) -> Rejecti
 
 
 def _still_leased(store: Store, answer: dict[str, Any]) -> dict[str, Any]:
-    """A Take asked again gets the same jobs, less those whose token is no longer valid."""
+    """Return the stored response of a retried Take without the jobs whose fencing token is not valid any more."""
     kept = []
     for text, token in answer["jobs"]:
         job = store.job(ids.from_text(text))

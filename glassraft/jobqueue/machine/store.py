@@ -1,9 +1,8 @@
-"""The machine's book: its tables, the little that is kept of them in memory, and the only way to write.
+"""The state machine's data-access layer: its tables, a few in-memory caches and the only write path.
 
-Every change of a command goes through `Store.write`, which also records it for the digest: a
-chain of SHA-256 over the rows written, by which two nodes that differ are found at once.
-`Store.move` takes a job along a line of the table of transitions, with its count and history.
-Who decides what to write: submitting.py, running.py, by_hand.py, due.py and sessions.py.
+Commands change the tables through `Store.write`, which also records each change for the digest. The digest is a
+SHA-256 hash chain over the written rows, and reveals immediately when two nodes diverge.
+`Store.record_transition` checks a job's state change against the transition table and updates counts and history.
 """
 
 import hashlib
@@ -31,20 +30,20 @@ from glassraft.util.json_encoder import make_encoder
 TRACEBACKS_KEPT: Final = 10
 
 SKIPPED: Final = 256
-"""How many jobs a Take passes over in a queue, at most."""
+"""Maximum number of ineligible jobs that a Take skips in one queue."""
 
 PAYLOADS: Final = ("job arguments", "job result")
-"""Rows of an id and texts that can be long, which go into the digest as they are: to escape them takes too long."""
+"""Writes of job arguments and results. These long strings enter the digest unescaped, since escaping is slow."""
 
 _encode = make_encoder()
 
 
 ScheduleEvent: TypeAlias = tuple[str, int | None, str, str, str]
-"""What became of a schedule: its name, when it was or is due, the event (see schedules.py), the job and the reason."""
+"""An event of a schedule: (schedule name, due time, event name from schedules.py, job ID, reason)."""
 
 
 class Rejection(NamedTuple):
-    """A command that changed nothing but the time: the fault's name, a sentence, and details in data."""
+    """The result of a command that only advanced time: a fault name, a message and structured details."""
 
     code_name: str
     message: str
@@ -52,11 +51,11 @@ class Rejection(NamedTuple):
 
 
 class BrokenQueue(GlassraftError):
-    """The queue's tables are not what the machine left there: the node must stop."""
+    """The queue's tables are inconsistent with what the state machine wrote. The node must stop."""
 
 
 class Job(NamedTuple):
-    """What the machine reads of a job's row."""
+    """The columns of a row in the `jobs` table that the state machine reads. schema.py describes them."""
 
     id: int
     state: str
@@ -113,7 +112,7 @@ _READY_OF_ALL: Final = (
     f" UNION ALL SELECT {COLUMNS} FROM jobs INDEXED BY jobs_ready_with"
     " WHERE queue = ? AND state = 'ready' AND partition IS NOT NULL ORDER BY priority DESC, id LIMIT ?"
 )
-"""Of a queue in which some jobs have a partition: two indexes, merged as they are read."""
+"""Query for the ready jobs of a queue in which some jobs have a partition. It merges two indexes lazily."""
 
 FIRST_LEASE: Final = (
     "SELECT lease_until_ms FROM jobs INDEXED BY jobs_leased"
@@ -129,10 +128,10 @@ FIRST_SESSION_CHECK: Final = "SELECT min(check_ms) FROM sessions"
 
 
 class Store:
-    """The tables behind one connection, whose transactions are the caller's."""
+    """Access to the queue's tables and caches through one connection. The caller owns the transactions."""
 
     rules = QueueRules()
-    """Whatever applies commands asks these by name."""
+    """The rules that commands consult. The simulator's mutants replace them."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
@@ -165,17 +164,19 @@ class Store:
             )
         }
         self.partitions = PartitionMarks(connection, self.settings)
-        self.rows_read = 0  # by the Take that is being applied
+        self.rows_read = 0  # by the current Take
         self.relinked = 0
-        """Links that the command being applied wrote or removed, with the jobs that run again or go."""
+        """Number of dependency links that the current command has restored for retried jobs or deleted."""
         self.done_at = 0
-        """The index of the entry that did what is being applied: an earlier one, where a command was repeated."""
+        """Index of the log entry that executed the current command. For a retry, this is an earlier entry."""
         self.sessions: int = connection.execute("SELECT count(*) FROM sessions").fetchone()[0]
-        self.session_marks: dict[str, tuple[int, int]] = {}  # of sessions.py: low and highest answered
+        # The lowest awaited and the highest stored sequence number of each cached session.
+        self.session_marks: dict[str, tuple[int, int]] = {}
         self.first_session_check_ms: int | None = None
         self.find_first_session_check()
         self.batches: int = connection.execute("SELECT count(*) FROM batches").fetchone()[0]
-        self.batch_moves: dict[tuple[int, str, str], int] = {}  # of batches.py: jobs by batch, from and to
+        # Transitions that batches.py has yet to count: the number of jobs per (batch, old state, new state).
+        self.batch_moves: dict[tuple[int, str, str], int] = {}
         self._last_position = ids.POSITIONS
         self.transitions: list[tuple[int, str, str]] = []
         self.removed: list[tuple[str, Sequence[int]]] = []
@@ -187,32 +188,31 @@ class Store:
         self._first_due_ms: int | None = None
         self._first_due_exact = False
         self.first_due_ms()
-        self.first_surplus_ms: dict[tuple[str, str], int] = {}  # of pruning.py
+        self.first_surplus_ms: dict[tuple[str, str], int] = {}  # by (queue, state), for pruning.py
         self.first_to_prune_ms: int | None = None
-        """When a job's retention is over, cluster time: never later than the first is; None where none will be."""
+        """Lower bound on the cluster time at which a job's retention next expires, or None if none will."""
         self.find_first_to_prune()
 
     @property
     def lease_now_ms(self) -> int:
-        """Lease time: cluster time less the gaps at changes of leader."""
+        """Lease time in milliseconds: cluster time minus the gaps at leader changes."""
         return self.now_ms - self.lease_gap_ms
 
     def since(self, version: int) -> bool:
-        """Whether the machine has been raised to this version: what that brought counts (versions.py)."""
         return self.machine_version >= version
 
     def new_id(self, position: int = 0) -> int:
-        """The id of the job, batch or operation at this position of the command that is being applied."""
+        """Return the ID for the job, batch or bulk operation at `position` in the current command."""
         return ids.number(self._first_entry + self.index, position)
 
     def entry_of(self, number: int) -> int:
-        """The index of the entry that an id belongs to: none of this log's where it is another cluster's."""
+        """Return the log index that created an ID. For another cluster's ID, the index is outside this log."""
         return number // ids.POSITIONS - self._first_entry
 
-    # One command, from begin to seal
+    # Applying one entry
 
     def begin(self, index: int, term: int) -> None:
-        """The entry at `index` is being applied."""
+        """Start applying the log entry at `index`, and clear the effects recorded for the previous entry."""
         self.index = index
         self.term = term
         self.transitions = []
@@ -225,14 +225,14 @@ class Store:
         self.done_at = index
 
     def seal(self) -> None:
-        """The entry is applied: its rows, and the time, go into the digest."""
+        """Add the rows that the current log entry wrote, and the current time, to the digest."""
         record = _encode([self.digest, self.index, self.now_ms, self.lease_gap_ms, self._written])
         self.digest = hashlib.sha256("".join((record, *self._payloads)).encode("ascii")).hexdigest()
         self._written.clear()
         self._payloads.clear()
 
     def flush(self) -> None:
-        """What is kept in memory reaches its tables, before the caller commits."""
+        """Write all in-memory state to the tables. The caller commits afterwards."""
         self.drain()
         self.counts.flush()
         self._connection.execute(
@@ -242,21 +242,20 @@ class Store:
         )
 
     def add_lease_gap(self, gap_ms: int) -> None:
-        """Lease time falls behind cluster time by so much more; readers are to know it at once."""
+        """Hold lease time back by another `gap_ms` relative to cluster time. Readers see the change immediately."""
         self.lease_gap_ms += gap_ms
         self._connection.execute("UPDATE applied SET lease_gap_ms = ? WHERE one = 1", (self.lease_gap_ms,))
         self.expect_less()
 
     def keep_configuration(self, text: str) -> None:
-        """Who belongs to the cluster, as of the entry that is being applied."""
         self._connection.execute("UPDATE applied SET configuration = ? WHERE one = 1", (text,))
 
     # Writing
 
     def write(self, name: str, rows: Sequence[tuple[Any, ...]]) -> None:
-        """Runs the statement of schema.WRITES once for each of the rows, and records it for the digest.
+        """Run the named statement of `schema.WRITES` once per row, and record it for the digest.
 
-        `rows` must not change afterwards.
+        The caller must not modify `rows` afterwards.
         """
         if not rows:
             return
@@ -267,7 +266,7 @@ class Store:
         self._written.append((name, rows))
 
     def remove(self, jobs: Sequence[int]) -> None:
-        """Takes jobs out of all tables that have rows for each."""
+        """Delete jobs with their arguments, results, history and tracebacks."""
         if jobs:
             ranges = self._tables.remove(jobs)
             if self.since(V3):
@@ -285,10 +284,10 @@ class Store:
         token: int | None = None,
         worker: str | None = None,
     ) -> list[int]:
-        """Notes that `jobs` go to state `after`; the caller writes their rows, with the numbers returned.
+        """Record that `jobs` move to the state `after`, and return the move's number in each job's history.
 
-        A number is that of the move in the job's history, which keeps the last 50. `token` and
-        `worker` are given where the move begins an attempt.
+        The caller then updates the jobs' rows with these numbers. A history keeps the last 50 transitions. Pass
+        `token` and `worker` if the transition starts an attempt.
         """
         numbers = []
         told_apart = self.partitions.told_apart
@@ -329,17 +328,17 @@ class Store:
         self.write("history", rows)
 
     def moved_in_batch(self, batch: int, before: str, after: str) -> None:
-        """A job of this batch went from one state to another: batches.py counts it."""
+        """Record that a job of a batch changed state, so that the batch's counts can be updated later."""
         where = (batch, before, after)
         self.batch_moves[where] = self.batch_moves.get(where, 0) + 1
 
     def position_from_behind(self) -> int:
-        """A place for the id of a job that this command submits beside those that it was given: the last free one."""
+        """Return the last free ID position of the current entry, for an extra job such as an `on_dead` job."""
         self._last_position -= 1
         return self._last_position
 
     def add_traceback(self, job: int, n: int, traceback: str) -> None:
-        """The traceback that belongs to row `n` of the job's history; the last 10 are kept."""
+        """Store the traceback for row `n` of a job's history. Only the job's last 10 tracebacks are kept."""
         self.write("traceback", [(job, n, traceback)])
         too_old = self.read(
             "SELECT n FROM tracebacks WHERE job = ? ORDER BY n DESC LIMIT 1 OFFSET ?", (job, TRACEBACKS_KEPT)
@@ -348,25 +347,25 @@ class Store:
             self.write("tracebacks cut", [(job, too_old[0])])
 
     def schedule(self, rows: Sequence[tuple[int, int]]) -> None:
-        """Jobs that come due: (at_ms, job) each."""
+        """Add timers that make scheduled jobs ready. Each row is (at_ms, job ID)."""
         self.write("due", [(at_ms, KIND_COMES_DUE, job) for at_ms, job in rows])
         for at_ms, _ in rows:
             self.expect(at_ms)
 
     def set_deadlines(self, rows: Sequence[tuple[int, int]]) -> None:
-        """Jobs that have a deadline: (deadline_ms, job) each."""
+        """Add timers for job deadlines. Each row is (deadline_ms, job ID)."""
         self.write("due", [(at_ms, KIND_DEADLINE, job) for at_ms, job in rows])
         for at_ms, _ in rows:
             self.expect(at_ms)
 
     def cascade(self, number: int, at_ms: int | None = None) -> None:
-        """The links of this job or batch are to be looked at, or this bulk operation goes on: now, or then."""
+        """Schedule a step, by default immediately, for the dependents of a job or batch or for a bulk operation."""
         at_ms = self.now_ms if at_ms is None else at_ms
         self.write("due", [(at_ms, KIND_CASCADE, number)])
         self.expect(at_ms)
 
     def forget_times(self, job: Job) -> None:
-        """A job is finished: neither its time nor its deadline is awaited any longer."""
+        """Remove the start and deadline timers of a job that has finished."""
         if job.state == SCHEDULED:
             self.write("due done", [(job.at_ms, KIND_COMES_DUE, job.id)])
         if job.deadline_ms is not None:
@@ -374,36 +373,34 @@ class Store:
         self.expect_less()
 
     def expect_pruning(self, prune_ms: int) -> None:
-        """A job is finished that may be pruned from then on."""
         if self.first_to_prune_ms is None or prune_ms < self.first_to_prune_ms:
             self.first_to_prune_ms = prune_ms
 
     def may_prune(self) -> bool:
-        """Whether a job's retention is over."""
         if self._is_time_to_prune():
-            self.find_first_to_prune()  # the one that was expected may be tried again by now
+            self.find_first_to_prune()  # the cached job may have been retried
         return self._is_time_to_prune()
 
     def _is_time_to_prune(self) -> bool:
         return self.first_to_prune_ms is not None and self.first_to_prune_ms <= self.now_ms
 
     def find_first_to_prune(self) -> None:
-        """When the next job may be pruned, kept in memory so that most commands need not ask."""
+        """Cache the time at which the next job may be pruned, so that most commands need no query."""
         self.first_to_prune_ms = self.read(FIRST_TO_PRUNE).fetchone()[0]
 
-    # What comes due first: a bound that is never too late, made exact when somebody asks
+    # The time of the next timer is cached as a lower bound, and made exact on demand
 
     def expect(self, at_ms: int) -> None:
-        """A row of `due` or a lease has its time at `at_ms`, cluster time."""
+        """Record that a timer is due, or a job lease expires, at the cluster time `at_ms`."""
         if self._first_due_ms is None or at_ms < self._first_due_ms:
             self._first_due_ms = at_ms
 
     def expect_less(self) -> None:
-        """A row of `due` or a lease is gone or later, perhaps the first."""
+        """Mark the cached next due time as inexact, because a timer or job lease was removed or postponed."""
         self._first_due_exact = False
 
     def first_due_ms(self) -> int | None:
-        """The cluster time of the next row of `due`, end of a lease, or start that a rate allows; None: of none."""
+        """Return the cluster time of the next timer, lease expiry or rate-limited start, or None if none exists."""
         if not self._first_due_exact:
             lease = self.read(FIRST_LEASE).fetchone()
             due = self.read(FIRST_DUE).fetchone()
@@ -416,29 +413,27 @@ class Store:
         return self._first_due_ms
 
     def is_due(self, now_ms: int) -> bool:
-        """Whether anything has its time by `now_ms`, cluster time."""
+        """Return whether a timer, lease expiry or rate-limited start is due by the cluster time `now_ms`."""
         if self._first_due_ms is None or self._first_due_ms > now_ms:
             return False
         first = self.first_due_ms()
         return first is not None and first <= now_ms
 
-    # Which schedule is due first: that is for the leader, since no calendar is read here
+    # The next schedule. The leader fires it, because the state machine does no calendar arithmetic.
 
     def schedules_changed(self) -> None:
-        """Another schedule may be due first now."""
         self._first_schedule = None
 
     def first_schedule_ms(self) -> int | None:
-        """When the first schedule is due, cluster time; None where none is."""
+        """Return the cluster time at which the next schedule is due, or None if none is."""
         if self._first_schedule is None:
             row = self.read(FIRST_SCHEDULE).fetchone()
             self._first_schedule = (None,) if row is None else row
         return self._first_schedule[0]
 
-    # Settings of queues
+    # Queue settings
 
     def set_settings(self, queue: str, settings: QueueSettings) -> None:
-        """A queue's settings are these from now on."""
         self.settings[queue] = settings
         self.write("queue", [(queue, *astuple(settings))])
         self._settings_changed(queue)
@@ -447,13 +442,13 @@ class Store:
             self.expect(comes_ms)
 
     def forget_settings(self, queue: str) -> None:
-        """A queue's settings say nothing any more."""
+        """Delete the settings row of a queue whose settings all have their default values."""
         self.settings.pop(queue)
         self.write("queue gone", [(queue,)])
         self._settings_changed(queue)
 
     def drop_settings(self, queue: str) -> None:
-        """A queue without jobs is there no more, and nothing is remembered of its partitions."""
+        """Delete the settings, partition limits and partition rows of a dropped queue."""
         self.settings.pop(queue, None)
         for name in ("queue gone", "all partition limits gone", "partitions gone"):
             self.write(name, [(queue,)])
@@ -467,18 +462,17 @@ class Store:
     # Reading
 
     def job(self, number: int) -> Job | None:
-        """The job's row as it is now."""
         row = self.read(_BY_ID, (number,)).fetchone()
         return None if row is None else Job._make(row)
 
     def jobs(self, numbers: Sequence[int]) -> dict[int, Job]:
-        """The rows of those that there are, by their numbers."""
+        """Return the existing jobs among these IDs, keyed by ID."""
         return {row[0]: Job._make(row) for row in look_up(self.read, _BY_IDS, numbers)}
 
     def ready(self, queue: str, count: int) -> list[Job]:
-        """The next jobs of a queue that may be taken: by priority, then by id.
+        """Return up to `count` ready jobs of a queue, ordered by priority and then by ID.
 
-        Those whose deadline has passed are passed over, as many as SKIPPED: the next commands end them.
+        Up to `MAX_SKIPPED_JOBS` jobs whose deadline has passed are skipped. Their timers end them in later commands.
         """
         jobs: list[Job] = []
         if queue in self.partitions.in_use:
@@ -495,5 +489,5 @@ class Store:
         return jobs
 
     def find_first_session_check(self) -> None:
-        """When the next session is to be looked at, kept in memory so that most commands need not ask."""
+        """Cache the time of the next session expiry check, so that most commands need no query."""
         self.first_session_check_ms = self.read(FIRST_SESSION_CHECK).fetchone()[0]

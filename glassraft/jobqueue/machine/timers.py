@@ -1,9 +1,9 @@
-"""How time advances in the machine: bounded steps before each command.
+"""Processing of due timers, in a bounded step before each command.
 
-At most 256 rows whose time has come are handled, in the order of (at, kind, id): ends of leases
-from the running jobs, by lease time, and jobs that come due, deadlines and keys
-that come free, by cluster time. What comes of them at once, such as the next job of a chain that is cancelled,
-is handled as well. What is left over is for the next command; the leader proposes Ticks while something is due.
+A command handles at most 256 timers, ordered by (time, kind, ID). Job leases expire by lease time. Start times,
+deadlines, unique keys and cascade steps use cluster time. Timers that become due as a result, such as the one
+that cancels the next job of a chain, are handled too. The rest is left for the next command, and the leader
+proposes Ticks while any timer is due.
 """
 
 from typing import Final
@@ -30,9 +30,9 @@ ROWS_DUE: Final = "SELECT at_ms, kind, id FROM due WHERE at_ms <= ? ORDER BY at_
 
 
 def advance(store: Store, ids_needed: int = 0) -> None:
-    """Handles up to DUE_BUDGET rows whose time has come by the book's time.
+    """Handle up to `MAX_TIMERS_PER_COMMAND` timers that are due at the store's current time.
 
-    Fewer where the command itself needs so many of its entry's ids: what dies may submit a job each.
+    Fewer are handled if the command needs most of its entry's IDs, because each job that dies may submit another.
     """
     if not store.is_due(store.now_ms):
         return
@@ -47,7 +47,10 @@ def advance(store: Store, ids_needed: int = 0) -> None:
 
 
 def _handle(store: Store, budget: int, handled: set[tuple[int, int]]) -> int:
-    """Handles what is due now, each once a command: a bulk operation goes on with the next. Returns what is left."""
+    """Handle the due timers that this command has not handled yet, and return the remaining budget.
+
+    Each timer fires once per command, so a bulk operation continues with the next command.
+    """
     most = budget + len(handled)
     leases = store.read(LEASES_OVER, (store.lease_now_ms, most)).fetchall()
     rows = store.read(ROWS_DUE, (store.now_ms, most)).fetchall()
@@ -65,7 +68,7 @@ def _handle(store: Store, budget: int, handled: set[tuple[int, int]]) -> int:
         if kind == KIND_CASCADE:
             used = cascade.step(store, job, budget + 1)
             if used > budget:
-                store.cascade(job)  # behind what came due meanwhile
+                store.cascade(job)  # continue after the other due timers
             budget -= max(used - 1, 0)
         elif kind == KIND_DEADLINE:
             _end_at_deadline(store, at_ms, job)
@@ -93,7 +96,7 @@ def _end_at_deadline(store: Store, at_ms: int, number: int) -> None:
 
 
 def _come_due(store: Store, at_ms: int, number: int) -> None:
-    """A row's state decides: a job that moved on since, or waits for a later time, is left alone."""
+    """Make a scheduled job ready, unless it has changed state or been postponed since its timer was set."""
     job = store.job(number)
     if job is not None and job.state == SCHEDULED and job.at_ms <= at_ms:
         [n] = store.move([job], "came_due", READY)

@@ -1,25 +1,33 @@
-"""The versions of the replicated machine, and what each brought.
+"""The versions of the replicated state machine, and the changes in each.
 
-All nodes must apply a command alike, also while some run an older program. So what is done otherwise than in
-an earlier one is done so only from the command on that raised the machine, once every member had said that it can;
-a new cluster begins with the newest. `Store.since` asks.
+All nodes must apply a command identically, even while some run an older release. New behaviour therefore takes
+effect only after a SetMachineVersion command, which the leader proposes once every member has reported support
+for the version. A new cluster starts at the newest version. Code checks `Store.has_version`.
 """
 
 from typing import Final
 
 V2: Final = 2
-"""The first that was released: the oldest that a cluster can have."""
+"""The first released state machine version, and so the oldest that a cluster can have."""
 
 V3: Final = 3
-"""A session's number that is used again for something else is refused, and a repeated command answered with the index
-of the first. A Take that found nothing has not used its number. A command also handles what comes at once of what it
-finds due, so that a chain of jobs is over in few. Jobs that run again are brought back by so many links a command. A
-Take can name the jobs that it is to get. Jobs that are completed together are written together. A queue that stands
-since it remembers too many buckets goes on with the same command on every node, also on one that was started
-meanwhile. A job that returned nothing has no row for its result. The digest has arguments and results as they are, and
-removed jobs by ranges. Jobs that a queue has too many of are removed more at a time. A filter can mean a batch. A job
-that had not succeeded lets its key go when it is removed. A command removes so many links at most. What a job's own row
-tells of its history has no row there. Jobs that succeed together are kept as runs."""
+"""State machine version 3, which differs from version 2 as follows:
+
+- A sequence number that a session reuses for a different command is rejected.
+- A retried command reports the log index of its first execution.
+- A Take that finds no jobs does not use up its sequence number.
+- A Take can name the jobs that it is to receive.
+- A command also handles timers created by the timers it handles, so a chain of jobs ends in few commands.
+- The number of dependency links that one command restores or deletes is limited.
+- A queue stalled by too many token buckets resumes at the same command on every node, even after a restart.
+- Jobs that are completed together are written together, and stored as ID ranges.
+- A job that returned null has no result row.
+- History events that can be derived from the job's row have no history row.
+- The digest covers arguments and results unescaped, and deleted jobs as ranges.
+- A queue's surplus finished jobs are pruned in larger groups.
+- A filter can select a batch.
+- Deleting a job that did not succeed releases its unique key.
+"""
 
 VERSION: Final = V3
-"""What this program can apply. A leader uses only what every member knows."""
+"""The highest state machine version that this release supports. A leader uses only what all members support."""

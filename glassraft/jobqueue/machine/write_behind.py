@@ -1,9 +1,8 @@
-"""Rows that a batch of commands writes, gathered so that one statement takes many of them.
+"""Buffering of the rows that a batch of commands writes, so that one SQL statement can write many of them.
 
-A command's own statements cost more than its rows. So what is only ever added to, and what
-only the last word counts of, waits until somebody reads the tables or the batch ends. What
-the tables hold then is the same as if each command had written at once.
-Next: book.py, whose writes these are.
+Running a statement costs more than writing a row. Append-only inserts, and updates of which only the last
+matters, are therefore buffered until the tables are read or the batch ends. The result is the same as if each
+command had written immediately.
 """
 
 import sqlite3
@@ -16,30 +15,30 @@ from glassraft.jobqueue.machine.schema import REMOVALS, WRITES, of_many
 Row = tuple[Any, ...]
 
 ONLY_ADDED: Final = ("plain job", "job", "job arguments", "history", "due")
-"""Inserts whose order among each other does not matter."""
+"""The INSERT statements that are buffered. Their order relative to each other does not matter."""
 
 MANY: Final = 1_000
-"""No more new jobs, or rows of their history, wait for long."""
+"""Number of buffered rows for one statement at which the buffer is drained after a batch of commands."""
 
 AT_ONCE: Final = (64, 8, 1)
-"""So many rows one statement inserts, while there are as many. It opens each index of its table but once."""
+"""Rows per INSERT statement, tried from largest to smallest. A statement opens each index only once."""
 
 BETWEEN: Final = "SELECT 1 FROM jobs WHERE id > ? AND id < ? LIMIT 1"
 
 
 class WriteBehind:
-    """The only way to the tables of one connection, for writing and for reading."""
+    """A write buffer for one SQLite connection. All reads and writes of the tables must go through it."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
         self._added: dict[str, list[Row]] = {name: [] for name in ONLY_ADDED}
-        self._used: dict[str, Row] = {}  # session: its last row of "session used"
-        self._low: dict[str, int] = {}  # session: the number below which no answer is awaited any more
+        self._used: dict[str, Row] = {}  # the latest "session used" row per session
+        self._low: dict[str, int] = {}  # the lowest awaited sequence number per session
         self._answers: list[Row] = []
         self._waits = False
 
     def write(self, name: str, rows: Sequence[Row]) -> None:
-        """Run the statement of schema.WRITES once for each of the rows, now or before anybody can tell."""
+        """Run the named statement of `schema.WRITES` once per row, either immediately or before the next read."""
         added = self._added.get(name)
         if added is not None:
             added.extend(rows)
@@ -49,7 +48,7 @@ class WriteBehind:
             for row in rows:
                 self._used[row[2]] = row
         elif name == "answers below":
-            self._low.update(rows)  # a session's low never falls
+            self._low.update(rows)  # a session's lowest awaited number never decreases
         else:
             self.drain()
             self._execute(name, rows)
@@ -57,9 +56,9 @@ class WriteBehind:
         self._waits = True
 
     def remove(self, jobs: Sequence[int]) -> Sequence[tuple[int, int]]:
-        """Delete what there is of these jobs: by ranges, which takes half as long as one after another.
+        """Delete the rows of these jobs by ID ranges, which takes half as long as deleting them one by one.
 
-        Returns the first and the last id of each range. They hold all of these jobs, and no others.
+        Return the first and last ID of each range. The ranges cover all of these jobs and no others.
         """
         rising = sorted(jobs)
         ends = [rising[0]]
@@ -73,22 +72,21 @@ class WriteBehind:
         return ranges
 
     def read(self, query: str, parameters: Sequence[Any] = ()) -> sqlite3.Cursor:
-        """Ask the tables; they hold everything that was written."""
+        """Run a query after writing any buffered rows."""
         if self._waits:
             self.drain()
         return self._connection.execute(query, parameters)
 
     def drain_if_many(self) -> None:
-        """Drain once so many rows wait that memory, and the turn that drains them, would notice."""
+        """Write the buffered rows if there are enough to use noticeable memory or to delay a loop iteration."""
         if self.most_added() >= MANY:
             self.drain()
 
     def most_added(self) -> int:
-        """How many rows wait for the table that most wait for."""
         return max(map(len, self._added.values()))
 
     def drain(self) -> None:
-        """Bring everything that waits into the tables. Where that fails, the transaction is undone, whoever asked."""
+        """Write all buffered rows to the tables. On failure, roll back the transaction, even during a read."""
         if not self._waits:
             return
         self._waits = False
@@ -112,7 +110,7 @@ class WriteBehind:
     def _drain_answers(self) -> None:
         low = self._low
         self._execute("answers below", list(low.items()))
-        # A number below its session's low is never run: no answer below it can come later.
+        # A sequence number below the session's lowest awaited one never runs, so no response for it arrives later.
         self._execute("answer", [row for row in self._answers if row[1] >= low.get(row[0], 0)])
         low.clear()
         self._answers.clear()
