@@ -1,8 +1,7 @@
-"""What people do to jobs by hand: cancel them, try them again, remove or change them.
+"""Administrative commands on jobs given by ID: Cancel, Retry, Purge and Update.
 
-Each job of a command is answered on its own, as running.py's are: {"jobs": [{"job", "ok": true,
-"state", ...} or {"job", "ok": false, "why", "message", "state"}, ...]}. Next: removal.py, which
-takes a finished job out of the tables.
+Each job gets its own response: {"jobs": [{"job", "ok": true, "state", ...} or {"job", "ok": false, "why",
+"message", "state"}, ...]}.
 """
 
 from collections.abc import Callable
@@ -32,19 +31,18 @@ from glassraft.jobqueue.states import (
 )
 
 Act: TypeAlias = Callable[[str, Job], dict[str, Any]]
-"""Does to one job, given with its id as a text, what is asked; returns the item's answer."""
+"""A function that acts on one job, given its ID string and its row, and returns the job's response."""
 
 
 def cancel(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """What does not run is cancelled at once; what runs is told to stop, and goes on for a while.
+    """Cancel the listed jobs: immediately if they are not running, or else by asking their workers to stop.
 
-    An item's answer holds the state: of one that was told, "running", with "cancel_requested" true.
+    Each job's response has its state. For a running job, that is "running", with "cancel_requested" set.
     """
     return _each(store, arguments["jobs"], canceller(store))
 
 
 def canceller(store: Store) -> Act:
-    """What cancels one job."""
 
     def cancel_one(text: str, job: Job) -> dict[str, Any]:
         if job.state == RUNNING:
@@ -60,11 +58,11 @@ def canceller(store: Store) -> Act:
 
 
 def retry(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Dead and cancelled jobs run again, with as many attempts as each was submitted with, or `attempts`.
+    """Retry the listed dead or cancelled jobs. Each job's response has its new state.
 
-    Attempt numbers and tokens only rise; the backoff begins anew,
-    and a deadline that has passed is dropped. With `dependents` (the default), those that were
-    cancelled because of a job run again after it. An item's answer holds the state.
+    A job gets `attempts` attempts, or as many as it was submitted with. Attempt numbers and fencing tokens keep
+    increasing, the backoff restarts, and a deadline that has passed is dropped. With `dependents` (the default),
+    jobs that were cancelled because of a retried job run again after it.
     """
     attempts: int | None = arguments.get("attempts")
     dependents: bool = arguments.get("dependents", True)
@@ -72,7 +70,6 @@ def retry(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
 
 
 def retrier(store: Store, attempts: int | None, *, dependents: bool) -> Act:
-    """What runs one job again."""
 
     def retry_one(text: str, job: Job) -> dict[str, Any]:
         if job.state not in FINISHED or job.state == SUCCEEDED:
@@ -91,15 +88,14 @@ def retrier(store: Store, attempts: int | None, *, dependents: bool) -> Act:
 
 
 def purge(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Finished jobs are removed, with their results and histories. An item's answer holds the state "".
+    """Delete the listed finished jobs with their results and histories. Each job's response has the state "".
 
-    The key of one that did not succeed is free then, so that its work can be submitted anew.
+    A job that did not succeed releases its unique key, so that its work can be submitted again.
     """
     return _each(store, arguments["jobs"], purger(store))
 
 
 def purger(store: Store) -> Act:
-    """What removes one job."""
 
     def purge_one(text: str, job: Job) -> dict[str, Any]:
         if job.state not in FINISHED:
@@ -117,7 +113,7 @@ def purger(store: Store) -> Act:
 
 
 def update(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Changes jobs that are waiting, scheduled or ready. An item's answer holds the state."""
+    """Apply Update, which changes waiting, scheduled or ready jobs. Each job's response has its new state."""
 
     def update_one(item: dict[str, Any], text: str, job: Job) -> dict[str, Any]:
         if job.state not in (WAITING, SCHEDULED, READY):

@@ -1,16 +1,13 @@
-"""A job's attempts: taking it under a lease, keeping the lease, and every way in which an attempt ends.
+"""The attempts of a job: claiming it under a lease, extending the lease, and every way an attempt can end.
 
-A token is the log index of the Take that granted it. It is valid until the machine has applied
-the attempt's end, whatever the clock says: the row's state decides. An item of Extend,
-Complete, Fail or Release is answered on its own, and asking again gives the first answer, found
-in the job's history. Answers: {"jobs": [{"job", "ok": true, ...} or {"job", "ok": false, "why",
-"message", "state"}, ...]}, `why` being a fault's name.
+A fencing token is the log index of the Take that granted the lease. It is valid until the end of the attempt has
+been applied, regardless of the clock. Extend, Complete, Fail and Release respond to each item separately, with
+{"jobs": [{"job", "ok": true, ...} or {"job", "ok": false, "why", "message", "state"}, ...]}, in which "why" is a
+fault name. Repeating an item returns the original response, which is derived from the job's history.
 
-What a job's death submits: its `on_dead`, a task that is called with the job's id before its own arguments.
-
-It comes to be in one step with the death. Where it cannot (its queue is full, its key is to be refused), the
-job is dead all the same, and its error says why nothing was submitted. Its id is taken from behind: those
-in front are the command's own.
+When a job dies, its `on_dead` task is submitted in the same step, with the dead job's ID as the first argument.
+If that submission is rejected (a full queue or a key conflict), the job still dies, and its error gives the
+reason. The new job gets the entry's last free ID, because the command itself uses the first ones.
 """
 
 import json
@@ -36,28 +33,26 @@ from glassraft.jobqueue.machine.versions import V3
 from glassraft.jobqueue.states import CANCELLED, DEAD, FINISHED, READY, RUNNING, SCHEDULED, SUCCEEDED
 
 TIMEOUT_GRACE_MS: Final = 10_000
-"""A worker ends a job at its timeout; the machine does when the worker has not, this much later."""
+"""Milliseconds after a job's timeout at which the state machine ends the attempt if the worker has not."""
 DEADLINE_PASSED: Final = "its deadline passed before it could start"
 DEADLINE_PASSED_AGAIN: Final = "its deadline passed before it could run again"
 CANCELLED_BY_HAND: Final = "cancelled by hand"
 MAX_TAKEN_BYTES: Final = 8 * 1024 * 1024
-"""Of arguments in a Take's answer: 1,000 jobs of the largest would be half a gigabyte."""
+"""Maximum total size of the job arguments in a Take response. 1,000 of the largest jobs would be 500 MB."""
 MAX_NEVER_STARTED: Final = 20
 MAX_RELEASES: Final = 1_000
 
 ENDED: Final = "SELECT after FROM history WHERE job = ? AND token = ? AND event = ? ORDER BY n LIMIT 1"
 
-# Taking and keeping
+# Claiming jobs and extending leases
 
 
 def take(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Leases up to `count` ready jobs, queue by queue in the order given, each by priority and then id.
+    """Apply Take, which leases up to `count` ready jobs to a worker. Return {"jobs": [[id, token], ...]}.
 
-    No more than the settings of a queue and its partitions allow; none of a paused one.
-    Where a queue is fair, its partitions take turns.
-    Where the leader has chosen jobs that the worker knows, those of them that may start.
-    No more than MAX_TAKEN_BYTES of arguments, but always one job where there is one. Answers
-    {"jobs": [[id, token], ...]}.
+    Queues are served in the given order, each by priority and then ID, or round-robin by partition if it is fair.
+    Pauses and limits apply. If the leader has chosen jobs that the worker supports, the Take gets those that may
+    start. The arguments total at most `MAX_TAKE_BYTES`, but the first job is always included.
     """
     wanted: int = arguments["count"]
     token = store.index
@@ -97,9 +92,9 @@ def _lease_until(store: Store, job: Job, lease_ms: int, cap_ms: int | None) -> i
 
 
 def extend(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Moves leases on, and takes progress with it. A lease never gets shorter, nor goes beyond its cap.
+    """Apply Extend, which renews job leases and stores progress. A lease never shrinks or exceeds its cap.
 
-    An item's answer holds lease_until_ms, cluster time, and cancel_requested, true, once it is.
+    Each item's response has "lease_until_ms" in cluster time, and "cancel_requested" if the job should stop.
     """
     answers = []
     rows = []
@@ -123,9 +118,9 @@ def extend(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
 
 
 def ask_to_stop(store: Store, job: Job) -> None:
-    """A running job is to be cancelled: its worker learns of it with the next Extend.
+    """Request the cancellation of a running job. Its worker is notified in the response to its next Extend.
 
-    It may still succeed; any other end leaves it cancelled, and its lease ends with the grace.
+    The job may still succeed, but any other outcome cancels it. Its lease ends with the grace period at the latest.
     """
     if job.cancel_requested_ms is not None:
         return
@@ -143,40 +138,43 @@ def _earlier(one_ms: int | None, other_ms: int | None) -> int | None:
 
 
 def end_unstarted(store: Store, job: Job, event: str, after: str, error: str | None) -> None:
-    """A job that waits, or is scheduled or ready, will not run (again)."""
+    """Move a waiting, scheduled or ready job to the finished state `after` without running it."""
     [n] = store.move([job], event, after, error=error)
     prune_ms = _finish(store, job, after)
     error = _submit_on_dead(store, job, n, error) if after == DEAD else error
     store.write("job will not run", [(after, error, store.now_ms, prune_ms, n, job.id)])
 
 
-# Deadlines: no attempt starts at that time or later
+# Deadlines: no attempt starts at or after a job's deadline
 
 
 def too_late(store: Store, job: Job, delay_ms: int = 0) -> bool:
-    """Whether the next attempt would start, in `delay_ms` at the earliest, when the deadline has passed."""
+    """Return whether the job's deadline will have passed if its next attempt starts in `delay_ms`."""
     return store.rules.deadline_has_passed(job.deadline_ms, store.now_ms + delay_ms)
 
 
 def ended_by_deadline(job: Job) -> tuple[str, str | None]:
-    """A job that never failed is cancelled; one that would have been tried again is dead, with its last error."""
+    """Return the state and error of a job that missed its deadline: dead if it has failed before, else cancelled.
+
+    For a dead job the error is None, so that it keeps its last error.
+    """
     if job.failures:
         return DEAD, None
     return CANCELLED, DEADLINE_PASSED_AGAIN if job.releases else DEADLINE_PASSED
 
 
 def deadline_passed(store: Store, job: Job) -> None:
-    """A job that does not run will not start any more."""
+    """Finish a job that is not running because its deadline has passed."""
     end_unstarted(store, job, "deadline_passed", *ended_by_deadline(job))
 
 
-# Ends that the worker tells
+# Outcomes that workers report
 
 
 def complete(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """The attempts succeeded. An item's answer holds the state the job went to.
+    """Apply Complete, which marks attempts as succeeded. Each item's response has the job's new state.
 
-    The jobs that an item submits come to be together with its completion, or neither does.
+    An item may submit follow-up jobs. The submission and the completion are atomic.
     """
     numbers = [ids.from_text(item[0]) for item in arguments["items"]]
     submits = any(len(item) > 3 for item in arguments["items"])
@@ -191,7 +189,8 @@ def complete(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
             continue
         if submit:
             gives_key = any("key" in item for item in submit[0]) and unique_keys.hand_on(store, job)
-            # The job that is completed makes room only then; refused, it would be done again, and nothing ever drain.
+            # Ignore the queue's size limit, since the completed job frees its slot only afterwards. A rejected
+            # job would run again, and a full queue would never drain.
             handed_on = submit_items(store, submit[0], position, is_bounded=False)
             position += len(submit[0])
             if isinstance(handed_on, Rejection):
@@ -200,7 +199,7 @@ def complete(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
                 message = f"not completed: {handed_on.message}"
                 answers.append(refused_item(text, job, handed_on.code_name, message))
                 continue
-            job = store.job(job.id) or job  # one of those may come after it
+            job = store.job(job.id) or job  # a follow-up job may depend on it
         _succeed(store, [job], [result])
         answers.append({"job": text, "ok": True, "state": SUCCEEDED})
     return {"jobs": answers}
@@ -209,7 +208,7 @@ def complete(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
 def _complete_together(
     store: Store, items: Sequence[Sequence[Any]], numbers: Sequence[int]
 ) -> list[dict[str, Any]]:
-    """Completes jobs, each another, that submit nothing: their rows are read, and written, at once."""
+    """Complete distinct jobs that submit no follow-up jobs, reading and writing their rows together."""
     answers = []
     ended: list[Job] = []
     results = []
@@ -227,7 +226,6 @@ def _complete_together(
 
 
 def _succeed(store: Store, jobs: Sequence[Job], results: Sequence[str]) -> None:
-    """These jobs, each another, are done, with a result each."""
     told = zip((job.id for job in jobs), results, strict=True)
     store.write("job result", [row for row in told if row[1] != "null" or not store.since(V3)])
     numbers = store.move(jobs, "completed", SUCCEEDED)
@@ -242,7 +240,7 @@ def _succeed(store: Store, jobs: Sequence[Job], results: Sequence[str]) -> None:
 
 
 def fail(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """The attempts failed. An item's answer holds the state the job went to: scheduled again, dead, or cancelled."""
+    """Apply Fail, which marks attempts as failed. Each item's response has the job's new state."""
     answers = []
     for text, token, error, traceback, retry in arguments["items"]:
         job = store.job(ids.from_text(text))
@@ -255,9 +253,9 @@ def fail(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
 
 
 def release(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
-    """Workers give jobs back: the attempts do not count. An item's answer holds the state the job went to.
+    """Apply Release, which returns jobs to their queues without counting the attempts.
 
-    One that cancels itself is cancelled at once, for its own reason.
+    Each item's response has the job's new state. A job that cancels itself is cancelled with its own reason.
     """
     answers = []
     for text, token, delay_ms, reason, *flags in arguments["items"]:
@@ -307,14 +305,14 @@ def _give_back(
     return after
 
 
-# Ends that time brings
+# Outcomes that timers cause
 
 
 def lease_ran_out(store: Store, job: Job) -> None:
-    """The lease of a running job is over.
+    """End the attempt of a running job whose lease has expired.
 
-    A job that was never extended was never started: that attempt does not count, or a worker
-    that takes more than it can begin would use up the attempts of jobs that it never ran.
+    A job whose lease was never extended never started, so the attempt does not count. Otherwise, a worker that
+    claims more jobs than it can start would use up the attempts of jobs that it never ran.
     """
     worker = f"(worker {job.worker})"
     if store.rules.is_to_stop(job.cancel_requested_ms, "lease_expired"):
@@ -343,7 +341,7 @@ def lease_ran_out(store: Store, job: Job) -> None:
 def fail_attempt(
     store: Store, job: Job, event: str, error: str, *, retry: bool = True, traceback: str = ""
 ) -> str:
-    """An attempt that counts has failed. Returns the state: scheduled after the backoff, dead, or cancelled."""
+    """Record a failed attempt and return the job's new state: scheduled or ready for a retry, dead, or cancelled."""
     failures = job.failures + 1
     after, delay_ms = DEAD, 0
     if store.rules.is_to_stop(job.cancel_requested_ms, event):
@@ -359,7 +357,6 @@ def fail_attempt(
 
 
 def _delay_ms(job: Job, failures: int) -> int:
-    """How long the job waits after so many attempts that failed."""
     if job.backoff_delays is not None:
         return listed_delay_ms(json.loads(job.backoff_delays), failures)
     return backoff_ms(
@@ -393,7 +390,7 @@ def _end(
     if after == DEAD:
         error = _submit_on_dead(store, job, n, error)
     if after == CANCELLED and not cancels_itself and job.cancel_requested_ms is not None:
-        error = CANCELLED_BY_HAND  # what the attempt itself came to is in the history
+        error = CANCELLED_BY_HAND  # the history keeps the attempt's own error
     counters = (failures, never_started, releases)
     store.write("job ended", [(after, at_ms, *counters, error, finished_ms, prune_ms, n, job.id)])
     if job.unknown_since_ms is not None:
@@ -405,7 +402,7 @@ def _end(
 
 
 def _finish(store: Store, job: Job, after: str) -> int:
-    """What a job's end means for what is kept beside its row; returns when it may be pruned."""
+    """Update the timers, unique key and dependents of a job that has finished, and return its prune time."""
     prune_ms = prune_time(store, job, after)
     store.expect_pruning(prune_ms)
     store.forget_times(job)
@@ -416,7 +413,10 @@ def _finish(store: Store, job: Job, after: str) -> int:
 
 
 def _submit_on_dead(store: Store, job: Job, n: int, error: str | None) -> str | None:
-    """Its death, row `n` of its history, submits what it was to; returns the error, with why that could not be."""
+    """Submit a dead job's `on_dead` task. If that fails, append the reason to history row `n` and to the error.
+
+    Return the error to store with the job.
+    """
     reason = submit_on_dead(store, job)
     if not reason:
         return error
@@ -425,7 +425,7 @@ def _submit_on_dead(store: Store, job: Job, n: int, error: str | None) -> str | 
     return noted if error else None
 
 
-# Tokens
+# Fencing tokens
 
 
 def _holds(store: Store, job: Job, token: int) -> bool:
@@ -433,7 +433,7 @@ def _holds(store: Store, job: Job, token: int) -> bool:
 
 
 def _again(store: Store, event: str, text: str, job: Job | None, token: int) -> dict[str, Any]:
-    """The first answer, where this token already ended its attempt in this way; else a refusal."""
+    """Return the original response if this token's attempt already ended with `event`, or else a rejection."""
     if job is not None:
         if (event, job.state, job.token) == ("completed", SUCCEEDED, token):
             return {"job": text, "ok": True, "state": SUCCEEDED}
@@ -456,7 +456,7 @@ def _refuse(text: str, job: Job | None, token: int) -> dict[str, Any]:
 
 
 def submit_on_dead(store: Store, job: Job) -> str:
-    """Submits what the job's death asks for, if anything. Returns why it could not; "" where it could."""
+    """Submit a dead job's `on_dead` task, if it has one. Return the reason if that fails, or else ""."""
     if job.on_dead is None:
         return ""
     item: Item = json.loads(job.on_dead)

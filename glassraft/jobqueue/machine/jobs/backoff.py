@@ -1,9 +1,8 @@
-"""When a failed job is tried again: whole milliseconds, the same on every node.
+"""Retry delays for failed jobs, in whole milliseconds and identical on every node.
 
-The delay grows by a factor from attempt to attempt up to a cap; then comes a jitter of up to a
-quarter, so that jobs which failed together do not come back together. The jitter is drawn from
-a hash of the job and the attempt, because applying may not draw from anything else. Or a job has
-a list of delays.
+The delay grows exponentially up to a cap. Jitter adds up to a quarter, so that jobs that failed together are not
+retried together. The jitter comes from a hash of the job ID and the attempt number, because the state machine
+must be deterministic. A job can instead have an explicit list of delays.
 """
 
 import hashlib
@@ -12,15 +11,15 @@ from typing import Final
 
 DEFAULT_BASE_MS: Final = 2_000
 DEFAULT_FACTOR: Final = 3_000
-"""In thousandths."""
+"""Default growth factor of the retry delay, in thousandths."""
 DEFAULT_CAP_MS: Final = 3_600_000
 
 
 def backoff_ms(job: int, attempt: int, failures: int, base_ms: int, factor: int, cap_ms: int) -> int:
-    """The delay after the `failures`-th attempt that counts failed, 1 the first; `attempt` feeds the jitter.
+    """Return the retry delay after `failures` failed attempts. `job` and `attempt` seed the jitter.
 
-    min(cap, base * factor^(failures-1)), multiplied step by step and stopped at the cap, and up
-    to a quarter more. `factor` is in thousandths.
+    The delay is min(cap, base * factor^(failures-1)), rounded down after each multiplication, plus up to a
+    quarter of jitter. `factor` is in thousandths.
     """
     delay = min(base_ms, cap_ms)
     for _ in range(failures - 1):
@@ -33,8 +32,8 @@ def backoff_ms(job: int, attempt: int, failures: int, base_ms: int, factor: int,
 
 
 def listed_delay_ms(delays_ms: Sequence[int], failures: int) -> int:
-    """The delay after the `failures`-th attempt that counts failed, from a list, whose last one holds on.
+    """Return the retry delay after `failures` failed attempts from an explicit list, whose last delay repeats.
 
-    There is no jitter: who writes each delay down means it.
+    No jitter is added, because the user chose the exact delays.
     """
     return delays_ms[min(failures, len(delays_ms)) - 1]

@@ -1,9 +1,8 @@
-"""Cancel, Retry and Purge of all jobs that a filter means: as a cascade, so that nobody has to wait for it.
+"""Cancel, Retry and Purge of all jobs that match a filter, in small steps that do not block other commands.
 
-A row of `bulk` says how far the operation has come. It covers the ids that there were when it was asked
-for, in their order, and each job once, as it is when its turn comes. A step changes few jobs and looks at
-few rows, by the index of the batch, of the tag, of the partition, of state and queue, or of the task, or else by id.
-Next: filters.py, what can be asked for; by_hand.py, what is done to each.
+A row of the `bulk` table records an operation's progress. The operation covers the jobs that existed when it was
+requested, in ID order, and tests each job once, as it is at that point. A step changes and scans a bounded number
+of rows. It scans by batch, tag, partition, state and queue, or task if the filter allows, or else by ID.
 """
 
 import heapq
@@ -22,15 +21,15 @@ from glassraft.jobqueue.machine.store import Rejection, Store
 from glassraft.jobqueue.machine.workflows.dependencies import must_wait
 
 MAX_BULK: Final = 1_000
-"""Operations that are known at a time."""
+"""Maximum number of stored bulk operations, whether running or finished."""
 RETENTION_MS: Final = DAY_MS
-"""How long an operation is known once it is done."""
+"""Milliseconds for which a finished bulk operation is retained."""
 CHANGED_AT_ONCE: Final = 64
-"""Jobs that a step changes, at most: few, since whoever submits something meanwhile waits for a step."""
+"""Maximum number of jobs that one step changes. It is small because concurrent submissions wait for the step."""
 LOOKED_AT_ONCE: Final = 1_024
-"""Rows that a step looks at, at most."""
+"""Maximum number of rows that one step of a bulk operation scans."""
 ROWS_PER_CHANGE: Final = 16
-"""So many rows looked at cost a step as much of its budget as one job changed."""
+"""Number of scanned rows that use as much of a step's budget as one changed job."""
 
 COUNT: Final = "SELECT count(*) FROM bulk"
 ONE: Final = "SELECT arguments, op, finished_ms, at, looked_at, changed, refused FROM bulk WHERE id = ?"
@@ -58,7 +57,7 @@ TAGGED: Final = "SELECT 1 FROM tags WHERE tag = ? AND id = ?"
 
 
 class _Progress(NamedTuple):
-    """How far an operation has come."""
+    """A bulk operation's progress: the last job ID scanned, and the numbers of jobs scanned, changed and rejected."""
 
     at: int
     looked_at: int
@@ -67,17 +66,17 @@ class _Progress(NamedTuple):
 
 
 def cancel(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """As by_hand.cancel; of a filter it answers {"bulk": id}."""
+    """Apply Cancel. With a filter, start a bulk operation and return {"bulk": id}. Else see `admin.cancel`."""
     return _begin(store, "Cancel", arguments) if "filter" in arguments else admin.cancel(store, arguments)
 
 
 def retry(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """As by_hand.retry; of a filter it answers {"bulk": id}."""
+    """Apply Retry. With a filter, start a bulk operation and return {"bulk": id}. Else see `admin.retry`."""
     return _begin(store, "Retry", arguments) if "filter" in arguments else admin.retry(store, arguments)
 
 
 def purge(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """As by_hand.purge; of a filter it answers {"bulk": id}."""
+    """Apply Purge. With a filter, start a bulk operation and return {"bulk": id}. Else see `admin.purge`."""
     return _begin(store, "Purge", arguments) if "filter" in arguments else admin.purge(store, arguments)
 
 
@@ -97,9 +96,9 @@ def _begin(store: Store, op: str, arguments: dict[str, Any]) -> dict[str, Any] |
 
 
 def step(store: Store, number: int, budget: int) -> int:
-    """Goes on with an operation, for as much as `budget` jobs changed; returns how much that was.
+    """Advance a bulk operation by up to `budget` changed jobs, and return the budget used.
 
-    What is left is for the next step. Of one that is done long enough, nothing is known any more.
+    The next step is scheduled. For a finished operation, that step deletes it after its retention period.
     """
     row = store.read(ONE, (number,)).fetchone()
     if row is None:
@@ -124,7 +123,7 @@ def step(store: Store, number: int, budget: int) -> int:
 def _go_on(
     store: Store, op: str, arguments: dict[str, Any], progress: _Progress, until: int, budget: int
 ) -> tuple[_Progress, bool]:
-    """Looks at the next jobs, and acts on those that are meant; says whether it has seen the last one below `until`."""
+    """Scan the next jobs and act on matches. Return the progress, and whether all IDs below `end_id` are done."""
     wanted = arguments["filter"]
     states = _states(op, wanted)
     act = _action(store, op, arguments)
@@ -132,7 +131,7 @@ def _go_on(
     at, looked_at, changed, refused = progress
     left = budget
     seen = 0
-    # All is read before anything is changed: a change moves rows within the indexes that are walked.
+    # Read all IDs before changing any job, because a change moves rows within the scanned indexes.
     for number in list(islice(_walk(store, wanted, states, at, until, rows), rows)):
         if left <= 0 or must_wait(store):
             return _Progress(at, looked_at + seen, changed, refused), False
@@ -140,7 +139,7 @@ def _go_on(
         seen += 1
         row = store.read(SEEN, (number,)).fetchone()
         if row is not None and row[4] >= wanted.get("before_ms", LAST_INSTANT_MS):
-            # Cluster time never goes back, so all later ones are too new as well.
+            # Cluster time never decreases, so all later jobs are too new as well.
             return _Progress(until - 1, looked_at + seen, changed, refused), True
         job = store.job(number) if row is not None and _is_meant(store, wanted, states, number, row) else None
         if job is not None:
@@ -154,9 +153,9 @@ def _go_on(
 def _walk(
     store: Store, wanted: dict[str, Any], states: tuple[str, ...], at: int, until: int, rows: int
 ) -> Iterator[int]:
-    """Ids between the two, rising, among which all are that are meant: by the index that passes over the fewest.
+    """Return ascending job IDs between `after_id` and `end_id` that include all matches of the filter.
 
-    State by state, a job that goes from one to another meanwhile would be missed.
+    The scans are merged by ID. Scanning one state at a time would miss a job that changes state between steps.
     """
 
     def found(query: str, *values: object) -> Iterator[int]:
@@ -166,9 +165,9 @@ def _walk(
 
 
 def _walks(wanted: dict[str, Any], states: tuple[str, ...]) -> list[tuple[str, *tuple[str, ...]]]:
-    """The queries whose rows a filter's operation looks at, with their first values."""
+    """Return the queries that scan the most selective index for a filter, each with its leading parameters."""
     if "batch" in wanted:
-        return [(BY_BATCH, wanted["batch"])]  # and of no other: nothing else asks for the batch
+        return [(BY_BATCH, wanted["batch"])]  # required: no other code checks the batch
     if "tag" in wanted:
         return [(BY_TAG, wanted["tag"])]
     if "partition" in wanted:
@@ -181,7 +180,7 @@ def _walks(wanted: dict[str, Any], states: tuple[str, ...]) -> list[tuple[str, *
 
 
 def rows_left(connection: sqlite3.Connection, op: str, wanted: dict[str, Any], at: int, until: int) -> int:
-    """How many rows an operation that has come to `at` still looks at: for whoever reads its progress."""
+    """Return the number of rows that a bulk operation has yet to scan after `after_id`, for progress reports."""
     return sum(
         connection.execute(f"SELECT count(*) FROM ({query})", (*values, at, until, -1)).fetchone()[0]
         for query, *values in _walks(wanted, _states(op, wanted))

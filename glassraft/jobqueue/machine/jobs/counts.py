@@ -1,12 +1,10 @@
-"""How many jobs are in which state, queue by queue: kept as jobs move, so that nothing is ever counted.
+"""Job counts per queue and state, and recent throughput, maintained incrementally as jobs change state.
 
-In memory they serve Take's waiters and Submit's bounds at once; they reach their table once a
-transaction. They follow from the rows in the digest, so they are not in it themselves.
+The counts are held in memory for waiting Take requests and for Submit's limits, and are written to their table
+once per transaction. They follow from rows that the digest covers, so they are not part of the digest.
 
-How many jobs a second came in, were done and failed over the last minute: from two counts, never a list. Pure.
-
-A minute's count is kept beside the one of the minute before, which counts for as much of it as the last 60 s
-still hold. So a rate costs the same at any load. Next: counts.py, which keeps them for each queue.
+Rates are estimated from two counters: the current minute's, and the previous minute's weighted by its overlap
+with the last 60 seconds. A rate therefore costs the same at any load.
 """
 
 import sqlite3
@@ -25,7 +23,7 @@ TOTALS: Final = {
     "lease_expired": "failed",
     "timed_out": "failed",
 }
-"""Events that are also counted over a queue's whole life and over the last minute, and the total's name."""
+"""The total that each event increments. Totals cover both the queue's lifetime and the last minute."""
 
 
 ALL: Final = "SELECT queue, what, n, minute, recent, before FROM counts ORDER BY queue, what"
@@ -34,11 +32,11 @@ CHANGED: Final = "REPLACE INTO counts (queue, what, n, minute, recent, before) V
 _TOTALS: Final = frozenset(TOTALS.values())
 
 LARGE: Final = KEPT_AT_LEAST
-"""Counts from here on are kept apart, so that the largest are found without a look at all."""
+"""Counts of at least this size are tracked separately, so that the largest are found without a full scan."""
 
 
 class Counts:
-    """Counts by (queue, state) and totals by (queue, event)."""
+    """Job counts by (queue, state) and event totals by (queue, total name)."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
@@ -49,9 +47,10 @@ class Counts:
             if what in _TOTALS:
                 self._recent[queue, what] = Recent(*recent)
         self.minute = 0
-        """Of cluster time, as of the command that is being applied."""
-        self._queues = Counter(queue for queue, _ in self._counts)  # of each, how many counts are not zero
-        self._changed: dict[tuple[str, str], None] = {}  # in order: a file's bytes depend on no hash
+        """The minute of cluster time in which the current command is applied."""
+        self._queues = Counter(queue for queue, _ in self._counts)  # non-zero counts per queue
+        # An ordered set, so that the file's bytes do not depend on hash order.
+        self._changed: dict[tuple[str, str], None] = {}
         self._large = {where for where, n in self._counts.items() if n >= LARGE}
         self._by_state = dict.fromkeys(states.STATES, 0)
         for (_, what), n in self._counts.items():
@@ -59,7 +58,7 @@ class Counts:
                 self._by_state[what] += n
 
     def moved(self, queue: str, event: str, before: str, after: str, jobs: int = 1) -> None:
-        """`jobs` jobs of `queue` went from one state to another."""
+        """Record that `jobs` jobs of a queue moved from the state `before` to the state `after`."""
         if before:
             self._by_state[before] -= jobs
             self._add((queue, before), -jobs)
@@ -84,28 +83,25 @@ class Counts:
             self._large.add(where)
 
     def _tell_known(self, queue: str, more: int) -> None:
-        """One of the queue's counts is not zero any longer, or is again."""
+        """Adjust the number of non-zero counts of a queue, and forget the queue when there are none."""
         self._queues[queue] += more
         if not self._queues[queue]:
             del self._queues[queue]
 
     @property
     def running(self) -> int:
-        """The number of leased jobs over all queues."""
         return self._by_state[states.RUNNING]
 
     def of(self, queue: str, state: str) -> int:
-        """The number of jobs of `queue` in `state`."""
         return self._counts.get((queue, state), 0)
 
     def above(self, limits: Mapping[str, int]) -> list[tuple[str, str]]:
-        """The (queue, state) of which there are more jobs than the state's limit, which is LARGE or more."""
+        """Return each (queue, state) whose count exceeds the state's limit. Limits must be at least `LARGE_COUNT`."""
         self._large = {where for where in self._large if self._counts.get(where, 0) >= LARGE}
         of = self._counts
         return [where for where in self._large if where[1] in limits and of[where] > limits[where[1]]]
 
     def drop(self, queue: str) -> None:
-        """A queue without jobs is there no more."""
         for _, what in [where for where in self._counts if where[0] == queue]:
             self._counts[queue, what] = 0
             self._changed[queue, what] = None
@@ -113,25 +109,23 @@ class Counts:
         self._queues.pop(queue, None)
 
     def unfinished(self, queue: str) -> int:
-        """The number of jobs of `queue` that are not finished."""
         of = self._counts.get
         return sum([of((queue, state), 0) for state in states.UNFINISHED])
 
     def knows(self, queue: str) -> bool:
-        """Whether the queue was ever used: a job or a total of it is counted."""
+        """Return whether the queue has been used, that is, whether it has any jobs or totals."""
         return queue in self._queues
 
     @property
     def queues(self) -> int:
-        """The number of queues that were ever used."""
+        """The number of queues that have any jobs or totals."""
         return len(self._queues)
 
     def by_state(self) -> dict[str, int]:
-        """Each state with its number of jobs over all queues."""
         return dict(self._by_state)
 
     def flush(self) -> None:
-        """Writes what changed since the last time. A count of zero has no row."""
+        """Write the changed counts to their table. A count of zero has no row."""
         gone = [where for where in self._changed if not self._counts[where]]
         kept = [
             (*where, self._counts[where], *self._recent_of(where))
@@ -156,21 +150,21 @@ MINUTE_MS: Final = 60_000
 
 @dataclass(slots=True)
 class Recent:
-    """What was counted in one minute of cluster time, and in the one before."""
+    """Job counts for one minute of cluster time and for the previous minute, from which a rate is estimated."""
 
     minute: int = 0
     jobs: int = 0
     before: int = 0
 
     def add(self, jobs: int, minute: int) -> None:
-        """So many more jobs, in a minute that is not earlier."""
+        """Count `jobs` more jobs in `minute`, which must not be earlier than the last minute counted."""
         if minute != self.minute:
             self.before = self.jobs if minute == self.minute + 1 else 0
             self.minute, self.jobs = minute, 0
         self.jobs += jobs
 
     def a_second(self, now_ms: int) -> float:
-        """Jobs a second over the last minute."""
+        """Return the estimated number of jobs per second over the last minute."""
         minute, passed_ms = divmod(now_ms, MINUTE_MS)
         jobs, before = self.jobs, self.before
         if minute != self.minute:

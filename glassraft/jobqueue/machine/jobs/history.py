@@ -1,8 +1,9 @@
-"""A job's history: its last moves, numbered from 1.
+"""A job's history: its most recent state transitions, numbered from 1.
 
-What the job's own row tells has no row in the table of history: that it was submitted as ready, its last taking,
-and its completion. So a job that succeeds at once has none, which is a third less to write, to keep and to remove.
-A taking gets its row when anything but the completion follows. Before the machine's third version every move had one.
+Three events are derived from the job's row and have no row in the `history` table: submission as a ready job, the
+latest claim, and completion. A job that succeeds at its first attempt thus has no history rows, which saves a
+third of the writes, storage and deletions. A claim gets a row once anything other than completion follows it.
+Before state machine version 3, every transition had a row.
 """
 
 from collections.abc import Iterable, Mapping
@@ -13,11 +14,11 @@ from glassraft.jobqueue.states import NOWHERE, READY, RUNNING, SUCCEEDED
 HISTORY_KEPT: Final = 50
 
 TOLD_BY_THE_JOB: Final = ("taken", "completed")
-"""Events that get no row when they happen."""
+"""Events that are derived from the job's row, and so get no history row when they happen."""
 
 
 def whole(job: Mapping[str, Any], rows: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
-    """The moves that are kept of a job, from its row in the table of jobs and its `rows` in that of history."""
+    """Return a job's retained history, given its row in the `jobs` table and its `rows` in the `history` table."""
     written = {row["n"]: row for row in rows}
     last = job["history_n"]
     return [written.get(n) or _told(job, n) for n in range(max(1, last - HISTORY_KEPT + 1), last + 1)]

@@ -1,4 +1,4 @@
-"""A dead or cancelled job runs again: asked for by hand, or because the job it comes after does."""
+"""Retrying a dead or cancelled job, either on request or because one of its dependencies was retried."""
 
 from glassraft.jobqueue.machine.jobs import unique_keys
 from glassraft.jobqueue.machine.jobs.attempts import too_late
@@ -8,16 +8,15 @@ from glassraft.jobqueue.states import READY, WAITING
 
 
 def key_holder(store: Store, job: Job) -> int | None:
-    """The other job that holds this job's key by now, so that it cannot run again."""
+    """Return the ID of another job that holds this job's unique key and so prevents a retry, or None."""
     held = None if job.key is None else unique_keys.holder(store, job.queue, job.key)
     return None if held is None or held.job == job.id else held.job
 
 
 def retry_job(store: Store, job: Job, attempts: int | None, *, dependents: bool) -> str:
-    """The job is ready, or waits again for jobs that are not finished; returns its state.
+    """Make a dead or cancelled job ready, or waiting if it has unfinished dependencies. Return its state.
 
-    With `dependents`, jobs that were cancelled because of it follow. Nothing is done, and its
-    state stays, where another job holds its key.
+    With `dependents`, the jobs that it cancelled are retried too. Nothing changes if another job holds its key.
     """
     if key_holder(store, job) is not None:
         return job.state

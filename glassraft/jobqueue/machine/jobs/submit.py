@@ -1,7 +1,6 @@
-"""Submit: all of a command's jobs come to be, or none and a refusal says why.
+"""The Submit command, which creates either all of its jobs or none.
 
-A job whose key is held already does what its `on_conflict` says. Next: running.py, what happens
-to a job from then on; changing.py, how it is changed before it runs.
+If another job already holds an item's unique key, the item's `on_conflict` option decides what happens.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -20,7 +19,7 @@ from glassraft.jobqueue.states import NOWHERE, READY, SCHEDULED, WAITING, check
 
 DEFAULT_QUEUE: Final = "default"
 DEFAULT_MAX_ATTEMPTS: Final = 10
-"""With the default backoff about two and a half hours, so that people can mend what is broken."""
+"""Default limit on a job's attempts. With the default backoff, operators have about 2.5 hours to fix a fault."""
 
 Item: TypeAlias = dict[str, Any]
 
@@ -38,14 +37,14 @@ PLAIN: Final = frozenset(
         "backoff",
     )
 )
-"""Nearly every job has none but these options: its row is written with fewer columns, in less time."""
+"""The common job options. A job that uses no others is inserted with fewer columns, which is faster."""
 
 
 def submit(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """Answers {"jobs": [id, ...]}, in the order of the items.
+    """Apply Submit and return {"jobs": [id, ...]}, in the order of the items.
 
-    Where a key was held it is the holder's id, and "how" says of each item: new, existing or replaced.
-    With "by", a job and its token, they come to be only while that is valid.
+    If an item's unique key is held, its ID is the holder's, and "how" lists "new", "existing" or "replaced" for
+    each item. If "by" gives a job and a fencing token, the jobs are created only while that token is valid.
     """
     if "by" in arguments:
         refusal = _not_by(store, *arguments["by"])
@@ -55,7 +54,7 @@ def submit(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejectio
 
 
 def _not_by(store: Store, text: str, token: int) -> Rejection | None:
-    """Why the attempt under this token may submit nothing."""
+    """Return a rejection if the fencing token of the attempt that submits jobs is not valid, or else None."""
     job = store.job(ids.from_text(text))
     state = "" if job is None else job.state
     if job is not None and store.rules.token_is_valid(state, job.token, token):
@@ -67,9 +66,9 @@ def _not_by(store: Store, text: str, token: int) -> Rejection | None:
 def submit_items(
     store: Store, items: Sequence[Item], position: int = 0, *, is_bounded: bool = True
 ) -> dict[str, Any] | Rejection:
-    """As `submit`; the first of the items gets the id of this position in the command.
+    """Create jobs and respond like `submit`. The first item gets the ID at `position` in the current command.
 
-    Unless it `is_bounded`, a full queue takes them, too.
+    If `check_capacity` is false, even a full queue accepts the jobs.
     """
     first = store.new_id(position)
     if all(item.keys() <= PLAIN for item in items):
@@ -85,14 +84,14 @@ def submit_items(
 def _submit_related(
     store: Store, items: Sequence[Item], first: int, *, is_bounded: bool
 ) -> dict[str, Any] | Rejection:
-    """Jobs that may have keys, come after others or into a batch."""
+    """Create jobs that may have unique keys, dependencies or a batch."""
     numbers = list(range(first, first + len(items)))
     if any("key" in item for item in items):
         refusal = _find_holders(store, items, numbers)
         if refusal is not None:
             return refusal
     new = [(job, item) for job, item in enumerate(items, start=first) if numbers[job - first] == job]
-    asking = items  # but those whose key is held, which come after nothing, nor into a batch
+    asking = items  # An item whose key is held creates no job, so its dependencies and batch are ignored.
     if len(new) < len(items):
         asking = [item if numbers[at] == first + at else {} for at, item in enumerate(items)]
     earlier = Earlier(store, asking, numbers, first)
@@ -118,7 +117,7 @@ def _submit_related(
 def _add(
     store: Store, new: Sequence[tuple[int, Item]], earlier: Earlier | None, into: Mapping[str, int]
 ) -> None:
-    """Writes new jobs. `earlier` is what they come after, if any does; `into` has the ids of the batches named."""
+    """Insert new jobs. `lookup` resolves their dependencies, if any, and `batch_ids` maps batch names to IDs."""
     now_ms = store.now_ms
     has_whole_history = not store.since(V3)
     plain_jobs, jobs, payloads, history, due, deadlines, claims = [], [], [], [], [], [], []
@@ -192,7 +191,7 @@ def _deadline_ms(store: Store, item: Item) -> int | None:
 def _labels(
     store: Store, job: int, state: str, item: Item, tags: list[tuple[str, int]], into: Mapping[str, int]
 ) -> tuple[str | None, str | None, str | None, int | None, str | None, str | None]:
-    """A new job's columns from on_dependency to trace; its tags' own rows are added to `tags`."""
+    """Return a new job's columns from `on_dependency` to `trace`, and append its tag rows to `tags`."""
     tags += [(tag, job) for tag in item.get("tags", ())]
     batch = into[item["batch"]] if "batch" in item else None
     if batch is not None:
@@ -208,7 +207,10 @@ def _labels(
 
 
 def _find_holders(store: Store, items: Sequence[Item], numbers: list[int]) -> Rejection | None:
-    """Puts the holder's number in the place of each job whose key is held; in one command the first wins."""
+    """Replace the ID of each item whose unique key is held with the holder's ID, or return a rejection.
+
+    Within one command, the first item with a key becomes its holder.
+    """
     claimed: dict[tuple[str, str], int] = {}
     refused: list[tuple[int, str, int]] = []
     for position, item in enumerate(items):
@@ -238,15 +240,15 @@ def _find_holders(store: Store, items: Sequence[Item], numbers: list[int]) -> Re
 
 
 def _would_replace_another(store: Store, item: Item, holder: int) -> bool:
-    """Whether a submission would put its arguments into the job of another task."""
+    """Return whether a submission would replace the arguments of a job that belongs to a different task."""
     if item.get("on_conflict") != "replace":
         return False
-    job = store.job(holder)  # none where it is of this very command, in which the first wins, or pruned
+    job = store.job(holder)  # None if the holder was pruned, or is an earlier item of this command.
     return job is not None and job.task != item["task"]
 
 
 def _meet_holders(store: Store, items: Sequence[Item], numbers: Sequence[int], first: int) -> list[str]:
-    """What became of each submission: new, existing or replaced."""
+    """Resolve the items' key conflicts, and return "new", "existing" or "replaced" for each item."""
     how = []
     met = set()
     for position, (item, number) in enumerate(zip(items, numbers, strict=True)):
@@ -259,15 +261,15 @@ def _meet_holders(store: Store, items: Sequence[Item], numbers: Sequence[int], f
 
 
 def _replace(store: Store, holder: int, item: Item) -> str:
-    """What became of a submission whose key an older job holds: only one that was never taken is changed.
+    """Update the key's holder from the item if it asks for that, and return "replaced" or "existing".
 
-    Whoever skips jobs that it has seen would not notice that one of them is another job by now.
+    Only a job that was never claimed is replaced. A consumer that skips known job IDs would miss the change.
     """
     if item.get("on_conflict") != "replace":
         return "existing"
     job = store.job(holder)
     held = unique_keys.holder(store, item.get("queue", DEFAULT_QUEUE), item["key"])
-    is_finished = held is None or held.free_ms is not None  # in the job's row that may not stand yet
+    is_finished = held is None or held.free_ms is not None  # the job's row may lag behind
     if job is None or job.attempt or is_finished:
         return "existing"
     args, kwargs = item.get("args", "[]"), item.get("kwargs", "{}")
@@ -279,7 +281,7 @@ def _replace(store: Store, holder: int, item: Item) -> str:
 
 
 def no_room(store: Store, queues: Iterable[str]) -> Rejection | None:
-    """Why so many more unfinished jobs, each named by its queue, cannot be taken in; None if they can."""
+    """Return a rejection if adding one job per element of `queues` would exceed a cluster limit, or else None."""
     per_queue: dict[str, int] = {}
     for queue in queues:
         per_queue[queue] = per_queue.get(queue, 0) + 1

@@ -1,8 +1,8 @@
-"""Keys make a job unique in its queue: which job holds a key, and until when.
+"""Unique keys, which prevent duplicate jobs in a queue: which job holds a key, and until when.
 
-A key is held from submission until its job is finished and, where the job was submitted with
-unique_for, that long has passed since. A row of its own holds it, so that it outlives a job that has succeeded and was
-removed; any other lets it go then, so that its work can be submitted anew.
+A job holds its key from submission until it finishes, plus its `unique_for` period if it has one. The key has its
+own row, so it outlives a succeeded job that is deleted. Deleting any other job releases its key, so that the work
+can be submitted again.
 """
 
 from typing import Final, NamedTuple
@@ -18,20 +18,19 @@ UNIQUE_FOR: Final = "SELECT unique_for_ms FROM jobs WHERE id = ?"
 
 
 class Holder(NamedTuple):
-    """The job that holds a key. `free_ms`: when it is free again; None while the job is not finished."""
+    """The job that holds a unique key, and the time at which the key expires (None until the job finishes)."""
 
     job: int
     free_ms: int | None
 
 
 def holder(store: Store, queue: str, key: str) -> Holder | None:
-    """Who holds the key in this queue."""
     row = store.read(HELD, (queue, key)).fetchone()
     return None if row is None else Holder(*row)
 
 
 def hold(store: Store, queue: str, key: str, job: int) -> None:
-    """The job holds the key from now on; nobody else does."""
+    """Assign a unique key to a job, replacing any previous holder."""
     known = holder(store, queue, key)
     if known is not None:
         _let_go(store, queue, key, known)
@@ -39,14 +38,13 @@ def hold(store: Store, queue: str, key: str, job: int) -> None:
 
 
 def move(store: Store, job: Job, queue: str) -> None:
-    """The unfinished job goes to another queue, and its key with it."""
     if job.key is not None:
         store.write("key gone", [(job.queue, job.key, job.id)])
         store.write("key", [(queue, job.key, job.id, None)])
 
 
 def job_finished(store: Store, job: Job) -> None:
-    """Its key, if it has one, is free now, or in a while."""
+    """Release a finished job's unique key, immediately or after its `unique_for` period."""
     if job.key is None:
         return
     unique_for_ms = _unique_for_ms(store, job)
@@ -60,7 +58,7 @@ def job_finished(store: Store, job: Job) -> None:
 
 
 def hand_on(store: Store, job: Job) -> bool:
-    """What the job's completion submits may have its key, unless that is held for longer than the job; says whether."""
+    """Release a completing job's key for its follow-up jobs, unless it has `unique_for`. Return True if released."""
     if job.key is None or _unique_for_ms(store, job):
         return False
     store.write("key gone", [(job.queue, job.key, job.id)])
@@ -68,14 +66,14 @@ def hand_on(store: Store, job: Job) -> bool:
 
 
 def let_go(store: Store, queue: str, key: str, job: int) -> None:
-    """The finished job holds its key no longer, though it was to."""
+    """Release a finished job's unique key before its `unique_for` period ends."""
     known = holder(store, queue, key)
     if known is not None and known.job == job:
         _let_go(store, queue, key, known)
 
 
 def take_back(store: Store, job: Job) -> None:
-    """After `hand_on`, where the job is not completed after all."""
+    """Undo `release_for_follow_up` when the job's completion is rejected."""
     store.write("key", [(job.queue, job.key, job.id, None)])
 
 
@@ -85,7 +83,7 @@ def _unique_for_ms(store: Store, job: Job) -> int | None:
 
 
 def come_free(store: Store, at_ms: int, job: int) -> None:
-    """The time is over for which a finished job still held its key."""
+    """Release the unique key of a finished job whose `unique_for` period ends at `at_ms`."""
     for queue, key, free_ms in store.read(HELD_BY, (job,)).fetchall():
         if free_ms == at_ms:
             store.write("key gone", [(queue, key, job)])

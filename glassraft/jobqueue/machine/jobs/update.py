@@ -1,6 +1,6 @@
-"""Changing a job that is waiting, scheduled or ready: its arguments, priority, time or queue.
+"""Changes to the arguments, priority, start time or queue of a job that is waiting, scheduled or ready.
 
-Update asks for it (by_hand.py), and a submission that replaces the holder of its key (submitting.py).
+The Update command makes such changes, as does a submission that replaces the holder of its unique key.
 """
 
 from dataclasses import dataclass
@@ -16,19 +16,19 @@ SIZES: Final = "SELECT length(args), length(kwargs) FROM arguments WHERE job = ?
 
 @dataclass(frozen=True, slots=True)
 class Changes:
-    """What is to be different; None leaves it as it is. `args` and `kwargs` are JSON texts."""
+    """The changes to make to a job. None leaves a field unchanged. `args` and `kwargs` are JSON strings."""
 
     args: str | None = None
     kwargs: str | None = None
     priority: int | None = None
     at_ms: int | None = None
     delay_ms: int | None = None
-    """Instead of `at_ms`: from now, or from when the last of those is done that the job waits for."""
+    """An alternative to `at_ms`: a delay from the present or, for a waiting job, from its last dependency's end."""
     queue: str | None = None
 
 
 def change(store: Store, job: Job, changes: Changes) -> str:
-    """The job is as the changes say; returns the state it is in then. Its key, if any, is free in the new queue."""
+    """Apply changes to a job and return its new state. Its unique key, if any, must be free in the new queue."""
     at_ms = job.at_ms if changes.at_ms is None else max(changes.at_ms, store.now_ms)
     if changes.delay_ms is not None:
         at_ms = store.now_ms + changes.delay_ms
@@ -60,7 +60,7 @@ def change(store: Store, job: Job, changes: Changes) -> str:
 
 
 def change_deadline(store: Store, job: Job, deadline_ms: int | None) -> None:
-    """No attempt of the job, which has none yet, starts from then on."""
+    """Replace or remove the deadline of a job that has had no attempts."""
     if job.deadline_ms is not None:
         store.write("due done", [(job.deadline_ms, KIND_DEADLINE, job.id)])
         store.expect_less()
