@@ -1,9 +1,8 @@
-"""What a queue allows: whether it is paused, how many of its jobs run at a time, how many start in a while. Pure.
+"""Immutable settings of a queue and its partitions: pausing, concurrency limits and rate limits.
 
-The same for each of its partitions: a default, with exceptions by name.
-A rate is a token bucket in cluster time, kept in thousandths of a token: a start takes one, and
-they come back evenly up to as many as may start in its time. Integers are rounded down, so that
-more than the rate never starts. Next: queues.py, where Take asks; partitions.py, for each partition.
+Partitions share default limits, which can be overridden by partition name. A rate limit is a token bucket in
+cluster time, counted in thousandths of a token. Starting a job uses one token, and the bucket refills evenly up
+to the number of starts allowed per period. Arithmetic rounds down, so the rate is never exceeded.
 """
 
 from dataclasses import dataclass, replace
@@ -12,12 +11,12 @@ from typing import Final
 THOUSANDTHS: Final = 1_000
 UNLIMITED: Final = 2**53
 NO_LIMIT: Final = 0
-"""How a partition's exception says that a default does not hold for it; None is the default itself."""
+"""The value in a partition override that removes a default limit. None keeps the default instead."""
 
 
 @dataclass(frozen=True, slots=True)
 class Bucket:
-    """`starts` in `per_ms`; `tokens` (thousandths) were there at `tokens_ms`, cluster time."""
+    """A token bucket for `starts` jobs per `per_ms`. It held `tokens` thousandths at cluster time `tokens_ms`."""
 
     starts: int
     per_ms: int
@@ -26,40 +25,42 @@ class Bucket:
 
     @property
     def size(self) -> int:
-        """The most that it holds, in thousandths."""
+        """The bucket's capacity, in thousandths of a token."""
         return self.starts * THOUSANDTHS
 
     def at(self, now_ms: int) -> int:
-        """The tokens in the bucket, in thousandths."""
+        """Return the bucket's content at `now_ms`, in thousandths of a token."""
         return min(self.size, self.tokens + (now_ms - self.tokens_ms) * self.size // self.per_ms)
 
     def holds_ms(self, tokens: int) -> int:
-        """When it holds so many thousandths, cluster time, if nothing starts before."""
+        """Return the cluster time at which the bucket holds `tokens` thousandths, if no job starts before then."""
         missing = tokens - self.tokens
         return self.tokens_ms - (-missing * self.per_ms) // self.size
 
     def comes_ms(self, now_ms: int) -> int | None:
-        """When the next job may start, cluster time, where none may now."""
+        """Return the cluster time at which the next token is available, or None if one already is."""
         return None if self.at(now_ms) >= THOUSANDTHS else self.holds_ms(THOUSANDTHS)
 
     def full_ms(self) -> int:
-        """When it is full, cluster time, if nothing starts before."""
+        """Return the cluster time at which the bucket is full, if no job starts before then."""
         return self.holds_ms(self.size)
 
 
 def free_places(max_running: int | None, running: int) -> int:
-    """How many more may run beside so many."""
     return UNLIMITED if max_running is None else max(0, max_running - running)
 
 
 def starts_left(bucket: Bucket | None, now_ms: int) -> int:
-    """How many may start now, as far as a rate goes."""
+    """Return the number of jobs that a rate limit allows to start at `now_ms`."""
     return UNLIMITED if bucket is None else bucket.at(now_ms) // THOUSANDTHS
 
 
 @dataclass(frozen=True, slots=True)
 class PartitionLimits:
-    """What one partition may do; None is no limit. The buckets of a rate were full at the start `since`."""
+    """The concurrency and rate limits of one queue partition. None means unlimited.
+
+    `since` is the start number (see `Partition`) at which the rate was set and all its buckets were full.
+    """
 
     max_running: int | None = None
     starts: int | None = None
@@ -68,13 +69,12 @@ class PartitionLimits:
 
     @property
     def are_none(self) -> bool:
-        """Whether nothing is limited."""
         return self.max_running is None and self.starts is None
 
 
 @dataclass(frozen=True, slots=True)
 class QueueSettings:
-    """One queue's settings; None is no limit. `tokens` (thousandths) were there at `tokens_ms`, cluster time."""
+    """One queue's settings, with None for no limit. Its bucket held `tokens` thousandths at time `tokens_ms`."""
 
     paused: bool = False
     max_running: int | None = None
@@ -88,50 +88,49 @@ class QueueSettings:
     partition_per_ms: int = 1_000
     partition_since: int = 0
     forgotten: int = 0
-    """The latest start of any partition whose row is gone: those without one count as served then."""
+    """The latest start number among the deleted partition rows. A partition without a row counts as served then."""
     sweep_after: str | None = None
-    """The limits of partitions have changed, and the rows after this name are still to be looked at."""
+    """The partition name after which rows still need updating for changed limits, or None if all are current."""
 
     @property
     def partition_limits(self) -> PartitionLimits:
-        """Of the partitions that are no exceptions."""
+        """The default limits, for partitions without an override."""
         return PartitionLimits(
             self.partition_max_running, self.partition_starts, self.partition_per_ms, self.partition_since
         )
 
     @property
     def say_nothing(self) -> bool:
-        """Whether all is as in a queue without settings."""
         limits = (self.max_running, self.starts, self.sweep_after)
         return (
             limits == (None, None, None) and not (self.paused or self.fair) and self.partition_limits.are_none
         )
 
     def may_start(self, running: int, now_ms: int) -> int:
-        """How many more jobs may be taken now, while so many run."""
+        """Return the number of additional jobs that may start at `now_ms` while `running` jobs are running."""
         if self.paused:
             return 0
         return min(free_places(self.max_running, running), starts_left(self.bucket, now_ms))
 
     @property
     def bucket(self) -> Bucket | None:
-        """Of its rate; None where it has none."""
+        """The token bucket of the queue's rate limit, or None if it has no rate limit."""
         return None if self.starts is None else Bucket(self.starts, self.per_ms, self.tokens, self.tokens_ms)
 
     def token_comes_ms(self, now_ms: int) -> int | None:
-        """When the next job may start, cluster time, where the rate allows none now."""
+        """Return the cluster time at which the rate limit allows the next start, or None if it already does."""
         bucket = self.bucket
         return None if bucket is None else bucket.comes_ms(now_ms)
 
     def started(self, jobs: int, now_ms: int) -> "QueueSettings":
-        """After so many jobs were taken."""
+        """Return a copy of the settings with the tokens for `jobs` starts removed from the bucket."""
         bucket = self.bucket
         if bucket is None:
             return self
         return replace(self, tokens=bucket.at(now_ms) - jobs * THOUSANDTHS, tokens_ms=now_ms)
 
     def with_rate(self, starts: int | None, per_ms: int, now_ms: int) -> "QueueSettings":
-        """With another rate: the bucket is full where there was none, and never holds more than it did."""
+        """Return a copy with a new rate limit. A first bucket starts full, and a changed one gains no tokens."""
         if starts is None:
             return replace(self, starts=None, tokens=0, tokens_ms=now_ms)
         full = starts * THOUSANDTHS
@@ -142,7 +141,7 @@ class QueueSettings:
 
 @dataclass(frozen=True, slots=True)
 class PartitionException:
-    """What holds for one partition instead of the default; None is the default, NO_LIMIT no limit."""
+    """Limits that override the queue's defaults for one partition. None keeps a default, and `NO_LIMIT` lifts it."""
 
     max_running: int | None = None
     starts: int | None = None
@@ -150,7 +149,6 @@ class PartitionException:
     since: int = 0
 
     def limits(self, default: PartitionLimits) -> PartitionLimits:
-        """The limits of this partition."""
         limits = default
         if self.max_running is not None:
             limits = replace(limits, max_running=self.max_running or None)

@@ -1,13 +1,14 @@
-"""Which ready jobs are for a worker that has said what tasks it knows: the leader looks, and the Take names them.
+"""The leader's search for ready jobs that suit a worker that supports only some tasks.
 
-Nearly all workers know whatever is in their queues and say nothing; their Takes get what is next, as ever. One
-that was given a job of a task that it does not know says which it knows, and from then on its Takes are proposed
-with the jobs that they are to get. So the log holds these few ids, and neither jobs nor submissions pay for it:
-an index by task costs each submission something, and setting such jobs apart would move a million of them. Where
-many are passed over, the leader remembers how far it looked, and goes on from there.
-A job that no worker knows is handed out once, to be given back: so it is known since when. Then it lies ready for a
-worker that knows it, and is handed out again when that has lasted so long that it is dead.
-All of this is in memory, and follows from the tables. Next: queues.named_jobs, which takes what was found.
+Most workers support every task in their queues, report nothing and receive the next jobs. A worker that receives
+an unknown task reports the tasks it supports, and the leader then proposes its Takes with chosen job IDs. The log
+holds only these few IDs, and other jobs pay nothing. An index by task would slow every submission, and setting
+such jobs aside could move a million rows. If a scan skips many jobs, a cursor lets the next scan resume there.
+
+A job that no worker supports is dispatched once and released, which records since when its task has been unknown.
+It then stays ready for a suitable worker. After `unknown_task_for` it is dispatched again, and dies.
+
+All state here is in memory and derived from the tables. `queues.select_chosen_jobs` applies the choice.
 """
 
 import heapq
@@ -22,50 +23,50 @@ from glassraft.jobqueue.machine.store import Store
 from glassraft.jobqueue.states import READY
 
 LOOKED_AT: Final = 1_000
-"""Rows that one look at a queue passes over, at most: about a millisecond's."""
+"""Maximum number of rows that one scan of a queue reads, which takes about a millisecond."""
 WORTH_KEEPING: Final = 100
-"""So many rows are passed over again each time, which costs less than to remember them."""
+"""Minimum number of scanned rows for which a cursor is saved. Rescanning fewer rows is cheaper."""
 MOST_PLACES: Final = 256
-"""Places that are remembered: one for each queue and kind of worker."""
+"""Maximum number of saved scan cursors. There is one per queue and set of supported tasks."""
 MOST_NOTED: Final = 10_000
-"""Jobs that became ready since somebody looked. After more, looking begins anew."""
+"""Maximum number of newly ready jobs tracked between scans. Beyond this, all cursors are discarded."""
 
 Position = tuple[int, int]
-"""Where a ready job is in its queue: less its priority, then its id."""
+"""A ready job's position in its queue: (negated priority, job ID)."""
 
 _SEEN: Final = "SELECT id, priority, task, partition, deadline_ms, unknown_since_ms FROM jobs INDEXED BY"
 _INDEXES: Final = (
     f"{_SEEN} jobs_ready WHERE queue = ? AND state = 'ready' AND partition IS NULL",
     f"{_SEEN} jobs_ready_with WHERE queue = ? AND state = 'ready' AND partition IS NOT NULL",
 )
-"""Of the jobs without a partition, and of the others."""
+"""The queries for ready jobs without a partition and for those with one."""
 BECAME_READY: Final = (
     "SELECT queue, priority, task, unknown_since_ms FROM jobs WHERE id = ? AND state = 'ready'"
 )
 NEVER: Final = float("inf")
 
 Row = tuple[int, int, str, str | None, int | None, int | None]
-"""Of a ready job: id, priority, task, partition, deadline_ms, unknown_since_ms."""
+"""A ready job's (id, priority, task, partition, deadline_ms, unknown_since_ms)."""
 
 
 class Knows(NamedTuple):
-    """What a worker has said, and what others of a queue may know."""
+    """The tasks that one worker supports, and those that the other workers of a queue support."""
 
     tasks: frozenset[str]
     others: Callable[[str], frozenset[str] | None]
-    """The tasks that the other workers of this queue know; None where one of them has not said."""
+    """A function that returns the tasks of a queue's other workers, or None if one has not reported its tasks."""
 
 
 class _Wanted(NamedTuple):
-    """Jobs of one queue: of these tasks, or of all but these."""
+    """A filter for the jobs of one queue: those of `tasks` or, if `unknown_for_ms` is set, of all other tasks."""
 
     queue: str
     tasks: frozenset[str]
     unknown_for_ms: int | None = None
-    """Of all but these: after so long without a worker that knows its task, a job is dead. Else None."""
+    """Milliseconds after which a job dies if no worker supports its task. Set only to search for such jobs."""
 
     def from_ms(self, task: str, unknown_since_ms: int | None) -> float:
-        """From when on such a job is wanted (cluster time): mostly 0 or NEVER."""
+        """Return the cluster time from which a job matches the filter: usually 0 (always) or `NEVER`."""
         if (task in self.tasks) is not (self.unknown_for_ms is None):
             return NEVER
         if self.unknown_for_ms is None or unknown_since_ms is None:
@@ -74,9 +75,9 @@ class _Wanted(NamedTuple):
 
 
 class _Place:
-    """No wanted job is ready up to `after`, but for those that became ready since: `early`, in their order.
+    """A saved scan position. No matching job is ready up to `after`, except the newly ready ones in `early`.
 
-    From `until_ms` on (cluster time) that may be otherwise.
+    The cursor expires at the cluster time `until_ms`, when a skipped job may start to match.
     """
 
     def __init__(self, after: Position) -> None:
@@ -86,19 +87,19 @@ class _Place:
 
 
 class Matching:
-    """One node's. Only a leader asks; whatever node it is knows the same tables."""
+    """One node's search for jobs by task. Only the leader uses it, but any node can, since the tables are equal."""
 
     def __init__(self, store: Store) -> None:
         self._store = store
         self._places: dict[_Wanted, _Place] = {}
         self._noted: list[int] = []
         self._now_ms = 0
-        self._is_cut = False  # the last look at a queue ended before its last ready job
+        self._is_cut = False  # the last scan reached its row limit
         self.goes_on = False
-        """Whether the last `find` found nothing so far, and is to be asked again soon."""
+        """Whether the last `find_jobs` call stopped early without a result, and should be repeated soon."""
 
     def applied(self, transitions: Sequence[tuple[int, str, str]]) -> None:
-        """Jobs moved: what became ready may be before a place that is remembered."""
+        """Record the jobs that became ready, because they may lie before a saved cursor."""
         if self._places:
             self._noted += [job for job, _, state in transitions if state == READY]
             if len(self._noted) > MOST_NOTED:
@@ -114,11 +115,11 @@ class Matching:
         others: int,
         now_ms: int,
     ) -> list[int]:
-        """Up to `count` jobs of these queues for this worker, in the order in which they are served.
+        """Return the IDs of up to `count` jobs of these queues for a worker, in dispatch order.
 
-        None of those `promised`, nor what the next `others` starts take, which are under way and take any. Where
-        it knows none that is ready, it gets what nobody knows: to give it back, so that the job ends some time.
-        `now_ms`: cluster time, which goes on without a command, too.
+        The result excludes the `reserved` jobs and the next `in_flight` jobs, which proposed Takes without a task
+        filter will claim. If the worker supports no ready job, it gets jobs that no worker supports and releases
+        them, so that they eventually die. `now_ms` is cluster time, which also advances between commands.
         """
         self.goes_on = False
         self._now_ms = now_ms
@@ -141,7 +142,7 @@ class Matching:
             if most > 0:
                 found += self._find_in(each, most, promised, others)
             if self.goes_on or (found and self._is_cut):
-                break  # what is left of this queue comes before the next one's
+                break  # the rest of this queue precedes the next queue
         return found
 
     def _find_in(self, wanted: _Wanted, count: int, promised: Collection[int], others: int) -> list[int]:
@@ -159,14 +160,14 @@ class Matching:
         return self._look_on(wanted, count, promised, others)
 
     def _look_on(self, wanted: _Wanted, count: int, promised: Collection[int], others: int) -> list[int]:
-        """Goes through the queue's ready jobs, from where all before are known not to be wanted."""
+        """Scan a queue's ready jobs for matches, starting at the saved cursor if there is one."""
         place = self._place_of(wanted)
         is_fair = partition_selection.is_fair(self._store, wanted.queue)
         found: list[tuple[int, str]] = []
         passed: Position | None = None
         until_ms = NEVER
         looked_at = 0
-        is_first = True  # behind the place no wanted job was met yet
+        is_first = True  # no match has been found after the cursor yet
         may_start = self._may_start(wanted.queue)
         for job, priority, task, partition, deadline_ms, unknown_ms in self._rows(wanted.queue, place):
             is_early = place is not None and (-priority, job) <= place.after
@@ -190,7 +191,7 @@ class Matching:
         return partition_selection.in_turn(self._store, wanted.queue, found)[:count]
 
     def _place_of(self, wanted: _Wanted) -> _Place | None:
-        """From where to look on; None where that is the beginning."""
+        """Return the filter's unexpired cursor, or None if the scan must start at the head of the queue."""
         place = self._places.get(wanted)
         if place is not None and place.until_ms <= self._now_ms:
             del self._places[wanted]
@@ -198,35 +199,35 @@ class Matching:
         return place
 
     def _remember(self, wanted: _Wanted, passed: Position, until_ms: float) -> bool:
-        """False where another's place was forgotten for it: if all looked on at once, none would get to an end."""
+        """Save a cursor. Return False if that evicted another, since scans that evict each other would never end."""
         place = self._places.pop(wanted, None) or _Place(passed)
         is_full = len(self._places) >= MOST_PLACES
         if is_full:
-            del self._places[next(iter(self._places))]  # the one that was used longest ago
+            del self._places[next(iter(self._places))]  # the least recently used
         place.after = max(place.after, passed)
         self._holds_until(wanted, place, until_ms)
         self._places[wanted] = place
         return not is_full
 
     def _holds_until(self, wanted: _Wanted, place: _Place, until_ms: float) -> None:
-        """A job before the place is wanted then. Whoever has a million of them looks anew a hundred times at most."""
+        """Make a cursor expire when a skipped job starts to match, but at most 100 times per `unknown_for_ms`."""
         pace_ms = (wanted.unknown_for_ms or 0) / 100
         place.until_ms = min(place.until_ms, max(until_ms, self._now_ms + pace_ms))
 
     def _may_start(self, queue: str) -> Callable[[str | None], bool]:
-        """Asked for one job after another: whether its partition allows that one, too."""
+        """Return a predicate that tests, for one job after another, whether its partition allows another start."""
         store = self._store
         if queue not in store.partitions.told_apart:
             return lambda partition: True
         room = partitions.Room(store)
         return lambda partition: room.take(queue, partition or WITHOUT)
 
-    # The rows of a queue
+    # Reading a queue's rows
 
     def in_order(self, queue: str, tasks: frozenset[str] | None) -> Iterator[Row]:
-        """Its ready jobs, the next first, but for those of which it is remembered that they are of none of these tasks.
+        """Yield a queue's ready jobs by priority and ID, omitting those that a cursor shows to be outside `tasks`.
 
-        Partitions take no turns here.
+        The round-robin order of a fair queue is ignored.
         """
         place = None if tasks is None else self._places.get(_Wanted(queue, tasks))
         if place is not None:
@@ -250,7 +251,7 @@ class Matching:
         yield from read(f"{index} AND priority < ? ORDER BY priority DESC, id", (queue, priority))
 
     def _early(self, queue: str, place: _Place) -> Iterator[Row]:
-        """Those that became ready before the place, less those that are so no more."""
+        """Yield the jobs that became ready before the cursor, and forget those that have changed since."""
         for position in list(place.early):
             job = self._store.job(position[1])
             if job is None or (job.state, job.queue, -job.priority) != (READY, queue, position[0]):
@@ -275,6 +276,6 @@ class Matching:
                 if from_ms > self._now_ms:
                     self._holds_until(wanted, place, from_ms)
                     if position in place.early:
-                        place.early.remove(position)  # it was handed out, and is back
+                        place.early.remove(position)  # it was dispatched and released
                 elif position not in place.early:
                     insort(place.early, position)

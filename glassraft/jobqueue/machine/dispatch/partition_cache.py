@@ -1,7 +1,7 @@
-"""The little that is kept in memory of queues' partitions, and what a command has changed of them so far.
+"""In-memory state about queue partitions, and the changes that the current command has made to them.
 
-Which queues tell partitions apart, their exceptions, and how many idle partitions each remembers. All of
-it is read from the tables when a node starts. Next: partitions.py, which settles what changed.
+The cache records which queues are partitioned, their overrides and their numbers of idle partitions. It is loaded
+from the tables when a node starts. partitions.py writes the pending changes to the tables.
 """
 
 import sqlite3
@@ -12,10 +12,10 @@ from glassraft.jobqueue.machine.dispatch.limits import PartitionException, Parti
 from glassraft.jobqueue.states import READY, RUNNING
 
 WITHOUT: Final = ""
-"""The partition of the jobs that have none: like the others, in queues that tell partitions apart."""
+"""The partition name for jobs without a partition. A partitioned queue treats it like any other partition."""
 
 MAX_BUCKETS: Final = 200_000
-"""Partitions without jobs whose buckets are not full. Where a queue has so many, nothing of it starts until one is."""
+"""Maximum number of idle partitions with non-full token buckets. A queue at this limit stalls until one fills."""
 
 FIRST_TO_OPEN: Final = (
     "SELECT opens_ms FROM partitions INDEXED BY partitions_to_open"
@@ -28,7 +28,7 @@ FIRST_FULL: Final = (
 
 
 class Change:
-    """What moved in one partition since it was settled last."""
+    """The changes to one queue partition since its row was last updated."""
 
     __slots__ = ("ready", "running", "served", "started")
 
@@ -37,12 +37,10 @@ class Change:
         self.running = 0
         self.started = 0
         self.served = 0
-        """The number of the last start; 0 where none started."""
+        """The start number of the partition's latest claimed job, or 0 if no job started."""
 
 
 class PartitionMarks:
-    """Of all queues."""
-
     def __init__(self, connection: sqlite3.Connection, settings: Mapping[str, QueueSettings]) -> None:
         self._settings = settings
         self.exceptions: dict[str, dict[str, PartitionException]] = {}
@@ -52,13 +50,13 @@ class PartitionMarks:
         ):
             self.exceptions.setdefault(queue, {})[partition] = PartitionException(*rest)
         self.told_apart = {queue for queue in settings if self.are_told_apart(queue)}
-        """The queues that limit partitions or go round them: Take goes by partition there."""
+        """The queues that are fair or limit their partitions. A Take selects their jobs by partition."""
         self.swept = {queue for queue, each in settings.items() if each.sweep_after is not None}
-        """The queues whose limits of partitions have changed, and whose rows are not all looked at yet."""
+        """The queues whose partition limits have changed and whose partition rows are still being updated."""
         self.in_use = {
             row[0] for row in connection.execute("SELECT DISTINCT queue FROM partitions ORDER BY queue")
         }
-        """The queues that have had rows of partitions since this node started, or still have."""
+        """The queues that have partition rows, or have had any since this node started."""
         self.idle: dict[str, int] = dict(
             connection.execute(
                 "SELECT queue, count(*) FROM partitions WHERE full_ms IS NOT NULL GROUP BY queue ORDER BY queue"
@@ -66,38 +64,36 @@ class PartitionMarks:
         )
         self.changes: dict[tuple[str, str], Change] = {}
         self.startable: dict[str, tuple[int, int]] = {}
-        """Per queue the index of an entry, and how many jobs its partitions allowed to start after it."""
+        """For each queue, a log index and the number of jobs that its partitions allowed to start at that index."""
 
     def are_told_apart(self, queue: str) -> bool:
-        """Whether the queue's settings say anything of partitions."""
+        """Return whether a queue is fair, has default partition limits or has partition overrides."""
         settings = self._settings.get(queue)
         if settings is None:
             return False
         return settings.fair or not settings.partition_limits.are_none or bool(self.exceptions.get(queue))
 
     def settings_changed(self, queue: str) -> None:
-        """The queue has other settings, or none any more."""
         settings = self._settings.get(queue)
         (self.told_apart.add if self.are_told_apart(queue) else self.told_apart.discard)(queue)
         is_swept = settings is not None and settings.sweep_after is not None
         (self.swept.add if is_swept else self.swept.discard)(queue)
 
     def drop(self, queue: str) -> None:
-        """The queue is there no more."""
         self.exceptions.pop(queue, None)
         self.idle.pop(queue, None)
         self.changes = {where: change for where, change in self.changes.items() if where[0] != queue}
 
     def stalled(self) -> Sequence[str]:
-        """The queues that remember so many buckets that nothing may start until one is full."""
+        """Return the queues in which no job may start because they store too many token buckets."""
         return sorted(filter(self.is_stalled, self.told_apart))
 
     def is_stalled(self, queue: str) -> bool:
-        """Whether this queue is one of them."""
+        """Return whether no job of a queue may start because it stores too many token buckets."""
         return self.idle.get(queue, 0) >= MAX_BUCKETS and queue in self.told_apart
 
     def next_ms(self, read: Callable[..., sqlite3.Cursor], now_ms: int) -> Iterator[int]:
-        """The cluster times at which partitions are to be looked at: the first of each kind."""
+        """Yield the next cluster times at which a partition opens, a sweep continues or a stalled queue resumes."""
         if not self.told_apart and not self.swept:
             return
         yield from (row[0] for row in read(FIRST_TO_OPEN))
@@ -107,7 +103,6 @@ class PartitionMarks:
             yield from (row[0] for row in read(FIRST_FULL, (queue,)))
 
     def limits_of(self, queue: str, partition: str) -> PartitionLimits:
-        """What this partition may do."""
         settings = self._settings.get(queue)
         if settings is None:
             return PartitionLimits()
@@ -116,7 +111,7 @@ class PartitionMarks:
         return default if exception is None else exception.limits(default)
 
     def change_of(self, queue: str, partition: str | None) -> Change | None:
-        """Where to note what moves in a partition; None where nobody has to know it."""
+        """Mark a partition's row for updating and return its pending change, or None if it is not tracked."""
         if partition is None:
             if queue not in self.told_apart:
                 return None
@@ -127,7 +122,7 @@ class PartitionMarks:
         return change
 
     def moved(self, queue: str, partition: str | None, before: str, after: str) -> None:
-        """A job of the partition went from one state to another, or changed in its state."""
+        """Record that a job of a partition changed state, or was modified without changing state."""
         if partition is None and queue not in self.told_apart:
             return
         if before not in (READY, RUNNING) and after not in (READY, RUNNING):

@@ -1,8 +1,8 @@
-"""Which jobs a Take gets of a queue that tells partitions apart, at a cost that depends on these jobs alone.
+"""Selection of jobs from a partitioned queue, at a cost that depends only on the number of jobs granted.
 
-Only open partitions are read, the one to be served first first: by its best job, or, where the queue is
-fair, the one served longest ago. Each is then asked for job after job, and goes back into line. The rows that
-are read are counted: so many for each job granted, however many wait or are blocked.
+Only open partitions are read, in serving order: by their best job or, in a fair queue, least recently served
+first. A partition supplies one job at a time and then returns to a heap. The rows read are counted, and stay a
+small multiple of the jobs granted, however many jobs are waiting or blocked.
 """
 
 import heapq
@@ -17,7 +17,7 @@ from glassraft.jobqueue.machine.store import COLUMNS as JOB_COLUMNS
 from glassraft.jobqueue.machine.store import SKIPPED, Job, Store
 
 LOOKED_AT: Final = 32
-"""Partitions in which is counted what could start: enough to know whether to wake several workers."""
+"""Maximum number of partitions in which startable jobs are counted. This is enough to wake several workers."""
 
 BY_PRIORITY: Final = (
     f"SELECT {COLUMNS} FROM partitions INDEXED BY partitions_by_priority"
@@ -38,17 +38,17 @@ READY_WITHOUT: Final = (
 
 
 class ScanBudget:
-    """What may still be passed over: jobs that are late or not `wanted`, and rows that are no longer right."""
+    """The number of rows that a selection may still skip: expired or unwanted jobs, and outdated partition rows."""
 
     def __init__(self, wanted: Callable[[Job], bool] | None = None, *, only_looks: bool = False) -> None:
-        """A worker may be there for some jobs only. A leader that `only_looks` changes nothing."""
+        """Create a budget. `wanted` filters the jobs. With `read_only`, as for a leader's query, nothing changes."""
         self.wanted = wanted
         self.only_looks = only_looks
         self.left = SKIPPED
 
 
 class _Line:
-    """One open partition that a Take has reached: its next job, and how many more may start."""
+    """A Take's position in one open partition: the next job, and the number of jobs that may still start."""
 
     def __init__(self, store: Store, row: Partition, patience: ScanBudget) -> None:
         self._jobs = _ready_jobs(store, row, patience)
@@ -69,11 +69,11 @@ class _Line:
 def next_jobs(
     store: Store, queue: str, count: int, before: int, patience: ScanBudget | None = None
 ) -> list[Job]:
-    """Up to `count` jobs of the queue, in the order in which they are served; the Take has `before` already."""
+    """Return up to `count` jobs of a queue in dispatch order, for a Take that has `already_taken` jobs so far."""
     is_fair = store.settings[queue].fair
     patience = patience or ScanBudget()
     rows = _open_rows(store, queue, is_fair=is_fair)
-    # A place belongs to one job alone: lines are never compared.
+    # Sort keys contain a job ID and so are unique. The heap never compares cursors.
     line: list[tuple[tuple[int, int], _Line]] = []
     jobs: list[Job] = []
     row = next(rows, None)
@@ -85,7 +85,8 @@ def next_jobs(
             if reached.job is not None:
                 heapq.heappush(line, (reached.place(is_fair=is_fair), reached))
             elif not reached.room and not patience.only_looks:
-                store.partitions.change_of(queue, row.partition)  # open no more: the limits have changed
+                # The limits have changed, so the partition is not really open.
+                store.partitions.change_of(queue, row.partition)
                 patience.left -= 1
             row = next(rows, None)
         if not line:
@@ -112,7 +113,7 @@ def _open_rows(store: Store, queue: str, *, is_fair: bool) -> Iterator[Partition
 
 
 def _ready_jobs(store: Store, row: Partition, patience: ScanBudget) -> Iterator[Job]:
-    """By priority and id, less those that are not wanted, or whose deadline has passed: the next commands end them."""
+    """Yield a partition's ready jobs by priority and ID, skipping unwanted jobs and those past their deadline."""
     if row.partition == WITHOUT:
         rows = store.read(READY_WITHOUT, (row.queue,))
     else:
@@ -130,13 +131,13 @@ def _ready_jobs(store: Store, row: Partition, patience: ScanBudget) -> Iterator[
 
 
 def is_fair(store: Store, queue: str) -> bool:
-    """Whether its partitions take turns."""
+    """Return whether a queue serves its partitions round-robin."""
     settings = store.settings.get(queue)
     return settings is not None and settings.fair
 
 
 def in_turn(store: Store, queue: str, found: Sequence[tuple[int, str]]) -> list[int]:
-    """Jobs that were found with their partitions: as they are, or where the queue is fair, one of each in turn."""
+    """Return the IDs from (job ID, partition) pairs: round-robin by partition in a fair queue, else in order."""
     if not is_fair(store, queue):
         return [job for job, _ in found]
     jobs: dict[str, list[int]] = {}
@@ -150,7 +151,7 @@ def in_turn(store: Store, queue: str, found: Sequence[tuple[int, str]]) -> list[
 
 
 def started(store: Store, jobs: Sequence[Job]) -> None:
-    """These jobs were taken, in this order: their partitions were served, and a token is gone for each."""
+    """Mark the partitions of newly claimed jobs as served, in this order, and charge one token per job."""
     for position, job in enumerate(jobs):
         change = store.partitions.change_of(job.queue, job.partition)
         if change is not None:
@@ -159,7 +160,7 @@ def started(store: Store, jobs: Sequence[Job]) -> None:
 
 
 def startable(store: Store, queue: str) -> int:
-    """How many jobs the partitions of a queue allow to start now: exact up to those of LOOKED_AT partitions."""
+    """Return how many jobs a queue's partitions allow to start, counting at most `MAX_PARTITIONS_COUNTED` of them."""
     marks = store.partitions
     known = marks.startable.get(queue)
     if known is None or known[0] != store.index:

@@ -1,6 +1,6 @@
-"""What SetQueue changes of a queue's partitions: fairness, a default for their limits, and exceptions by name.
+"""The partition settings of the SetQueue command: fairness, default limits and overrides by partition name.
 
-The limits hold at once, since Take asks them; which rows are open follows in bounded steps (partitions.py).
+New limits apply immediately, because a Take checks them directly. The rows' open flags follow in bounded steps.
 """
 
 from collections.abc import Mapping
@@ -13,13 +13,13 @@ from glassraft.jobqueue.machine.dispatch.limits import NO_LIMIT, PartitionExcept
 from glassraft.jobqueue.machine.store import Rejection, Store
 
 MAX_EXCEPTIONS: Final = 1_000
-"""Partitions of one queue that have limits of their own: they are kept in memory."""
+"""Maximum number of partitions with their own limits in one queue. These overrides are held in memory."""
 
 _OF_ALL: Final = ("fair", "partition_max_running", "partition_rate")
 
 
 def find_too_many(store: Store, queue: str, changes: Mapping[str, Any]) -> Rejection | None:
-    """Why so many exceptions cannot be; None if they can."""
+    """Return a rejection if the changes would give a queue too many partition overrides, or else None."""
     named: Mapping[str, Any] = changes.get("partitions", {})
     known = set(store.partitions.exceptions.get(queue, ()))
     known.update(name for name, limits in named.items() if limits is not None)
@@ -31,7 +31,7 @@ def find_too_many(store: Store, queue: str, changes: Mapping[str, Any]) -> Rejec
 
 
 def change(store: Store, queue: str, changes: Mapping[str, Any]) -> None:
-    """Changes what is given; nothing where that is not about partitions."""
+    """Apply the partition settings among the changes of a SetQueue command, if there are any."""
     named: Mapping[str, Any] = changes.get("partitions", {})
     if not named and not any(name in changes for name in _OF_ALL):
         return
@@ -83,7 +83,7 @@ def _set_exception(store: Store, queue: str, partition: str, limits: Mapping[str
 
 
 def shown(store: Store, queue: str, changes: Mapping[str, Any]) -> dict[str, Any]:
-    """The settings of partitions as they are now; of the exceptions only those that were named."""
+    """Return a queue's partition settings for a SetQueue response, with only the overrides that it named."""
     settings = store.settings[queue]
     default = settings.partition_limits
     exceptions = store.partitions.exceptions.get(queue, {})
@@ -97,7 +97,7 @@ def shown(store: Store, queue: str, changes: Mapping[str, Any]) -> dict[str, Any
 
 
 def as_shown(exception: PartitionException) -> dict[str, Any]:
-    """An exception as SetQueue takes it: what is not in it is the default, null is no limit."""
+    """Return an override in SetQueue's format, in which an absent key keeps the default and null means no limit."""
     found: dict[str, Any] = {}
     if exception.max_running is not None:
         found["max_running"] = exception.max_running or None

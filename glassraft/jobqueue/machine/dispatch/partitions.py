@@ -1,11 +1,10 @@
-"""The partitions of queues: a row each, so that Take reads only those that may be served.
+"""The `partitions` table: one row per queue partition, so that a Take reads only those it can serve.
 
-A row holds how many of its jobs are ready and run, its best ready job, when it was last served, and
-what is in its bucket; `open` says that it has a ready job, a free place and a token, and only open rows are in
-the indexes that Take reads. What moves is noted (partition_marks.py) and settled once a command, when the
-jobs' own rows are written. Jobs that have a partition always have a row; those without only in queues that
-tell partitions apart, where they are a partition too, so that plain queues pay nothing for this.
-Next: serving.py, which goes by these rows.
+A row holds the partition's numbers of ready and running jobs, its best ready job, when it was last served, and
+its token bucket. A partition is "open" if it has a ready job, a free slot and a token. Only open rows are in the
+indexes that a Take reads. Changes are collected in `PartitionCache` and written once per command, after the jobs'
+own rows. Jobs with a partition always have a row. Jobs without one get a row only in a partitioned queue, so that
+ordinary queues pay nothing for this feature.
 """
 
 from dataclasses import replace
@@ -25,13 +24,16 @@ from glassraft.jobqueue.states import READY, RUNNING
 
 OPENED_AT_ONCE: Final = 256
 SWEPT_AT_ONCE: Final = 256
-"""Rows that a command looks at where a rate allows the next start, or the limits have changed."""
+"""Maximum number of partition rows that one command updates in a queue whose limits have changed."""
 IDLE_REMEMBERED: Final = 10_000
-"""How many partitions without jobs a fair queue remembers the last start of."""
+"""Maximum number of idle partitions for which a fair queue remembers when they were last served."""
 
 
 class Partition(NamedTuple):
-    """One row. `served` is the number of the last job that began, as an id's; `full_ms` is of one without jobs."""
+    """A row of the `partitions` table. `full_ms` is set only if the partition is idle (nothing ready or running).
+
+    `served` is the start number of its latest claimed job: the Take's log index and a position, encoded like an ID.
+    """
 
     queue: str
     partition: str
@@ -70,27 +72,27 @@ TOTALS: Final = "SELECT total(ready), total(running) FROM partitions WHERE queue
 
 
 def find(store: Store, queue: str, partition: str) -> Partition | None:
-    """The row as it was settled last."""
+    """Return a partition's row, without the current command's pending changes, or None if it has no row."""
     row = store.read(ONE, (queue, partition)).fetchone()
     return None if row is None else Partition._make(row)
 
 
 def room(store: Store, row: Partition, limits: PartitionLimits) -> int:
-    """How many of its jobs may start now, as far as the partition's own limits go."""
+    """Return the number of jobs that a partition's own concurrency and rate limits allow to start."""
     return min(
         free_places(limits.max_running, row.running), starts_left(bucket_of(store, row, limits), store.now_ms)
     )
 
 
 class Room:
-    """What partitions have room for, while jobs are picked that are to start together."""
+    """The remaining capacity of partitions while a set of jobs is being selected to start together."""
 
     def __init__(self, store: Store) -> None:
         self._store = store
         self._left: dict[tuple[str, str], int] = {}
 
     def take(self, queue: str, partition: str) -> bool:
-        """Whether one more of the partition's jobs may start, which is counted."""
+        """Reserve capacity for one more job of a partition, and return whether there was any."""
         where = queue, partition
         if where not in self._left:
             row = find(self._store, queue, partition)
@@ -101,7 +103,7 @@ class Room:
 
 
 def bucket_of(store: Store, row: Partition, limits: PartitionLimits) -> Bucket | None:
-    """What is in it: full where nothing has started, or not since the rate was set."""
+    """Return a partition's token bucket, or None. It is full if no job has started since the rate was set."""
     if limits.starts is None:
         return None
     if row.tokens_ms == 0 or row.served < limits.since:
@@ -109,11 +111,11 @@ def bucket_of(store: Store, row: Partition, limits: PartitionLimits) -> Bucket |
     return Bucket(limits.starts, limits.per_ms, row.tokens, row.tokens_ms)
 
 
-# Settling what a command changed
+# Writing a command's changes
 
 
 def settle(store: Store) -> None:
-    """Brings the rows of all partitions up to date in which jobs moved, or whose limits changed."""
+    """Update the rows of all partitions whose jobs or limits have changed."""
     changes, store.partitions.changes = store.partitions.changes, {}
     touched: dict[str, int] = {}
     for (queue, partition), change in changes.items():
@@ -152,7 +154,7 @@ def _after_starts(store: Store, row: Partition, limits: PartitionLimits, change:
 
 
 def _assessed(store: Store, row: Partition, limits: PartitionLimits) -> Partition | None:
-    """The row with its best job and whether it is open; None where nothing of it needs to be remembered."""
+    """Return a partition's row with its best job and open flag recomputed, or None if the row can be deleted."""
     bucket = bucket_of(store, row, limits)
     if not row.ready and not row.running:
         full_ms = store.now_ms if bucket is None else max(store.now_ms, bucket.full_ms())
@@ -197,11 +199,11 @@ def _replace(store: Store, old: Partition | None, new: Partition | None) -> None
         store.expect_less()
 
 
-# What time brings, and other limits
+# Timers and changed limits
 
 
 def advance(store: Store) -> None:
-    """Opens partitions whose rate allows the next start, and goes on with changed limits: in bounded steps."""
+    """Open partitions whose rate limit allows a start again, and continue sweeps, in bounded steps."""
     marks = store.partitions
     for queue, partition in store.read(TO_OPEN, (store.now_ms, OPENED_AT_ONCE)).fetchall():
         marks.change_of(queue, partition)
@@ -212,7 +214,7 @@ def advance(store: Store) -> None:
 
 
 def begin_sweep(store: Store, queue: str) -> None:
-    """Other limits hold for the queue's partitions: their rows are looked at again, the first of them at once."""
+    """Start updating a queue's partition rows after its limits changed. The first step runs immediately."""
     marks = store.partitions
     if queue in marks.told_apart and find(store, queue, WITHOUT) is None:
         _count_without(store, queue)
@@ -223,7 +225,7 @@ def begin_sweep(store: Store, queue: str) -> None:
 
 
 def sweep(store: Store, queue: str) -> None:
-    """Looks at the next rows of a queue whose limits have changed. Take asks the limits themselves meanwhile."""
+    """Update the next partition rows of a queue whose limits changed. A Take checks the limits directly anyway."""
     settings = store.settings[queue]
     rows = store.read(AFTER, (queue, settings.sweep_after, SWEPT_AT_ONCE)).fetchall()
     for (partition,) in rows:
@@ -235,14 +237,14 @@ def sweep(store: Store, queue: str) -> None:
 
 
 def _expect_room(store: Store, queue: str) -> None:
-    """Where a queue stands since it remembers too much, the first bucket that is full comes due, on every node."""
+    """If a queue is stalled by too many token buckets, make every node wake when the first bucket is full."""
     if store.partitions.is_stalled(queue) and store.since(V3):
         store.expect(store.now_ms)
         store.expect_less()
 
 
 def _count_without(store: Store, queue: str) -> None:
-    """From now on the jobs without a partition are one: so many as are in no other."""
+    """Initialise the counts of `NO_PARTITION` with the queue's jobs that belong to no other partition."""
     ready, running = store.read(TOTALS, (queue,)).fetchone()
     change = store.partitions.change_of(queue, WITHOUT)
     assert change is not None
@@ -250,11 +252,11 @@ def _count_without(store: Store, queue: str) -> None:
     change.running = store.counts.of(queue, RUNNING) - int(running)
 
 
-# What is remembered of partitions without jobs
+# Idle partitions
 
 
 def forget(store: Store, queue: str, most: int) -> None:
-    """Removes rows that say nothing any more: a full bucket needs none, and fairness the latest only."""
+    """Delete up to `limit` rows of idle partitions whose buckets are full. A fair queue keeps the most recent."""
     marks = store.partitions
     settings = store.settings.get(queue)
     is_fair = settings is not None and settings.fair

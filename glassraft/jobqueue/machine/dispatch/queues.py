@@ -1,9 +1,7 @@
-"""SetQueue and DropQueue, and what Take asks of a queue's settings.
+"""The SetQueue and DropQueue commands, and the enforcement of a queue's settings for Take requests.
 
-Pausing stops only Take; whatever else happens to jobs goes on. The limits hold over all workers and
-leaders, since Take is a command. They count valid tokens: a worker that is cut off may still run
-what another has begun anew. What a setting means is in settings.py, those of partitions are changed in
-partition_settings.py.
+Pausing a queue stops only Take. Limits hold across all workers and leaders, because Take is a replicated command.
+They count valid fencing tokens, so a disconnected worker may still run a job that another has restarted.
 """
 
 from collections import Counter
@@ -19,11 +17,11 @@ from glassraft.jobqueue.machine.store import Job, Rejection, Store
 from glassraft.jobqueue.states import READY, RUNNING, STATES
 
 MAX_SETTINGS: Final = 1_000
-"""Queues that have settings. The next start that a rate allows is looked for among all of them."""
+"""Maximum number of queues with settings. All of them are scanned to find the next rate-limited start."""
 
 
 def set_queue(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """Changes what is given of a queue's settings. Answers {"paused", "max_running", "rate", ...}, all of them."""
+    """Apply SetQueue, which changes the given settings. Return all settings: {"paused", "max_running", ...}."""
     queue: str = arguments["queue"]
     changes: dict[str, Any] = arguments["set"]
     known = store.settings.get(queue)
@@ -47,7 +45,7 @@ def set_queue(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejec
 
 
 def _forget_one(store: Store) -> bool:
-    """Forgets the settings of a queue that has none by now; False where all have some."""
+    """Delete the settings row of one queue that has only default settings. Return False if there is none."""
     for queue, settings in sorted(store.settings.items()):
         if settings.say_nothing and not store.partitions.exceptions.get(queue):
             store.forget_settings(queue)
@@ -56,7 +54,7 @@ def _forget_one(store: Store) -> bool:
 
 
 def drop_queue(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """Removes a queue that has no jobs, with its settings and counts. Answers {}."""
+    """Apply DropQueue, which deletes an empty queue with its settings and counts. Return {}."""
     queue: str = arguments["queue"]
     held = {state: count for state in STATES if (count := store.counts.of(queue, state))}
     if held:
@@ -71,7 +69,7 @@ def drop_queue(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Reje
 
 
 def may_be_taken(store: Store, queue: str) -> int:
-    """How many of the queue's ready jobs may be taken now, as far as the queue's own limits go."""
+    """Return the number of a queue's ready jobs that its own limits allow to start, ignoring partition limits."""
     if store.cluster.paused:
         return 0
     ready = store.counts.of(queue, READY)
@@ -84,7 +82,7 @@ def may_be_taken(store: Store, queue: str) -> int:
 
 
 def may_start(store: Store, queue: str) -> int:
-    """How many jobs of the queue a Take would get now; where it tells partitions apart, that many at least."""
+    """Return the number of jobs that a Take could claim from a queue. For a partitioned queue it is a lower bound."""
     allowed = may_be_taken(store, queue)
     if allowed and queue in store.partitions.told_apart:
         return min(allowed, partition_selection.startable(store, queue))
@@ -92,7 +90,7 @@ def may_start(store: Store, queue: str) -> int:
 
 
 def next_jobs(store: Store, queue: str, wanted: int, before: int) -> list[Job]:
-    """Up to `wanted` jobs of the queue, in the order in which they are served; the Take has `before` already."""
+    """Return up to `wanted` jobs of a queue in dispatch order, for a Take that has `already_taken` jobs so far."""
     count = min(wanted, may_be_taken(store, queue))
     if count <= 0:
         return []
@@ -102,9 +100,9 @@ def next_jobs(store: Store, queue: str, wanted: int, before: int) -> list[Job]:
 
 
 def named_jobs(store: Store, queues: Sequence[str], names: Sequence[str]) -> list[Job]:
-    """Of these jobs, which a leader found for the worker (matching.py), those that may be taken, in this order.
+    """Return those of the jobs that the leader chose for a worker (matching.py) that may start, in order.
 
-    Where partitions are told apart, others of the same tasks may be next by now, and are taken in their place.
+    In a partitioned queue, other jobs of the same tasks may have become next in line, and are returned instead.
     """
     numbers = [ids.from_text(name) for name in names]
     found = store.jobs(numbers)
@@ -122,7 +120,7 @@ def named_jobs(store: Store, queues: Sequence[str], names: Sequence[str]) -> lis
 
 
 def _next_like(store: Store, named: Sequence[Job], count: int, before: int) -> list[Job]:
-    """Those whose turn it is, of the tasks of these jobs of one queue."""
+    """Return the next jobs of a partitioned queue whose tasks are among those of the `chosen` jobs."""
     tasks = {job.task for job in named}
     return partition_selection.next_jobs(
         store, named[0].queue, count, before, partition_selection.ScanBudget(lambda job: job.task in tasks)
@@ -130,7 +128,7 @@ def _next_like(store: Store, named: Sequence[Job], count: int, before: int) -> l
 
 
 def _with_room(store: Store, queue: str, jobs: Sequence[Job]) -> list[Job]:
-    """Those that their partitions allow to start together, in turn."""
+    """Return the jobs that their partitions' limits allow to start together, in dispatch order."""
     room = partitions.Room(store)
     found = {job.id: job for job in jobs if room.take(queue, job.partition or WITHOUT)}
     return [
@@ -146,7 +144,7 @@ def _may_start(store: Store, job: Job) -> bool:
 
 
 def started(store: Store, jobs: Sequence[Job]) -> None:
-    """These jobs were taken: it counts for their queues' rates, and their partitions were served."""
+    """Charge newly claimed jobs to their queues' rate limits, and mark their partitions as served."""
     if store.settings:
         for queue, count in sorted(Counter(job.queue for job in jobs).items()):
             settings = store.settings.get(queue)

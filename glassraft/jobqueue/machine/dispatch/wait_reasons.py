@@ -1,8 +1,7 @@
-"""Why a job is not taken: what Take goes by, asked for one job, in the order in which it decides.
+"""Explanations of why a job is waiting: the conditions that a Take checks, in order, evaluated for one job.
 
-The rules are the machine's own (settings.py, partitions.py, serving.py, matching.py), so an answer and a Take cannot
-differ; here are only the words. Nothing is counted that would take longer than a look-up. For the thread that applies,
-between two commands. Next: service/explain_methods.py, which asks.
+The conditions use the state machine's own dispatch code, so an explanation cannot disagree with a Take. All
+queries are bounded. Call this module only between commands, on the thread that applies them.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -24,11 +23,11 @@ from glassraft.jobqueue.states import CANCELLED, DEAD, FINISHED, READY, RUNNING,
 from glassraft.util.console import cut, duration, in_line
 
 MOST_BEFORE: Final = 100
-"""So many jobs before one are counted; further ones make no difference to who reads it."""
+"""Maximum number of jobs that are counted ahead of a waiting job. A higher count would not help the reader."""
 LOOKED_AT: Final = 200
-"""Where those before it are for nobody, so many are looked at, from where Takes have looked: a millisecond's."""
+"""Maximum number of rows scanned for jobs ahead, starting at the Takes' cursor. This takes about a millisecond."""
 MOST_IN_TURN: Final = 5
-"""The same where partitions are told apart: each job there costs as much as a Take of one."""
+"""Maximum number of jobs counted ahead in a partitioned queue, in which each costs as much as claiming a job."""
 ERROR_SHOWN: Final = 200
 
 FIRST_PENDING: Final = (
@@ -41,43 +40,41 @@ BULK: Final = "SELECT 1 FROM bulk WHERE id = ?"
 
 
 class Takers(NamedTuple):
-    """Who takes jobs of a queue, as a leader has heard of late."""
+    """The workers of one queue, as far as the leader has recently heard from them."""
 
     names: Sequence[str] = ()
-    """Those that asked for some, the latest first."""
+    """Names of the workers that request jobs, most recently heard first."""
     heard_ms: int = 0
-    """How long ago the first of them was heard."""
+    """Milliseconds since the leader last heard from an active worker."""
     tasks: frozenset[str] | None = frozenset()
-    """What they know all together; None where one of them has not said, and gets any."""
+    """All tasks that the active workers support, or None if one has not reported its tasks and accepts any."""
     quiet: Sequence[str] = ()
-    """Those that are to take no more."""
+    """Names of the workers that were instructed to claim no more jobs."""
     silent: Sequence[str] = ()
-    """Those that asked and were not heard for long."""
+    """Names of the workers that requested jobs but have been silent for a long time."""
     first_from: Sequence[str] = ()
-    """Queues that one of them looked at before this one, when it asked last."""
+    """Queues that an active worker listed before this one in its last request."""
     are_all: bool = True
-    """False while a new leader may not have heard of everybody yet."""
+    """False while a new leader may not yet have heard from every worker."""
 
     def may_know(self, task: str) -> bool:
-        """Whether one of them would be given a job of this task."""
         return self.tasks is None or task in self.tasks
 
 
 class Seen(NamedTuple):
-    """What a leader knows beside the tables."""
+    """The leader's information about time, the log and workers that is not in the queue's tables."""
 
     now_ms: int
-    """Cluster time as it goes on between two commands. It is for words alone: Take goes by the last command's."""
+    """The current cluster time, used only for wording. A Take uses the time of the last command."""
     last_index: int
-    """Where the log ends, applied or not."""
+    """Index of the last log entry, whether or not it has been applied."""
     takers_of: Callable[[str], Takers]
-    """Of a queue."""
     is_awaited: Callable[[str, str], bool]
-    """Whether somebody waits now for a job of this queue and task."""
+    """A function that returns whether a Take request is waiting for a job of the given queue and task."""
 
 
 class _Step(NamedTuple):
-    """A condition, and what follows where it is the first that does not hold."""
+    """A condition for starting a job, and the conclusion to report if it is the first that does not hold."""
 
     condition: Condition
     conclusion: str = ""
@@ -85,7 +82,7 @@ class _Step(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class _Asked:
-    """The job, and what it is held against."""
+    """The job to explain, and the state against which its conditions are evaluated."""
 
     store: Store
     matching: Matching
@@ -94,16 +91,14 @@ class _Asked:
     takers: Takers
 
     def until(self, at_ms: int) -> str:
-        """How long it is until then."""
         return duration(max(0, at_ms - self.seen.now_ms))
 
     def since(self, ms: int) -> str:
-        """How long that is ago."""
         return duration(max(0, self.seen.now_ms - ms))
 
 
 def why_waiting(store: Store, matching: Matching, number: int, seen: Seen) -> Answer | None:
-    """Why a job waits, or that it does not, since when, and who has it. None: find_missing says why there is none."""
+    """Explain why a job is waiting, or report that it is running or finished. Return None if it does not exist."""
     text = ids.to_text(number)
     job = store.job(number)
     if job is None:
@@ -133,7 +128,7 @@ def why_waiting(store: Store, matching: Matching, number: int, seen: Seen) -> An
 
 
 def find_missing(store: Store, number: int, last_index: int) -> str:
-    """What an id stands for that is no job's."""
+    """Return a message for an ID that matches no job, such as the ID of a batch or of a deleted job."""
     text = ids.to_text(number)
     batch = batches.by_id(store, number)
     if batch is not None:
@@ -156,7 +151,7 @@ def _not_applied(store: Store, text: str, entry: int) -> Answer:
     )
 
 
-# Jobs that do not wait
+# Running and finished jobs
 
 
 def _runs(asked: _Asked, text: str, submitted: Condition, taken_ms: int) -> Answer:
@@ -188,15 +183,14 @@ def _has_finished(
 
 
 def _in_short(error: str) -> str:
-    """Its first line, without the stop that the sentence has."""
     return cut(in_line(error.partition("\n")[0]), ERROR_SHOWN).rstrip(".")
 
 
-# What Take goes by
+# The conditions that a Take checks
 
 
 def _of_itself(asked: _Asked) -> Iterator[_Step]:
-    """The jobs before it in its `after`, its time and its deadline: its state says whether they let it go."""
+    """Yield the conditions on the job itself: its dependencies, start time and deadline."""
     job, store = asked.job, asked.store
     if job.state == WAITING:
         values = f"{job.waits_for:,} to go"
@@ -244,7 +238,7 @@ def _why_later(asked: _Asked, left: str) -> str:
 
 
 def _of_its_queue(asked: _Asked) -> Iterator[_Step]:
-    """As QueueSettings.may_start decides, one limit after another."""
+    """Yield the conditions on the job's queue, one per limit, mirroring `QueueSettings.count_startable`."""
     store, queue = asked.store, asked.job.queue
     if store.cluster.paused:
         yield _Step(
@@ -271,7 +265,7 @@ def _of_its_queue(asked: _Asked) -> Iterator[_Step]:
 
 
 def _of_its_partition(asked: _Asked) -> Iterator[_Step]:
-    """As partitions.room decides."""
+    """Yield the conditions on the job's partition, mirroring `partitions.count_free_capacity`."""
     store, job = asked.store, asked.job
     row = partitions.find(store, job.queue, job.partition or WITHOUT)
     if job.queue not in store.partitions.told_apart or row is None:
@@ -303,7 +297,7 @@ def _of_rate(asked: _Asked, words: str, name: str, bucket: Bucket | None) -> Ite
 
 
 def _of_its_turn(asked: _Asked) -> Iterator[_Step]:
-    """The jobs that are taken before it, of tasks that somebody asks for."""
+    """Yield the condition that no job of a supported task is ahead of this job."""
     job, takers = asked.job, asked.takers
     if job.state != READY or not takers.names:
         return
@@ -326,7 +320,7 @@ def _of_its_turn(asked: _Asked) -> Iterator[_Step]:
 
 
 def _before(asked: _Asked) -> tuple[Sequence[int], bool]:
-    """Up to MOST_BEFORE jobs that are taken before it, and whether there may be some that were not looked at."""
+    """Return up to `MAX_JOBS_AHEAD` IDs of jobs that would be claimed first, and whether the scan was truncated."""
     job, store, takers = asked.job, asked.store, asked.takers
     if job.queue in store.partitions.told_apart:
         patience = partition_selection.ScanBudget(
@@ -338,7 +332,7 @@ def _before(asked: _Asked) -> tuple[Sequence[int], bool]:
             return found[: found.index(job.id)], False
         if len(found) > MOST_IN_TURN:
             return found[:MOST_IN_TURN], False
-        # Its partition has no room for as many as come before it there.
+        # The job's partition has too little capacity for the jobs that are ahead of it there.
         return [other.id for other in line if other.partition == job.partition], patience.left <= 0
     found = []
     rows = asked.matching.in_order(job.queue, takers.tasks)
@@ -353,7 +347,7 @@ def _before(asked: _Asked) -> tuple[Sequence[int], bool]:
 
 
 def _of_workers(asked: _Asked) -> Iterator[_Step]:
-    """Whether one asks for its queue, knows its task and is free."""
+    """Yield the conditions that a worker polls the job's queue, supports its task and is idle."""
     job, takers = asked.job, asked.takers
     queue = f"queue {job.queue!r}"
     asks = Condition(
