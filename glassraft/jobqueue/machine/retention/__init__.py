@@ -1,1 +1,1 @@
-"""Retention and deletion of finished jobs."""
+"""Retention and deletion of finished jobs. Read pruning.py, then delete.py and id_ranges.py."""

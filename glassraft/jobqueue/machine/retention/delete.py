@@ -1,7 +1,4 @@
-"""Taking finished jobs out of the tables, with all that belongs to them.
-
-What others still need of a job is in rows of its own. Next: by_hand.py, where people ask for it.
-"""
+"""Deletion of finished jobs with all their data. Data that must outlive a job, such as its key, has its own rows."""
 
 import json
 from collections.abc import Sequence
@@ -15,7 +12,7 @@ from glassraft.jobqueue.states import NOWHERE, SUCCEEDED, check
 
 
 class Finished(NamedTuple):
-    """What removal reads of a job's row: few of its columns, since each job that ends has another removed."""
+    """The job columns needed for deletion. They are few, because a busy queue deletes one job per job finished."""
 
     id: int
     state: str
@@ -25,16 +22,16 @@ class Finished(NamedTuple):
     linked: int
     key: str | None
     first: int
-    """Those from this id on go with it: its run."""
+    """The first ID of the ID range that ends with this job. The whole range is deleted together."""
 
     @classmethod
     def alone(cls, job: Job) -> Self:
-        """Of a job that is in no run."""
+        """Return the deletion record for a job that is not part of an ID range."""
         return cls(job.id, job.state, job.queue, job.tags, job.batch, job.linked, job.key, job.id)
 
     @property
     def ids(self) -> range:
-        """Of all that go."""
+        """The IDs of all jobs that this record deletes."""
         return range(self.first, self.id + 1)
 
 
@@ -42,7 +39,7 @@ COLUMNS: Final = ", ".join((*Finished._fields[:-1], id_ranges.FIRST))
 
 
 def remove(store: Store, jobs: Sequence[Finished], event: str) -> int:
-    """The `jobs` are there no more, each with its run: so many. `event` is "purged" or "pruned"."""
+    """Delete finished jobs with their ID ranges, and return the number deleted. `event` is "purged" or "pruned"."""
     lots: dict[tuple[str, str], list[int]] = {}
     for job in jobs:
         lots.setdefault((job.queue, job.state), []).extend(job.ids)
@@ -54,11 +51,11 @@ def remove(store: Store, jobs: Sequence[Finished], event: str) -> int:
         check(event, state, NOWHERE)
         store.counts.moved(queue, event, state, NOWHERE, len(lot))
         store.removed.append((state, sorted(lot)))
-    gone = [id for job in jobs for id in job.ids]  # in this order, which the digest of version 2 has
+    gone = [id for job in jobs for id in job.ids]  # the version 2 digest depends on this order
     store.remove(gone)
     store.write("tag gone", [(tag, job.id) for job in jobs if job.tags for tag in json.loads(job.tags)])
     linked = [(job.id,) for job in jobs if job.linked]
     store.write("dependencies gone", linked)
-    # Links by which they still keep others go with the step of the cascade that lets those go.
+    # Links that still protect a dependency from pruning are deleted by the cascade step that releases it.
     store.write("dependencies over", linked)
     return len(gone)

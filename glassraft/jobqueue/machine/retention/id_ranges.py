@@ -1,8 +1,9 @@
-"""Runs: jobs that succeeded in one command, with ids that follow each other, of which only the last has a prune_ms.
+"""ID ranges: jobs with consecutive IDs that succeeded in one command and are pruned together.
 
-The two indexes of finished jobs hold only rows that have one. So a run is one entry in each, and a busy queue, which
-removes as many jobs as it finishes, has half as many entries to delete. The others are pruned when the last one
-would be. A job leaves its run before anything else happens to it: a purge, or that another comes after it.
+Only the last job of a range has a `prune_ms`, and the two indexes of finished jobs contain only rows that have
+one. A range is thus a single entry in each. This halves the index entries to delete in a busy queue, which
+deletes as many jobs as it finishes. A job leaves its range before it is purged or gains a dependent. The SQL text
+calls a range a "run".
 """
 
 from collections.abc import Sequence
@@ -13,17 +14,17 @@ from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.machine.versions import V3
 
 LONGEST: Final = 32
-"""So many rows are read at most to find where a run begins or ends."""
+"""Maximum number of jobs in an ID range. It bounds the rows read to find where a range starts or ends."""
 
 FIRST: Final = (
     "(SELECT min(id) FROM jobs AS run WHERE id > coalesce((SELECT id FROM jobs AS earlier"
     f" WHERE id < jobs.id AND NOT ({GOES_WITH_NEXT}) ORDER BY id DESC LIMIT 1), 0))"
 )
-"""Of a row that has a prune_ms: the id with which its run begins; its own, where it is alone."""
+"""SQL expression for the first ID of the range that ends with a job, or the job's own ID if it has no range."""
 
 
 def joined(jobs: Sequence[Job], prune_times: Sequence[int]) -> list[int | None]:
-    """The prune_ms of jobs that succeed together: None for each that goes with the next."""
+    """Return the `prune_ms` to store for jobs that succeed together: None for all but the last of each ID range."""
     kinds = {
         job.id: (job.queue, prune_ms)
         for job, prune_ms in zip(jobs, prune_times, strict=True)
@@ -34,6 +35,6 @@ def joined(jobs: Sequence[Job], prune_times: Sequence[int]) -> list[int | None]:
 
 
 def single_out(store: Store, jobs: Sequence[int]) -> None:
-    """Each of these that is in a run is alone from now on; those before it go on as a run of their own."""
+    """Remove each of these jobs from its ID range, if it has one. The jobs before it form a range of their own."""
     if store.since(V3):
         store.write("job leaves its run", [(number,) for job in jobs for number in (job - 1, job)])

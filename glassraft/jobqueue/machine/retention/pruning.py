@@ -1,8 +1,8 @@
-"""Which finished jobs are kept, and for how long: the rest goes, in bounded steps, the oldest first.
+"""Automatic deletion of finished jobs, oldest first and in bounded steps.
 
-A job is kept for its retention, and no queue keeps more than so many in one finished state.
-Neither rule touches a job that finished less than ten minutes ago, so that a repeated Complete
-gets its first answer. Next: removal.py, which takes a job out of the tables.
+A job is pruned when its retention period expires, or when its queue has more jobs in that finished state than the
+cluster allows (a surplus). Neither rule deletes a job that finished less than ten minutes ago, so that a repeated
+Complete receives its original response.
 """
 
 from collections.abc import Sequence
@@ -17,12 +17,15 @@ from glassraft.jobqueue.machine.workflows.dependencies import count_removed, is_
 
 PRUNE_BUDGET: Final = 1_024
 PRUNE_EVERY: Final = 8
-"""Only each eighth command prunes, or one that adds more jobs, or a Tick: rows go together at a smaller cost."""
+"""Number of commands between prunings, since deleting rows together is cheaper.
+
+A Tick always prunes, as does a command that submits at least this many jobs.
+"""
 TOGETHER_MS: Final = 500
-"""So long jobs that a queue has too many of wait for others, for the same reason."""
+"""Milliseconds by which the pruning of surplus jobs is delayed, so that more can be deleted together."""
 QUEUES_LOOKED_AT: Final = 256
 PRUNED_WITHIN_MS: Final = 60_000
-"""So long after a job may go it is still there at most, where nothing else is asked of the queue."""
+"""Maximum milliseconds for which a prunable job remains in a queue that receives no other commands."""
 
 EXPIRED: Final = (
     f"SELECT {COLUMNS} FROM jobs INDEXED BY jobs_to_prune WHERE prune_ms <= ? ORDER BY prune_ms, id LIMIT ?"
@@ -39,13 +42,13 @@ FIRST_SURPLUS: Final = (
 
 
 def prune_time(store: Store, job: Job, state: str) -> int:
-    """When a job that finishes now may be pruned, cluster time."""
+    """Return the cluster time at which a job that is finishing in `state` may be pruned."""
     retention_ms = store.cluster.retention_ms[state] if job.retention_ms is None else job.retention_ms
     return store.now_ms + retention_ms
 
 
 def prune(store: Store, adding: int, *, is_tick: bool) -> None:
-    """Removes up to twice as many jobs as the command adds, and at least PRUNE_BUDGET."""
+    """Delete old finished jobs: up to `PRUNE_BATCH_SIZE`, or twice the number being submitted if that is more."""
     if adding < PRUNE_EVERY and store.index % PRUNE_EVERY and not is_tick:
         return
     least, together_ms = (PRUNE_BUDGET, TOGETHER_MS) if store.since(V3) else (128, 0)
@@ -65,15 +68,15 @@ def prune(store: Store, adding: int, *, is_tick: bool) -> None:
 
 
 def _with_surplus(store: Store) -> Sequence[tuple[str, str]]:
-    """Queues that keep more than they may, each with the state of those jobs."""
+    """Return the (queue, state) pairs that have more finished jobs than the cluster's limit."""
     return sorted(store.counts.above(store.cluster.kept))[:QUEUES_LOOKED_AT]
 
 
 def wanted_ms(store: Store) -> int | None:
-    """When a command is wanted only so that jobs are pruned; None where none are to be.
+    """Return the cluster time at which a Tick is needed just to prune jobs, or None if none is needed.
 
-    Else a queue that is full, and so refuses what would prune it, would stay full. A few too many are left to
-    the commands that come anyway, and a Tick goes only where none comes.
+    Without it, a full queue would stay full, since it rejects the commands that would prune it. A small surplus
+    is left to ordinary commands, and causes a Tick only if none arrives.
     """
     times = [] if store.first_to_prune_ms is None else [store.first_to_prune_ms]
     for where in _with_surplus(store):
@@ -86,18 +89,19 @@ def wanted_ms(store: Store) -> int | None:
 
 
 def _begins_by(store: Store, where: tuple[str, str], ms: int) -> bool:
-    """Whether the first of those that may go had finished by then."""
+    """Return whether the oldest prunable job of a (queue, state) pair finished at or before `ms`."""
     first_ms = _first_surplus_ms(store, where)
     if first_ms is not None and first_ms <= ms:
-        del store.first_surplus_ms[where]  # it may be gone
+        del store.first_surplus_ms[where]  # the cached job may have been deleted
         first_ms = _first_surplus_ms(store, where)
     return first_ms is not None and first_ms <= ms
 
 
 def _first_surplus_ms(store: Store, where: tuple[str, str]) -> int | None:
-    """When the first of those finished that may go; None where others need all. Each turn asks, so it is remembered.
+    """Return when the oldest prunable job of a (queue, state) pair finished, or None if all are still needed.
 
-    Jobs that went since make it later, which is found out once it would be their time.
+    The leader asks in every iteration, so the result is cached. Deletions can make the cached time too early,
+    which is corrected when that time comes due.
     """
     if where not in store.first_surplus_ms:
         queue, state = where
@@ -109,7 +113,7 @@ def _first_surplus_ms(store: Store, where: tuple[str, str]) -> int | None:
 
 
 def _remove_first(store: Store, count: int, query: str, *values: int | str) -> int:
-    """Up to so many of the jobs that the query finds, and of their runs; how many went."""
+    """Delete up to `count` jobs that the query finds, counting those in ID ranges. Return the number deleted."""
     jobs = []
     with closing(store.read(query, (*values, count))) as rows:
         for job in map(Finished._make, rows):
@@ -122,9 +126,9 @@ def _remove_first(store: Store, count: int, query: str, *values: int | str) -> i
 
 
 def _removable(store: Store, jobs: list[Finished]) -> list[Finished]:
-    """The jobs, less those that come before an unfinished one: the end of the last of these lets them go.
+    """Return the jobs that have no unfinished dependents, as far as the command's budget of links allows.
 
-    And so many as one command can take out with their links: the next goes on.
+    A job with dependents becomes prunable again when the last one finishes. Later commands prune the rest.
     """
     needed = [job for job in jobs if not store.rules.may_be_removed(is_needed=is_needed(store, job))]
     store.write("job kept", [(job.id,) for job in needed])
