@@ -1,1 +1,1 @@
-"""Dependencies between jobs, and batches."""
+"""Job dependencies and batches. Read dependencies.py, cascade.py, batches.py and cycles.py, in that order."""

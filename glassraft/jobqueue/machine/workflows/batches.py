@@ -1,9 +1,8 @@
-"""Batches: named sets of jobs that stay open until they are closed, with their counts by state.
+"""Batches: named sets of jobs that accept new jobs until they are closed, with job counts by state.
 
-A batch's id is of the same kind as a job's, so a job can come after a batch of any size by one link. Moves
-are gathered while a command is applied and counted at its end, once a batch. How a job ended is counted
-also when the job was removed since. A batch is over once it is closed and all its jobs have finished.
-Next: dependencies.py and cascade.py, what comes after a batch.
+Batches and jobs share one ID space, so a job can depend on a batch of any size through a single link. Transitions
+are collected while a command is applied, and counted once per batch at its end. A job's final state stays counted
+after the job is deleted. A batch is finished once it is closed and all its jobs have finished.
 """
 
 from collections.abc import Sequence
@@ -17,7 +16,7 @@ from glassraft.jobqueue.states import NOWHERE, STATES, UNFINISHED
 
 MAX_BATCHES: Final = 100_000
 RETENTION_MS: Final = 7 * DAY_MS
-"""How long a batch is known once it is over, at least; longer, while one of its jobs is."""
+"""Minimum milliseconds for which a finished batch is retained. It also remains while any of its jobs does."""
 
 OPENED: Final = "opened"
 CLOSED: Final = "closed"
@@ -26,7 +25,7 @@ PRUNED: Final = "pruned"
 
 
 class Batch(NamedTuple):
-    """A row of batches."""
+    """A row of the `batches` table."""
 
     id: int
     name: str
@@ -46,17 +45,16 @@ class Batch(NamedTuple):
 
     @property
     def counts(self) -> dict[str, int]:
-        """Each state with its number of jobs."""
         return {state: getattr(self, state) for state in STATES}
 
     @property
     def bad(self) -> int:
-        """How many of its jobs ended otherwise than by succeeding."""
+        """The number of the batch's jobs that are dead or cancelled."""
         return self.dead + self.cancelled
 
     @property
     def is_over(self) -> bool:
-        """Whether it is closed and all its jobs have finished."""
+        """Whether the batch is closed and all its jobs have finished."""
         return self.closed_ms is not None and not any(getattr(self, state) for state in UNFINISHED)
 
 
@@ -71,9 +69,10 @@ BY_NAME: Final = f"SELECT {_COLUMNS} FROM batches INDEXED BY batches_by_name WHE
 
 
 def open_batch(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """Opens a batch, or finds the open one of this name. Answers {"batch": id, "name", "how": new or existing}.
+    """Apply OpenBatch, which creates a batch or finds the open one with that name.
 
-    A closed one is not opened again: what comes after it may have run.
+    Return {"batch": id, "name", "how": "new" or "existing"}. A closed batch cannot be reopened, because its
+    dependents may already have run.
     """
     number = store.new_id()
     name: str = arguments.get("name") or ids.to_text(number)
@@ -92,7 +91,7 @@ def open_batch(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Reje
 
 
 def close_batch(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    """No further job comes into it; closing it again changes nothing. Answers {"batch": id, "counts": by state}."""
+    """Apply CloseBatch, after which the batch accepts no jobs. It is idempotent, and returns {"batch", "counts"}."""
     batch = by_name(store, arguments["name"])
     if batch is None:
         return _not_found(arguments["name"])
@@ -104,19 +103,19 @@ def close_batch(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rej
 
 
 def by_id(store: Store, number: int) -> Batch | None:
-    """The batch as it is now, with all that this command has moved."""
+    """Return the batch with this ID, or None. Its counts include the current command's transitions."""
     settle(store)
     return _find(store, BY_ID, number)
 
 
 def by_name(store: Store, name: str) -> Batch | None:
-    """As `by_id`."""
+    """Return the batch with this name, or None. Its counts include the current command's transitions."""
     settle(store)
     return _find(store, BY_NAME, name)
 
 
 def numbers_of(store: Store, items: Sequence[dict[str, Any]]) -> dict[str, int] | Rejection:
-    """The ids of the open batches that the items name, by name; or why some cannot be submitted into theirs."""
+    """Return the IDs of the batches that the items name, by name, or a rejection if one is missing or closed."""
     named = [(position, item["batch"]) for position, item in enumerate(items) if "batch" in item]
     known = {name: by_name(store, name) for name in dict.fromkeys(name for _, name in named)}
     numbers = {name: batch.id for name, batch in known.items() if batch and batch.closed_ms is None}
@@ -131,7 +130,7 @@ def numbers_of(store: Store, items: Sequence[dict[str, Any]]) -> dict[str, int] 
 
 
 def settle(store: Store) -> None:
-    """Counts what has moved since the last time."""
+    """Apply the job transitions that were recorded since the last call to the counts of their batches."""
     if not store.batch_moves:
         return
     moves: dict[int, list[tuple[str, str, int]]] = {}
@@ -146,7 +145,7 @@ def settle(store: Store) -> None:
         kept = batch.kept
         for before, after, jobs in moves[number]:
             if after == NOWHERE:
-                kept -= jobs  # how it ended stays counted
+                kept -= jobs  # the job's final state stays counted
                 continue
             counts[after] += jobs
             if before == NOWHERE:
@@ -157,14 +156,14 @@ def settle(store: Store) -> None:
 
 
 def bring_back(store: Store, number: int, brings_back: bool) -> None:
-    """A job of it runs again: with `brings_back`, what the batch cancelled does too, once no job of it is bad."""
+    """Record whether the dependents that a batch cancelled are retried once it has no dead or cancelled jobs."""
     batch = _find(store, BY_ID, number)
     if batch is not None and batch.linked and bool(batch.brings_back) != brings_back:
         store.write("batch brings back", [(int(brings_back), number)])
 
 
 def prune(store: Store, batch: Batch, *, is_needed: bool) -> None:
-    """Forgets a batch that is over for long enough, once its jobs are gone and nobody waits for it."""
+    """Delete a finished batch that has no jobs or unfinished dependents, once its retention period has expired."""
     if batch.finished_ms is None or batch.kept or is_needed:
         return
     if store.now_ms < batch.finished_ms + RETENTION_MS:
@@ -174,7 +173,7 @@ def prune(store: Store, batch: Batch, *, is_needed: bool) -> None:
 
 
 def _forget_one(store: Store) -> bool:
-    """Makes room by forgetting the oldest batch that is over, has no jobs any more, and that nobody waits for."""
+    """Delete the oldest finished batch without jobs or unfinished dependents. Return False if there is none."""
     row = store.read(NEEDLESS).fetchone()
     if row is None:
         return False
@@ -189,7 +188,7 @@ def _forget(store: Store, number: int, name: str) -> None:
 
 
 def _counted(store: Store, was: Batch, now: Batch) -> Batch:
-    """Writes its counts; whoever comes after it is told in the steps to come."""
+    """Write a batch's new counts and return the batch. Schedule a cascade step if dependents or pruning need one."""
     finished_ms = was.finished_ms
     if not now.is_over:
         finished_ms = None

@@ -1,8 +1,8 @@
-"""What one job's end, or its retry by hand, does to those that come after it: in bounded steps.
+"""Propagation of a job's outcome or retry to its dependents, in bounded steps.
 
-A row of `due` says that a job's links are to be looked at; the job's state decides what is done.
-Its dependents are handled in the order of their ids. A batch's links are handled alike; and a row may
-stand for a bulk operation, which goes on.
+A cascade timer names a job whose dependency links need processing, and the job's current state decides what
+happens. Dependents are handled in ID order. A cascade timer can also name a batch, which is handled similarly, or
+a bulk operation, which then continues.
 """
 
 from typing import Final
@@ -35,7 +35,10 @@ DEPENDENTS: Final = (
 
 
 def step(store: Store, number: int, budget: int) -> int:
-    """Handles up to `budget` links of the job or batch; returns how many. Fewer than the budget: it is done."""
+    """Run a cascade step for a job, batch or bulk operation, and return the budget used.
+
+    For a job or batch, each link costs one unit, and a result below `budget` means that no links remain.
+    """
     job = store.job(number)
     if job is not None:
         return _job_step(store, job, budget)
@@ -46,7 +49,7 @@ def step(store: Store, number: int, budget: int) -> int:
 
 
 def _removed_step(store: Store, number: int, budget: int) -> int:
-    """Of a job that was purged before its end was told: those that it came after may go, too."""
+    """Release the dependencies of a job that was purged before its cascade ran, so that they can be pruned."""
     held = store.read(HOLDS, (number, budget)).fetchall()
     for (earlier,) in held:
         _let_go(store, earlier, number)
@@ -71,7 +74,7 @@ def _job_step(store: Store, job: Job, budget: int) -> int:
 
 
 def _batch_step(store: Store, batch: Batch, budget: int) -> int:
-    """The first bad end cancels those that do not run anyway; its own end lets the others begin."""
+    """Propagate a batch's state: a failure cancels dependents unless they run anyway, and finishing starts them."""
     used = 0
     told = (PENDING, PENDING_TO_RUN) if batch.is_over else (PENDING,) if batch.bad else ()
     for pending in told:
@@ -87,7 +90,7 @@ def _batch_step(store: Store, batch: Batch, budget: int) -> int:
 
 
 def _bring_all_back(store: Store, earlier: int, budget: int) -> int:
-    """Those that were cancelled because of it run again; returns how many, or the budget where some are left."""
+    """Retry the dependents that a job or batch cancelled. Return their number, or `budget` if some remain."""
     cancelled = store.read(DEPENDENTS, (earlier, CANCELLED_IT, budget)).fetchall()
     for (later,) in cancelled:
         if must_wait(store):
@@ -98,22 +101,23 @@ def _bring_all_back(store: Store, earlier: int, budget: int) -> int:
 
 
 def _let_go(store: Store, earlier: int, later: int) -> None:
-    """A finished job no longer keeps an earlier one from being pruned."""
+    """Release a finished job's hold on one of its dependencies, which may make the dependency prunable."""
     store.write("dependency let go", [(earlier, later)])
     other = store.job(earlier)
     if other is None:
         batch = batches.by_id(store, earlier)
         if batch is not None and batch.is_over and not batch.kept:
-            store.cascade(earlier)  # nobody waits for it any more, perhaps
+            store.cascade(earlier)  # the batch may have become prunable
         return
     if other.state in FINISHED and other.prune_ms is None and not dependencies.is_needed(store, other):
         store.write("job may be pruned", [(store.now_ms, earlier)])
         store.expect_pruning(store.now_ms)
-        store.first_surplus_ms.pop((other.queue, other.state), None)  # this one finished before it, perhaps
+        # This job may have finished before the cached oldest one.
+        store.first_surplus_ms.pop((other.queue, other.state), None)
 
 
 def _count(store: Store, job: Job, number: int) -> int:
-    """A job that comes after `job` learns of its end; returns the status of their link."""
+    """Apply the outcome of a finished job to one dependent, and return the new status of their link."""
     later = store.job(number)
     if later is None or later.state != WAITING:
         return COUNTED
@@ -123,7 +127,7 @@ def _count(store: Store, job: Job, number: int) -> int:
 
 
 def _count_batch(store: Store, batch: Batch, number: int, *, runs_anyway: bool) -> int:
-    """As `_count`, where the earlier one is a batch that has ended, or, unless it runs anyway, has a bad end."""
+    """Apply a batch's completion or first failure to one dependent, and return the new status of their link."""
     later = store.job(number)
     if later is None or later.state != WAITING:
         return COUNTED
@@ -140,7 +144,7 @@ def _cancel(store: Store, later: Job, error: str) -> int:
 
 
 def _one_less(store: Store, later: Job) -> int:
-    """One of those that it waits for is done."""
+    """Count one of a job's dependencies as satisfied, and unblock the job if it was the last."""
     if store.rules.waits_on(later.waits_for):
         store.write("job waits for", [(later.waits_for - 1, later.id)])
     else:
@@ -149,7 +153,7 @@ def _one_less(store: Store, later: Job) -> int:
 
 
 def _begin(store: Store, job: Job) -> None:
-    """The last of the jobs that it came after is done; a delay counts from now."""
+    """Make a job ready or scheduled after its last dependency has finished. Its delay starts at this point."""
     at_ms = max(job.at_ms, store.now_ms) if job.delay_ms is None else store.now_ms + job.delay_ms
     after = SCHEDULED if at_ms > store.now_ms else READY
     [n] = store.move([job], "dependencies_done", after)

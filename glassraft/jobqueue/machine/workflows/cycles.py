@@ -1,7 +1,6 @@
-"""Jobs that would wait for themselves: one that is to be in a batch, and comes after something that waits for it.
+"""Detection of dependency cycles, in which a job joins a batch and depends on something that waits for that batch.
 
-A job comes only after earlier ones, so without batches there are no circles. But a batch stays open: what
-comes into it may be later than what waits for it. Next: submitting.py, which asks.
+A job depends only on earlier jobs, so a cycle needs an open batch, whose jobs can be newer than its dependents.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -14,7 +13,7 @@ from glassraft.jobqueue.machine.workflows.dependencies import Earlier
 from glassraft.jobqueue.states import CANCELLED, DEAD, WAITING
 
 LOOKED_AT: Final = 1_000
-"""Jobs and batches that are looked at for a command, at most. A longer way round is not noticed: its jobs wait."""
+"""Maximum number of jobs and batches visited per command. A longer cycle goes undetected, and its jobs wait."""
 
 MEMBERS: Final = "SELECT id FROM jobs INDEXED BY jobs_by_batch WHERE batch = ? ORDER BY id LIMIT ?"
 
@@ -22,7 +21,7 @@ MEMBERS: Final = "SELECT id FROM jobs INDEXED BY jobs_by_batch WHERE batch = ? O
 def find_circles(
     store: Store, items: Sequence[dict[str, Any]], earlier: Earlier, into: Mapping[str, int]
 ) -> Rejection | None:
-    """Why items cannot come into their batches; `into` has the ids of the batches that they name."""
+    """Return a rejection if any item would wait for its own batch, or else None. `batch_ids` maps names to IDs."""
     asking = [
         (position, into[item["batch"]])
         for position, item in enumerate(items)
@@ -43,7 +42,7 @@ def find_circles(
 
 
 class _Ahead:
-    """What has to end before a job can begin, over however many others. The command's items are no rows yet."""
+    """A search of the transitive dependencies of a command's items, which are not yet in the tables."""
 
     def __init__(
         self,
@@ -62,17 +61,17 @@ class _Ahead:
         self._awaited = {number for after in self._after for number in after}
         self._left = LOOKED_AT
         self._harmless: dict[int, set[int]] = {}
-        """By batch, what was found not to wait for it."""
+        """For each batch, the jobs and batches that are known not to depend on it."""
 
     def waits_for(self, position: int, batch: int) -> bool:
-        """Whether the item waits for the batch."""
+        """Return whether the item at `position` depends on the batch, directly or transitively."""
         if batch not in self._harmless:
             known = batches.by_id(self._store, batch)
             self._harmless[batch] = set()
             if known is not None and known.linked:
                 self._awaited.add(batch)
         if batch not in self._awaited:
-            return False  # nothing does
+            return False  # the batch has no dependents
         seen = set(self._harmless[batch])
         to_look_at = list(self._after[position])
         while to_look_at and self._left > 0:
@@ -87,7 +86,7 @@ class _Ahead:
         return False
 
     def _before(self, number: int) -> Iterable[int]:
-        """What this job or batch waits for itself; or would again, where it was cancelled and is tried again."""
+        """Return the IDs that a job or batch directly waits for, or would wait for again after a retry."""
         if number >= self._first:
             return self._after[number - self._first]
         job = self._store.job(number)

@@ -1,9 +1,8 @@
-"""Which jobs come after which: what a job waits for, and what is kept because somebody waits.
+"""Dependencies between jobs: what each job waits for, and which jobs must be kept for their dependents.
 
-A row of `dependencies` stands for one job that comes after another. Its status says whether the
-other's end was counted; `held` is 1 while the later job is not finished, so that the earlier one is
-neither pruned nor purged. Where a job comes after a batch, one row stands for all of the batch. What one
-job's end does to others is cascade.py's.
+A row of the `dependencies` table links a dependent job to one dependency, which is a job or a whole batch. The
+link's status records whether the dependency's outcome has been processed. `held` is 1 while the dependent is
+unfinished, which protects the dependency from pruning and purging. cascade.py propagates outcomes to dependents.
 """
 
 from collections.abc import Sequence
@@ -23,9 +22,9 @@ from glassraft.jobqueue.states import FINISHED, SUCCEEDED
 PENDING: Final = 0
 COUNTED: Final = 1
 CANCELLED_IT: Final = 2
-"""The earlier job's bad end cancelled the later one."""
+"""Link status: the dependency died or was cancelled, and that cancelled the dependent."""
 PENDING_TO_RUN: Final = 3
-"""Only of a batch: as PENDING, but no bad end cancels the later job, which waits until the batch is over."""
+"""Link status for batches only: the dependent waits until the batch finishes, even if some of its jobs fail."""
 
 EARLIER: Final = "SELECT after FROM dependencies INDEXED BY dependencies_of_jobs WHERE job = ? ORDER BY after"
 HELD: Final = "SELECT 1 FROM dependencies INDEXED BY dependencies_held WHERE after = ? AND held = 1 LIMIT 1"
@@ -33,33 +32,32 @@ HELD: Final = "SELECT 1 FROM dependencies INDEXED BY dependencies_held WHERE aft
 RUN_ANYWAY: Final = "run"
 
 RELINKED_AT_ONCE: Final = 10_000
-"""Links of jobs that one command brings back or removes, about."""
+"""Approximate maximum number of dependency links that one command restores or deletes."""
 LINKS: Final = "SELECT count(*) FROM dependencies INDEXED BY dependencies_of_jobs WHERE job = ?"
 
 
 def must_wait(store: Store) -> bool:
-    """Whether this command has written or removed as many links as one may.
+    """Return whether the current command has restored or deleted as many dependency links as it may.
 
-    The rest is for the next, or no node would hear its leader meanwhile.
+    The rest is left for later commands, because a long command would delay the leader's heartbeats.
     """
     return store.since(V3) and store.relinked >= RELINKED_AT_ONCE
 
 
 class Links(NamedTuple):
-    """What a new job comes after: how many of those it waits for, and the rows that say so."""
+    """A new job's dependencies: the number that it must wait for, and its rows for the `dependencies` table."""
 
     waits_for: int
     rows: Sequence[tuple[int, int, int]]
     ended: Sequence[int]
-    """Those that ended badly already: they act at once."""
+    """IDs of dependencies that have already died or been cancelled, and so cancel the new job immediately."""
     batches: Sequence[int]
-    """Those that are batches."""
 
 
 class Earlier:
-    """What the items of a command come after, each job and batch looked up once: many may name the same thousand.
+    """The dependencies of a command's items. Each is read only once, since many items may name the same ones.
 
-    `numbers` are those of the items, which others may name by position; `first` is the first new job's.
+    `job_ids` holds the items' IDs, which other items may refer to by position. `first_id` is the first new ID.
     """
 
     def __init__(
@@ -73,18 +71,18 @@ class Earlier:
             [numbers[each] if isinstance(each, int) else parsed[each] for each in item.get("after", ())]
             for item in items
         ]
-        """Of each item, as it was written."""
+        """The dependency IDs of each item, in the order submitted."""
         all_named = sorted({number for named in self.named for number in named})
         self.states = dict(look_up(store.read, STATES_OF, all_named))
-        """Of the jobs among them that there are."""
+        """The state of each dependency that is an existing job."""
         self._batches: dict[int, Batch | None] = {}
 
     def of(self, position: int) -> list[int]:
-        """What an item comes after, in order."""
+        """Return the sorted, distinct dependency IDs of the item at `position`."""
         return sorted(set(self.named[position]))
 
     def batch(self, number: int) -> Batch | None:
-        """The batch as it is now."""
+        """Return the batch with this ID, with up-to-date counts, or None if there is none."""
         if self._store.batch_moves:
             self._batches.clear()
         if number not in self._batches:
@@ -93,9 +91,9 @@ class Earlier:
 
 
 def find_missing(items: Sequence[dict[str, Any]], earlier: Earlier) -> Rejection | None:
-    """Why an item cannot come after a job: there never was one, or it is no more.
+    """Return a rejection if an item depends on a job that never existed or was deleted, or else None.
 
-    Only by position can it come after one of its own command.
+    An item can refer to another item of the same command only by position.
     """
     missing = []
     for position, item in enumerate(items):
@@ -109,7 +107,7 @@ def find_missing(items: Sequence[dict[str, Any]], earlier: Earlier) -> Rejection
 
 
 def links(job: int, item: dict[str, Any], earlier: Earlier) -> Links:
-    """What a job that is about to be added comes after; find_missing has found nothing."""
+    """Return the dependency links for a job that is about to be inserted. All its dependencies must exist."""
     rows = []
     ended = []
     named_batches = []
@@ -138,7 +136,7 @@ def _link_to_batch(batch: Batch, *, runs_anyway: bool) -> int:
 
 
 def add(store: Store, new: Sequence[Links]) -> None:
-    """Writes the links of jobs that were added."""
+    """Write the dependency links of newly inserted jobs."""
     rows = [row for each in new for row in each.rows]
     store.write("dependency", rows)
     id_ranges.single_out(store, sorted({earlier for earlier, _, status in rows if status == COUNTED}))
@@ -151,7 +149,7 @@ def add(store: Store, new: Sequence[Links]) -> None:
 
 
 def wait_again(store: Store, job: Job) -> int:
-    """A job that ran or was cancelled is to run again; returns how many jobs it has to wait for."""
+    """Reset the dependency links of a retried job, and return the number of dependencies that it must wait for."""
     waits_for = 0
     rows = []
     numbers = [earlier for (earlier,) in store.read(EARLIER, (job.id,)).fetchall()]
@@ -166,7 +164,7 @@ def wait_again(store: Store, job: Job) -> int:
 
 
 def _link_again(store: Store, job: Job, earlier: int, state: str | None) -> int:
-    """Bad ends that there are already were known when it was retried, so they do not cancel it again."""
+    """Return a link's status for a retried job. Failures from before the retry do not cancel the job again."""
     if state is not None:
         return COUNTED if state in FINISHED else PENDING
     batch = batches.by_id(store, earlier)
@@ -176,11 +174,10 @@ def _link_again(store: Store, job: Job, earlier: int, state: str | None) -> int:
 
 
 def count_removed(store: Store, job: Job | Finished) -> None:
-    """The job is removed, with the links by which it came after others."""
+    """Charge the dependency links of a job that is being deleted to the current command's budget."""
     if job.linked and store.since(V3):
         store.relinked += store.read(LINKS, (job.id,)).fetchone()[0]
 
 
 def is_needed(store: Store, job: Job | Finished | Batch) -> bool:
-    """Whether an unfinished job comes after it."""
     return bool(job.linked) and store.read(HELD, (job.id,)).fetchone() is not None
