@@ -1,7 +1,7 @@
-"""XML-RPC on kept-alive HTTP/1.1 connections: everything between a socket and a method.
+"""XML-RPC over persistent HTTP/1.1 connections. docs/wire.md specifies the protocol.
 
-From the bytes up: http.py frames messages, codec.py (with shapes.py's short cuts) reads and writes
-XML-RPC, methods.py checks a call against its signature, server.py serves and client.py calls.
-leader.py finds the node that leads, as leader_search.py says; raft_calls.py carries the paper's
-messages; faults.py is the table of refusals. docs/wire.md describes it for other languages.
+Reading order: faults.py and codec.py (wire format); methods.py, server.py and handler.py (server); client.py,
+leader_search.py and leader_client.py (client); raft_codec.py (Raft messages); authorization.py,
+client_credentials.py and tls.py (security). fast_codec.py, fast_http.py and selector_loop.py are optional fast
+paths that can be skipped on a first reading.
 """

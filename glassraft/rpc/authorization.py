@@ -1,7 +1,4 @@
-"""Who may call what: names with secrets, and what each may do.
-
-Next: server.py, which asks before it runs a method; access.py, how a caller says who he is.
-"""
+"""Server-side access control: accounts, their rights, and the check that precedes each request."""
 
 import base64
 import binascii
@@ -18,26 +15,26 @@ Right = Literal["peer", "client", "worker", "watch", "admin", "faults"]
 RIGHTS: Final[tuple[Right, ...]] = get_args(Right)
 
 MOST_NAMED: Final = 100
-"""Of so many callers it is said that they still call without a secret, or without TLS."""
+"""Maximum number of distinct callers to log a warning about while access control is not enforced."""
 
 HOW_TO: Final = "://NAME:SECRET@HOST:PORT, or GLASSRAFT_SECRET=NAME:SECRET"
 
 
 @dataclass(frozen=True, slots=True)
 class Account:
-    """Somebody who calls. All his secrets are taken, the newest first."""
+    """A caller's name, secrets (newest first, all valid) and rights."""
 
     name: str
     secrets: tuple[str, ...] = field(repr=False)
     may: frozenset[Right]
 
     def tokens(self) -> Sequence[bytes]:
-        """What he calls with."""
+        """Return the HTTP Basic token for each of the account's secrets."""
         return [basic(self.name, secret) for secret in self.secrets]
 
 
 class Accounts:
-    """All who may call, as a file said at one moment."""
+    """The accounts from one version of the secrets file."""
 
     def __init__(self, accounts: Iterable[Account] = ()) -> None:
         self.by_name = {account.name: account for account in accounts}
@@ -45,7 +42,10 @@ class Accounts:
         self._nobody = Account("", (secrets.token_hex(16),), frozenset())
 
     def whose(self, token: bytes) -> Account | None:
-        """Who calls with this; None where the name or the secret is wrong. A wrong one takes as long as another."""
+        """Return the account for an HTTP Basic token, or None if the name or the secret is wrong.
+
+        The comparison takes the same time for every wrong name or secret.
+        """
         known = self._proven.get(token)
         if known is not None:
             return known
@@ -57,13 +57,14 @@ class Accounts:
         same = [hmac.compare_digest(secret.encode(), each.encode()) for each in account.secrets]
         if account is self._nobody or not any(same):
             return None
-        if token == basic(name, secret):  # whoever knows the secret could write it in many ways
+        # Cache only the canonical encoding: a valid secret can be encoded in many ways.
+        if token == basic(name, secret):
             self._proven[token] = account
         return account
 
 
 class Guard:
-    """What one server asks before it does something."""
+    """The access policy that a server checks before it runs a method or serves a page."""
 
     def __init__(
         self,
@@ -74,24 +75,28 @@ class Guard:
         is_strict: bool = True,
         needs_tls: bool = False,
     ) -> None:
-        """`accounts`: as they are now; None where nobody needs a secret.
+        """Configure the policy.
 
-        `rights`: by method or page, any of which is enough; what is not in it needs only a known name. The
-        `open_pages` are for everybody. Who is not `is_strict` counts those who could not call otherwise, and lets them.
+        Args:
+            accounts: Returns the current accounts, or None if no secret is required.
+            rights: The rights for each method or page; any one suffices. Unlisted ones are open to all accounts.
+            open_pages: Pages that need no authentication.
+            is_strict: If False, count and log violations but allow the request.
         """
         self._accounts, self._rights, self._open_pages = accounts, rights, open_pages
         self._is_strict, self._needs_tls = is_strict, needs_tls
         self.let_in = 0
-        """Calls that a strict guard would have refused."""
+        """Number of requests that were allowed only because the policy is not strict."""
         self._named: set[tuple[str, frozenset[str]]] = set()
 
     def objection_to(self, what: str, token: bytes | None, *, by_tls: bool, host: str) -> str:
-        """What is missing; nothing for who may call. `host`: from where it is called."""
+        """Return the reason to deny `host` access to a method or page, or "" if access is allowed."""
         why = self._missing(what, token, by_tls)
         if self._is_strict or not why:
             return why
         self.let_in += 1
-        kind = host, frozenset(self._rights.get(what, ()))  # a node and a worker are told apart
+        # Warn separately about a node and a worker on the same host.
+        kind = host, frozenset(self._rights.get(what, ()))
         if kind not in self._named and len(self._named) < MOST_NAMED:
             self._named.add(kind)
             log_warning(f'{host} calls {what}, which will be refused once access is "required": {why}')

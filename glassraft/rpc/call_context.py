@@ -1,8 +1,7 @@
-"""Who made the call that a thread runs: whether they still wait, and how an answer that comes later reaches them.
+"""The caller of the RPC that the current thread is serving.
 
-A method that only brings what others complete returns a `Future` instead of a value. Its caller is answered by the
-thread that completes it: to wake the connection's own first costs a command a tenth of its time.
-Next: connection.py, a client's caller; embedded/transport.py, one in this process.
+A method that only enqueues work returns a `Future`. The thread that completes the future also sends the response,
+because waking the connection's own thread would add a tenth to a command's latency.
 """
 
 from concurrent.futures import Future
@@ -11,15 +10,16 @@ from typing import Any, Final
 
 
 class Caller:
-    """One that stays, and waits for its method's thread."""
+    """The client of an RPC. By default it stays connected and the thread that runs the method responds."""
 
     def is_there(self) -> bool:
-        """Whether somebody still waits for the answer. Any thread may ask."""
+        """Return True if the caller is still waiting for the response. Thread-safe."""
         return True
 
     def send_when_done(self, answer: Future[Any]) -> None:
-        """The method is going to return this future; called before anybody may complete it."""
+        """Register the future that the RPC method will return. Call this before the future can complete."""
 
 
-CALLER: Final[ContextVar[Caller]] = ContextVar("caller", default=Caller())  # noqa: B039 - it has no state
-"""This thread's."""
+# the default is stateless
+CALLER: Final[ContextVar[Caller]] = ContextVar("caller", default=Caller())  # noqa: B039
+"""The caller of the RPC that the current thread is serving."""

@@ -1,10 +1,8 @@
-"""One kept-alive connection to a server, as a transport of the standard library's `xmlrpc.client`.
+"""A persistent XML-RPC connection to one server, for sequential or pipelined calls.
 
-For calls one after another, or for a pipeline of them; `ServerProxy(url, transport=Connection(...))` works too.
-
-A connection is used by one thread; in the pipelined use one thread sends and another receives. A
-process that was forked off opens its own. Finding the leader and retries are not here.
-Next: http.py and codec.py, the bytes; leader.py, which tries one node after another.
+Only one thread may use a connection, except that when pipelining one thread may send while another receives. A
+forked process opens its own socket. `ServerProxy(url, transport=Connection(...))` also works. Leader discovery
+and retries are in leader_client.py.
 """
 
 import contextlib
@@ -31,19 +29,22 @@ from glassraft.util import host_port
 MAX_REPLY_BYTES = 64 * 1024 * 1024
 
 _FRESH_S = 0.05
-"""A connection used so recently is taken to be open still; after that it is looked at before a call."""
+"""Seconds of idleness after which a connection is checked for closure before it is reused."""
 
 _NEVER_BLOCKS_BYTES = 64 * 1024
-"""What an empty send buffer takes at once, even where the server does not read."""
+"""Bytes that an empty send buffer accepts without blocking, even if the server does not read."""
 
 _PIECE_BYTES = 32 * 1024
-"""So much of a long call a slow line takes while its server counts as there."""
+"""Chunk size for large requests. Each chunk that is sent shows progress and extends the deadline."""
 
 _STATUS_FAULTS = {413: "too_large", 503: "busy"}
 
 
 class Silence(NamedTuple):
-    """After so many seconds without an answer, and then again and again, somebody says whether to wait on."""
+    """A callback that decides whether to keep waiting for a server that has not responded.
+
+    `keep_waiting` is first called after `delay_s` seconds of silence, then every `interval_s` seconds.
+    """
 
     seconds: float
     again_s: float
@@ -51,10 +52,10 @@ class Silence(NamedTuple):
 
 
 class ConnectionFailed(GlassraftError):
-    """A server did not answer.
+    """No response was received from the server.
 
-    `sent`: whether the call may have reached it; False means surely not. `timed_out`: whether it
-    stayed silent until the time was over, as a paused or vanished one does.
+    `sent` is False only if the request certainly did not reach the server. `timed_out` is True if the server was
+    silent until the deadline, as a paused or unreachable server is.
     """
 
     def __init__(self, message: str, *, sent: bool, timed_out: bool = False) -> None:
@@ -64,24 +65,24 @@ class ConnectionFailed(GlassraftError):
 
     @property
     def is_refused(self) -> bool:
-        """Whether nobody listens there."""
+        """Whether the connection was refused because no process listens at the address."""
         return isinstance(self.__cause__, ConnectionRefusedError)
 
     @property
     def is_of_tls(self) -> bool:
-        """Whether the server runs, and no TLS was agreed upon with it."""
+        """Whether the server was reached but the TLS handshake failed."""
         return isinstance(self.__cause__, TlsFailed)
 
 
 class SecretRefused(ConnectionFailed):
-    """The server was called with one of several secrets, and does not know it; the next call has another."""
+    """The server rejected one of the client's secrets. The next call uses another secret."""
 
 
 class Connection(xmlrpc.client.Transport):
-    """A connection to one server, opened by the first call, and again by the next one after a failure.
+    """A connection to one server. The first call opens it, and the first call after a failure reopens it.
 
-    The library's transport sends a call again where its connection broke, though it may have been run; this one
-    says so instead. And its calls take a third of the time.
+    The standard transport resends a call after a connection breaks, although the call may have been executed.
+    This class raises `ConnectionFailed` instead. Its calls also take a third of the time.
     """
 
     def __init__(
@@ -99,9 +100,9 @@ class Connection(xmlrpc.client.Transport):
         self._incoming: io.BufferedReader | None = None
         self._deadline: float | None = None
         self._going_on: tuple[float, float] | None = None
-        """For how long nothing may go either way in the call under way, and until when it may last."""
+        """The current call's inactivity timeout in seconds, and its latest possible deadline."""
         self._on_its_way = 0
-        """How much of a long call had not arrived when that was last looked at."""
+        """Bytes of a large request that had not reached the server at the last check."""
         self._silence: Silence | None = None
         self._receiving = False
         self._used_at = 0.0
@@ -111,23 +112,23 @@ class Connection(xmlrpc.client.Transport):
 
     @property
     def is_open(self) -> bool:
-        """Whether there is a connection, as far as is known here."""
+        """Whether the socket is open on this side. The server may have closed its end."""
         return self._socket is not None
 
     @property
     def unanswered(self) -> int:
-        """How many calls were sent and not answered yet."""
+        """Number of calls that were sent and await a response."""
         return len(self._lengths)
 
     @property
     def unanswered_bytes(self) -> int:
-        """How many bytes of calls are not answered yet: what may still fill the socket's buffers."""
+        """Total size of the calls that await a response, which may still occupy the socket buffers."""
         return self._sent_bytes - self._answered_bytes
 
     def connect(self, timeout_s: float | None = None) -> None:
-        """Open the connection if there is none. ConnectionFailed (not sent) within the connect timeout.
+        """Open the connection unless it is open already, or raise `ConnectionFailed` with `sent=False`.
 
-        `timeout_s`: seconds, where less than the connection's own connect timeout is left.
+        `timeout_s` can shorten the connection's own connect timeout.
         """
         if self._socket is not None:
             return
@@ -149,11 +150,13 @@ class Connection(xmlrpc.client.Transport):
         longest_s: float = 0.0,
         silence: Silence | None = None,
     ) -> Any:
-        """Call and wait for the answer, for `timeout_s` seconds in all or for ever, or until `silence` ends it.
+        """Call a method on the server and return its result.
 
-        It may take `longest_s`, where that is more, as long as bytes go one way or the other: lines may be slow.
-        Raises the server's Fault; ConnectionFailed, after which the next call opens a new
-        connection; BadArgument where a parameter cannot travel.
+        The call times out after `timeout_s` seconds (never, if None), or earlier if `silence` gives up. To allow
+        for slow links, progress in either direction extends the timeout, up to `max_duration_s` in total.
+
+        Raises the server's `Fault`, `BadArgument` if a parameter cannot be encoded, or `ConnectionFailed`, after
+        which the next call reconnects.
         """
         self._silence = silence
         body = encode_call(method, params)
@@ -165,7 +168,7 @@ class Connection(xmlrpc.client.Transport):
             self._silence = self._going_on = None
 
     def request(self, host: Any, handler: str, request_body: Any, verbose: bool = False) -> tuple[Any]:
-        """What `xmlrpc.client.ServerProxy` asks of its transport: as `call`, of a call that is encoded already."""
+        """Send an encoded call and return its result in a tuple, as `xmlrpc.client.ServerProxy` expects."""
         return (self._call(self._request(request_body, handler), None),)
 
     def _request(self, body: bytes, path: str = "/RPC2") -> bytes:
@@ -182,49 +185,48 @@ class Connection(xmlrpc.client.Transport):
         return self._receive()
 
     def send(self, method: str, params: Sequence[Any]) -> int:
-        """Write a call without waiting for its answer; the answers come in order from `receive`.
+        """Send a pipelined call and return the number of bytes written. `receive` returns the results in order.
 
-        The connection must be open: this never waits for a connect. Returns the bytes written.
-        Blocks only where the socket's buffers are full: never while the caller keeps
-        `unanswered_bytes` well below sockets.SEND_BUFFER_BYTES.
+        The connection must be open already. This blocks only if the socket buffers are full, which cannot happen
+        while `pending_bytes` stays well below `sockets.SEND_BUFFER_BYTES`.
         """
         return self._write(self._request(encode_call(method, params)))
 
     def receive(self, timeout_s: float | None = None) -> Any:
-        """The answer to the oldest call that has none yet; raises as `call` does.
+        """Return the result of the oldest pending call. Raises the same exceptions as `call`.
 
-        Without a timeout the wait ends at the latest when `close` is called, from any thread.
+        Even without a timeout, another thread can end the wait by calling `close`.
         """
         self._deadline = None if timeout_s is None else time.monotonic() + timeout_s
         return self._receive()
 
     def close(self) -> None:
-        """End the connection, from any thread. A thread that waits in `receive` gets ConnectionFailed."""
+        """Close the connection from any thread. A thread blocked in `receive` gets `ConnectionFailed`."""
         opened, self._socket = self._socket, None
         if opened is None:
             return
-        if self._process != os.getpid():  # the process that opened it still uses it
+        if self._process != os.getpid():  # the parent process still uses the socket
             return opened.close()
         sockets.shut(opened)
         if not self._receiving:
             opened.close()
 
     def ends_within(self, seconds: float) -> bool:
-        """Whether the server ends the connection meanwhile, or has; for whoever awaits no answer."""
+        """Wait up to `seconds` for the connection to close and return True if it has. No call may be pending."""
         return self._socket is None or sockets.is_readable(self._socket, seconds)
 
     def _is_spent(self, opened: socket.socket, now: float) -> bool:
-        """Whether it can serve no other call.
+        """Return True if the socket cannot be reused for another call.
 
-        Another process opened it; or whoever called last was interrupted, and would leave his answer to the next; or
-        nothing is due and yet something is here: the server has ended it.
+        That is the case if another process opened it, if an interrupted call left its response unread, or if it
+        is readable with no call pending, which means that the server closed it.
         """
         if self._process != os.getpid() or self._lengths:
             return True
         return now - self._used_at > _FRESH_S and sockets.is_readable(opened)
 
     def _pieces(self, message: bytes) -> Iterator[bytes | memoryview]:
-        """Of a call, each of which is sent in time."""
+        """Yield a request in chunks, and apply the timeout to each chunk separately."""
         self._on_its_way = 0
         if len(message) <= _NEVER_BLOCKS_BYTES:
             yield message
@@ -237,7 +239,7 @@ class Connection(xmlrpc.client.Transport):
             self._on_its_way = sockets.on_its_way(self._socket)
 
     def _goes_on(self) -> None:
-        """Bytes went one way or the other."""
+        """Extend the current call's deadline because bytes were sent or received."""
         if self._going_on is not None:
             patience_s, latest = self._going_on
             self._deadline = min(time.monotonic() + patience_s, latest)
@@ -269,7 +271,7 @@ class Connection(xmlrpc.client.Transport):
                 raise self._failed("connection broke", error, sent=True) from error
         finally:
             self._receiving = False
-            if opened is not None and self._socket is not opened:  # closed meanwhile, and left to this thread
+            if opened is not None and self._socket is not opened:  # `close` left the socket to this thread
                 opened.close()
         self._used_at = time.monotonic()
         try:
@@ -285,7 +287,10 @@ class Connection(xmlrpc.client.Transport):
             raise ConnectionFailed(f"{self.address}: what came is no answer: {error}", sent=True) from error
 
     def _try_another_secret(self, fault: Fault) -> None:
-        """Raises SecretRefused where there is one that was not refused yet: all that is under way has this one."""
+        """Switch to the next secret and raise `SecretRejected`, unless every secret has been rejected.
+
+        The connection is closed because all pipelined calls carry the rejected secret.
+        """
         self._refused_in_a_row += 1
         if self._refused_in_a_row < self._access.secrets:
             self._secret += 1
@@ -294,7 +299,7 @@ class Connection(xmlrpc.client.Transport):
         self._refused_in_a_row = 0
 
     def _read_answer(self, incoming: io.BufferedReader) -> bytes:
-        """The next answer's body. Raises a Fault for an HTTP status that refuses the call."""
+        """Return the body of the next response. Raises `Fault` if the HTTP status is not 200."""
         ours = OUR_ANSWER.match(incoming.peek())
         if ours is not None and int(ours[1]) <= MAX_REPLY_BYTES:
             incoming.read(ours.end())
@@ -302,7 +307,7 @@ class Connection(xmlrpc.client.Transport):
             self._is_answered()
             return body
         answer = http.client.HTTPResponse(SimpleNamespace(makefile=lambda mode: incoming))  # type: ignore[arg-type]
-        # Left to the collector, it may find what it reads from closed, and complain.
+        # Close the response explicitly: its finaliser would report an error if the stream were closed first.
         with contextlib.closing(answer):
             answer.begin()
             body = answer.read(MAX_REPLY_BYTES)
@@ -316,7 +321,6 @@ class Connection(xmlrpc.client.Transport):
         return _whole(body, len(body) + (answer.length or 0))
 
     def _is_answered(self) -> None:
-        """The oldest call has all of its answer."""
         if self._lengths:
             self._answered_bytes += self._lengths.popleft()
 
@@ -326,11 +330,11 @@ class Connection(xmlrpc.client.Transport):
         return ConnectionFailed(f"{self.address}: {what}: {_reason(error)}", sent=sent)
 
     def _set_patience(self) -> None:
-        """Before each wait for an answer: silence ends it sooner than the deadline."""
+        """Set the socket timeout for the next read to the deadline or the next silence check, if that is sooner."""
         self._set_timeout(self._silence.seconds if self._silence is not None else None)
 
     def _set_timeout(self, at_most_s: float | None = None) -> None:
-        """Before each wait: let it end at the deadline, where there is one, or after so long."""
+        """Set the socket timeout to the time left until the deadline, but to no more than `at_most_s`."""
         opened = self._socket
         if opened is None:
             raise _closed_here()
@@ -343,10 +347,10 @@ class Connection(xmlrpc.client.Transport):
             opened.settimeout(remaining)
 
     def _waits_on(self) -> bool:
-        """Nothing has come for so long: whether to wait on, where there is time left."""
+        """Return True if the client should continue to wait after a read has timed out."""
         if self._on_its_way and self._socket is not None:
             before, self._on_its_way = self._on_its_way, sockets.on_its_way(self._socket)
-            if self._on_its_way < before:  # the server cannot answer yet
+            if self._on_its_way < before:  # the request is still being delivered
                 self._goes_on()
                 return True
         if self._silence is None or (self._deadline is not None and time.monotonic() >= self._deadline):
@@ -358,16 +362,16 @@ class Connection(xmlrpc.client.Transport):
 def call_once(
     address: tuple[str, int], method: str, *params: Any, timeout_s: float, access: Access = OPEN
 ) -> Any:
-    """One call over a connection of its own: `timeout_s` to connect, and as much to be answered. Raises as `call`."""
+    """Make one call on a new connection. `timeout_s` limits both the connection attempt and the call."""
     with contextlib.closing(Connection(*address, connect_timeout_s=timeout_s, access=access)) as connection:
         return connection.call(method, *params, timeout_s=timeout_s)
 
 
 class _Received(io.RawIOBase):
-    """What comes in on a socket.
+    """A raw input stream over a socket, with callbacks that manage timeouts.
 
-    `before_receive` sets how long a wait may take, and `waits_on` says whether there is another after it. `received` is
-    told that something came.
+    `before_receive` sets the timeout of each read, `keep_waiting` decides whether to retry after a timeout, and
+    `on_received` is called after each successful read.
     """
 
     def __init__(
@@ -396,7 +400,7 @@ class _Received(io.RawIOBase):
 
 
 class _Incoming(io.BufferedReader):
-    """The same, buffered. `HTTPResponse` closes what it has read from; here the next answer comes from it."""
+    """A buffered reader that ignores `close`, so that `HTTPResponse` leaves it open for the next response."""
 
     def close(self) -> None:
         pass
@@ -413,7 +417,7 @@ def _closed_here() -> OSError:
 
 
 def _reason(error: Exception) -> str:
-    """An error's words without its number."""
+    """Return an exception's message without the error number."""
     if isinstance(error, ConnectionRefusedError):
         return "connection refused"
     return (error.strerror if isinstance(error, OSError) else None) or str(error) or type(error).__name__

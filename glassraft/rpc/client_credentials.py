@@ -1,7 +1,7 @@
-"""Who a program is to the nodes that it calls, and how it opens connections to them.
+"""The secrets and TLS settings with which a client connects to nodes.
 
-A name and a secret travel as HTTP's own Basic, which every XML-RPC library knows from an address such as
-https://team:SECRET@10.0.0.1:7401. Next: client.py, which uses it; guard.py, the other side.
+The name and secret are sent with HTTP Basic authentication, which XML-RPC libraries support through URLs such as
+https://team:SECRET@10.0.0.1:7401. The server side is in authorization.py.
 """
 
 import base64
@@ -16,18 +16,18 @@ from glassraft.util import host_port
 from glassraft.util.diagnostics import log_warning
 
 NOT_KNOWN: Final = "the name or the secret is wrong"
-"""With which a node refuses a secret, and not what is called for."""
+"""The fault message for invalid credentials, as opposed to valid credentials with insufficient rights."""
 
 HOW_TO_BELIEVE: Final = "GLASSRAFT_AUTHORITY names the file of who signed it, authority.pem"
 
 
 def basic(name: str, secret: str) -> bytes:
-    """What stands behind "Basic" in a request's header."""
+    """Return the token that follows "Basic" in an HTTP Authorization header."""
     return base64.b64encode(f"{name}:{secret}".encode())
 
 
 class Access:
-    """For all connections to one cluster."""
+    """The secrets and TLS settings that a client uses for all connections to one cluster."""
 
     def __init__(
         self,
@@ -37,19 +37,20 @@ class Access:
         authority: Path | None = None,
         may_be_plain: bool = False,
     ) -> None:
-        """`tokens`: as `basic` makes them, asked for with each call, since secrets change while programs run.
+        """Set up the credentials. Raises `OSError` if the CA certificate cannot be loaded.
 
-        The first is what one calls with, and the next where that is refused: a new secret reaches nodes one by one.
-
-        `authority`: whose certificates are believed, or whom the system trusts. OSError where that file cannot be
-        used. `may_be_plain`: a node that speaks no TLS is spoken to without, while a cluster gets it.
+        Args:
+            tokens: Returns the HTTP Basic tokens. It is called for each request, because secrets can be rotated.
+                If a token is rejected the next is tried, since a new secret reaches the nodes one at a time.
+            ca_file: The CA certificate to trust, or None for the system's trust store.
+            allow_plaintext: Fall back to plain HTTP if TLS fails, for use while a cluster migrates to TLS.
         """
         self._tokens, self._authority, self._may_be_plain = tokens, authority, may_be_plain
         self._tls = for_client(authority) if speaks_tls else None
         self._complained: set[str] = set()
 
     def written(self) -> list[Any]:
-        """As JSON, for another process: `read` makes the same of it."""
+        """Return the credentials as a JSON-compatible list, from which another process can restore them."""
         authority = str(self._authority) if self._authority else ""
         return [
             [token.decode() for token in self._tokens()],
@@ -60,7 +61,7 @@ class Access:
 
     @classmethod
     def read(cls, row: Sequence[Any]) -> "Access":
-        """What `written` wrote."""
+        """Restore credentials from the result of `serialize`."""
         tokens, speaks_tls, authority, may_be_plain = row
         return cls(
             lambda: [token.encode() for token in tokens],
@@ -73,21 +74,20 @@ class Access:
         return Access.read, (self.written(),)
 
     def strict(self) -> "Access":
-        """The same, which speaks to no node without TLS that should have it."""
+        """Return a copy of the credentials that never falls back from TLS to plain HTTP."""
         return Access(self._tokens, speaks_tls=self._tls is not None, authority=self._authority)
 
     @property
     def secrets(self) -> int:
-        """How many there are to call with."""
         return len(self._tokens())
 
     def header(self, turn: int = 0) -> bytes:
-        """The line that says who calls; nothing for who has no secret. `turn`: which of them, round and round."""
+        """Return the Authorization header line for secret `index` (modulo their number), or b"" without secrets."""
         tokens = self._tokens()
         return b"Authorization: Basic %b\r\n" % tokens[turn % len(tokens)] if tokens else b""
 
     def connect(self, host: str, port: int, timeout_s: float) -> socket.socket:
-        """An open, blocking socket. OSError within about twice the time."""
+        """Return a connected, blocking socket, or raise `OSError` within about twice `timeout_s`."""
         opened = sockets.connect(host, port, timeout_s)
         if self._tls is None:
             return opened
@@ -108,18 +108,18 @@ class Access:
         return sockets.connect(host, port, timeout_s)
 
     def _complain_of(self, address: str, error: CertificateRefused) -> None:
-        """Once: nobody else would say it until nodes may be called by TLS alone."""
+        """Warn once per address about a rejected certificate, which would be unnoticed until TLS is required."""
         if address not in self._complained:
             self._complained.add(address)
             log_warning(f'{address} is called without TLS, which ends once access is "required": {error}')
 
 
 class Cluster(NamedTuple):
-    """Where some of a cluster's nodes are, and how they are called. Another process can be given it."""
+    """The addresses of some of a cluster's nodes and the credentials for calling them. Picklable."""
 
     addresses: Sequence[tuple[str, int]]
     access: Access
 
 
 OPEN: Final = Access()
-"""To a cluster that asks nobody who he is."""
+"""Credentials for a cluster that uses neither authentication nor TLS."""

@@ -1,9 +1,8 @@
-"""XML-RPC in bytes: calls and replies, written and read strictly.
+"""Strict encoding and decoding of XML-RPC calls and replies.
 
-Writing is `xmlrpc.client`'s Marshaller with its table of writers replaced, so that integers
-may pass 2^31 (as `<i8>`) and what XML cannot carry is refused instead of sent broken. Reading
-is expat, as in `xmlrpc.client`, under a table that says which element may follow which: no
-DOCTYPE, bounded nesting, every value checked. Next: http.py, which carries these bytes.
+The encoder is `xmlrpc.client.Marshaller` with different writers: integers may exceed 2^31 (as `<i8>`), and values
+that XML cannot represent are rejected. The decoder runs expat against a grammar table. It rejects a DOCTYPE,
+limits nesting and validates every value.
 """
 
 import base64
@@ -22,7 +21,7 @@ from glassraft.rpc.faults import Fault
 from glassraft.util.json_encoder import is_printable
 
 MAX_NESTING = 64
-"""Arrays and structs inside one another. What is deeper belongs into one JSON text."""
+"""Maximum nesting depth of arrays and structs. Deeper data must be sent as a JSON string."""
 
 INT64_MIN, INT64_MAX = -(2**63), 2**63 - 1
 
@@ -30,16 +29,16 @@ Write = Callable[[str], Any]
 
 
 class Malformed(GlassraftError):
-    """Bytes that are not the XML-RPC message they should be."""
+    """The bytes are not a valid XML-RPC message of the expected kind."""
 
 
-# --- Writing ---------------------------------------------------------------------------------
+# Encoding
 
 _NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 
 
 def _text(value: str) -> str:
-    """Escape for XML. A carriage return goes as a reference: parsers turn a bare one into a newline."""
+    """Escape a string for XML, including carriage returns, which parsers would turn into newlines."""
     if not is_printable(value):
         found = _NOT_XML.search(value)
         if found:
@@ -57,7 +56,7 @@ def _text(value: str) -> str:
 
 
 def carriable(text: str) -> str:
-    """The text with what XML cannot carry spelled out, such as "\\x1b": for texts that only people read."""
+    r"""Replace characters that XML forbids with escapes such as "\x1b". Use only for human-readable text."""
     return _NOT_XML.sub(lambda found: found[0].encode("unicode_escape").decode("ascii"), text)
 
 
@@ -99,7 +98,7 @@ def _write_array(marshaller: "Marshaller", value: Sequence[Any], write: Write) -
 
 @lru_cache(maxsize=1_000)
 def _name(name: str) -> str:
-    """How a member begins. There are few names, and each comes again with every message."""
+    """Return the opening tags of a struct member. Cached, because the same few names recur in every message."""
     return f"<member><name>{_text(name)}</name>"
 
 
@@ -117,9 +116,10 @@ def _write_struct(marshaller: "Marshaller", value: dict[str, Any], write: Write)
 
 
 class Marshaller(xmlrpc.client.Marshaller):
-    """The standard library's marshaller with our table of writers: exactly these types, and no other."""
+    """An XML-RPC marshaller that accepts only the exact types in `dispatch`, not their subclasses."""
 
-    dispatch: dict[Any, Callable[[Any, Any, Write], None]] = {  # noqa: RUF012 (the base class's own name)
+    # overrides the base class's table
+    dispatch: dict[Any, Callable[[Any, Any, Write], None]] = {  # noqa: RUF012
         bool: _write_bool,
         int: _write_int,
         float: _write_float,
@@ -135,14 +135,14 @@ class Marshaller(xmlrpc.client.Marshaller):
         self.depth = 0
 
     def put(self, value: Any, write: Write) -> None:
-        """Write one value. BadArgument where XML-RPC, or XML, has no way to say it."""
+        """Write one value. Raises `BadArgument` if XML-RPC or XML cannot represent it."""
         writer = self.dispatch.get(type(value))
         if writer is None:
             raise BadArgument(f"XML-RPC has no way to say {type(value).__name__} ({str(value)[:40]!r})")
         writer(self, value, write)
 
     def nest(self, value: object) -> None:
-        """Count one more level of nesting; a value that holds itself ends here as well."""
+        """Increase the nesting depth and raise `BadArgument` at the limit, which also stops circular references."""
         self.depth += 1
         if self.depth > MAX_NESTING:
             kind = type(value).__name__
@@ -150,7 +150,7 @@ class Marshaller(xmlrpc.client.Marshaller):
 
 
 def encode_call(method: str, params: Sequence[Any]) -> bytes:
-    """A call of `method`. BadArgument where a parameter cannot travel."""
+    """Encode an XML-RPC call. Raises `BadArgument` if a parameter cannot be represented."""
     out = [fast_codec.PROLOG, f"<methodCall><methodName>{_text(method)}</methodName><params>"]
     marshaller, write = Marshaller(), out.append
     for value in params:
@@ -162,7 +162,7 @@ def encode_call(method: str, params: Sequence[Any]) -> bytes:
 
 
 def encode_reply(value: Any) -> bytes:
-    """The answer to a call. BadArgument where the value cannot travel."""
+    """Encode an XML-RPC reply. Raises `BadArgument` if the value cannot be represented."""
     out = [fast_codec.PROLOG, "<methodResponse><params><param>"]
     Marshaller().put(value, out.append)
     out.append("</param></params></methodResponse>")
@@ -170,7 +170,7 @@ def encode_reply(value: Any) -> bytes:
 
 
 def encode_fault(fault: Fault) -> bytes:
-    """The refusal of a call. Never fails: characters that XML cannot carry become question marks."""
+    """Encode a fault response. This never fails: characters that XML forbids become question marks."""
     out = [fast_codec.PROLOG, "<methodResponse><fault>"]
     text = _NOT_XML.sub("?", fault.wire_text())
     Marshaller().put({"faultCode": fault.code, "faultString": text}, out.append)
@@ -178,7 +178,7 @@ def encode_fault(fault: Fault) -> bytes:
     return "".join(out).encode("utf-8")
 
 
-# --- Reading ---------------------------------------------------------------------------------
+# Decoding
 
 
 def _read_int(text: str) -> int:
@@ -231,7 +231,7 @@ _SCALARS: dict[str, Callable[[str], Any]] = {
 _VALUE = {kind: (kind, "value!") for kind in (*_SCALARS, "array", "struct")}
 
 _GRAMMAR: dict[str, dict[str, tuple[str, str]]] = {
-    # In this place, this element may begin; the place inside it, and the place after it.
+    # state: {allowed element: (state inside the element, state after it)}
     "document": {"methodCall": ("call", "end"), "methodResponse": ("reply", "end")},
     "call": {"methodName": ("methodName", "named")},
     "named": {"params": ("params", "params!")},
@@ -247,21 +247,21 @@ _GRAMMAR: dict[str, dict[str, tuple[str, str]]] = {
     "member": {"name": ("name", "valued")},
     "valued": {"value": ("value", "member!")},
 }
-"""Which element may stand where. A name with "!" is a place where all is said and nothing may follow."""
+"""The XML elements allowed in each parser state. In a state that ends with "!", no element may follow."""
 
 _COMPLETE = {"named", "params", "data", "struct"} | {
     after for places in _GRAMMAR.values() for _, after in places.values() if after.endswith("!")
 }
-"""The places where the element around may end."""
+"""The parser states in which the enclosing element may end."""
 
 
 class _Reader:
-    """One message on its way through expat: a place in the grammar, and the values read so far."""
+    """Expat handlers that check one message against the XML-RPC grammar and collect its values."""
 
     def __init__(self) -> None:
         self.place = "document"
-        self.around: list[str] = []  # the place after each element that is open
-        self.marks: list[int] = []  # where the values of each open array or struct begin
+        self.around: list[str] = []  # the state to enter when each open element ends
+        self.marks: list[int] = []  # the start in `values` of each open array or struct
         self.values: list[Any] = []
         self.text: list[str] = []
         self.method: str | None = None
@@ -289,7 +289,7 @@ class _Reader:
         if scalar is not None:
             self.values.append(scalar("".join(text)))
             text.clear()
-        elif place == "name" or place == "value":  # a value whose type is not said is a string
+        elif place == "name" or place == "value":  # an untyped value is a string
             self.values.append("".join(text))
             text.clear()
         elif place == "methodName":
@@ -318,7 +318,7 @@ class _Reader:
         self.values[mark:] = [struct]
 
     def drop_text(self) -> None:
-        """Between elements only white space may stand."""
+        """Discard the text between two elements. Raises `MalformedMessage` unless it is whitespace."""
         text = "".join(self.text)
         if not text.isspace():
             raise Malformed(f"the text {text.strip()[:40]!r} stands between elements")
@@ -327,7 +327,7 @@ class _Reader:
 
 _UTF_16_STARTS = (b"\xff\xfe", b"\xfe\xff")
 _SAYS_LATIN_1 = re.compile(rb"""\s*<\?xml[^>]*encoding\s*=\s*["']iso-8859-1["']""", re.IGNORECASE).match
-"""PHP's `xmlrpc_encode_request` says so unless it is told otherwise."""
+"""Matches a Latin-1 XML declaration, which PHP's `xmlrpc_encode_request` sends by default."""
 
 
 def _check_declaration(_version: str, encoding: str | None, _standalone: int) -> None:
@@ -336,11 +336,11 @@ def _check_declaration(_version: str, encoding: str | None, _standalone: int) ->
 
 
 def _read(body: bytes) -> _Reader:
-    """Parse a whole message in time and memory in proportion to its length."""
-    # Expat would follow it whatever encoding it is told.
+    """Parse a complete XML-RPC message in time and memory proportional to its length."""
+    # Expat would detect UTF-16 and use it regardless of the encoding that it is given.
     if body[:2] in _UTF_16_STARTS or b"\x00" in body[:2]:
         raise Malformed("UTF-16 is not taken; send UTF-8")
-    if b"<!DOCTYPE" in body:  # before expat sees it: it would go on expanding entities after an error
+    if b"<!DOCTYPE" in body:  # check first: expat continues to expand entities after an error
         raise Malformed("a document type is not taken")
     reader = _Reader()
     parser = expat.ParserCreate("iso-8859-1" if _SAYS_LATIN_1(body) else "utf-8")
@@ -357,7 +357,7 @@ def _read(body: bytes) -> _Reader:
 
 
 def decode_call(body: bytes) -> tuple[str, list[Any]]:
-    """The method and parameters of a call. Malformed where the bytes are none."""
+    """Return the method name and parameters of an XML-RPC call, or raise `MalformedMessage`."""
     known = fast_codec.read_call(body.decode("ascii")) if body.isascii() else None
     if known is not None:
         return known
@@ -368,7 +368,7 @@ def decode_call(body: bytes) -> tuple[str, list[Any]]:
 
 
 def decode_reply(body: bytes) -> Any:
-    """The value that a reply carries. Raises its Fault, or Malformed where the bytes are no reply."""
+    """Return the value of an XML-RPC reply. Raises the `Fault` that it carries, or `MalformedMessage`."""
     known = fast_codec.read_reply(body.decode("ascii")) if body.isascii() else None
     if known is not None:
         return known

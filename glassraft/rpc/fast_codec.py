@@ -1,9 +1,7 @@
-"""The messages that travel thousands of times a second, each read by one regular expression.
+"""An optional fast path that decodes the most frequent XML-RPC messages with regular expressions.
 
-A shape is a message whose types and names are always the same, as our own encoder writes it.
-One expression reads it at a seventh of what a parser costs. The values are the same as
-codec.py's, which takes every message that does not fit its shape: so a shape is a short cut,
-and nothing else.
+A template matches one message with fixed types and names, exactly as codec.py encodes it, at a seventh of the
+parser's cost. The parser in codec.py handles all other messages and yields the same values.
 """
 
 import re
@@ -29,14 +27,14 @@ _REFERS_AS_WE_DO = re.compile(r"[^&]*+(?:&(?:amp|lt|gt);[^&]*+)*+").fullmatch
 
 
 def _is_plain(value: str) -> bool:
-    """No reference but the three that our encoder writes, and nothing that it does not: else the parser is asked."""
+    """Return True if a string is escaped exactly as codec.py would escape it, so that no XML parser is needed."""
     return (
         is_printable(value) and ">" not in value and ("&" not in value or _REFERS_AS_WE_DO(value) is not None)
     )
 
 
 class Shape:
-    """A message that holds plain values and, last, at most one struct."""
+    """A regular expression for an XML-RPC message of fixed scalar types, optionally followed by one struct."""
 
     def __init__(
         self, head: str, tail: str, plain: tuple[str, ...], struct: Mapping[str, str], item: str
@@ -58,7 +56,7 @@ class Shape:
         self._names = tuple(struct)
 
     def read(self, text: str) -> list[Any] | None:
-        """The values, the struct last; None where the text is not of this shape."""
+        """Return the message's values, with the struct last, or None if `text` does not match the template."""
         match = self._match(text)
         if match is None:
             return None
@@ -73,17 +71,17 @@ class Shape:
 
 
 PROLOG: Final = "<?xml version='1.0'?>"
-"""With which all our messages begin."""
+"""The XML declaration that starts every message that Glassraft encodes."""
 
 
 def call_shape(method: str, *plain: str, struct: Mapping[str, str] | None = None) -> Shape:
-    """The shape of a method's calls."""
+    """Build the template for calls of `method` with the given parameter types."""
     head = f"{PROLOG}<methodCall><methodName>{method}</methodName><params>"
     return Shape(head, "</params></methodCall>", plain, struct or {}, "param")
 
 
 def reply_shape(**struct: str) -> Shape:
-    """The shape of replies that hold one struct."""
+    """Build the template for a reply that consists of one struct with the given member types."""
     head = f"{PROLOG}<methodResponse><params><param>"
     return Shape(head, "</param></params></methodResponse>", (), struct, "")
 
@@ -109,7 +107,7 @@ CALLS: Final[Mapping[str, tuple[Shape, ...]]] = {
     "CompleteMany": (call_shape("CompleteMany", "string"),),
     "Wait": (call_shape("Wait", "string", "int"),),
 }
-"""By method: the calls that make up nearly all traffic."""
+"""Templates for the calls that make up nearly all traffic, by method name."""
 
 REPLIES: Final[Mapping[str, tuple[Shape, ...]]] = {
     "id": (
@@ -119,7 +117,7 @@ REPLIES: Final[Mapping[str, tuple[Shape, ...]]] = {
     "jobs": (reply_shape(jobs="string"), reply_shape(jobs="string", index="int")),
     "state": (reply_shape(state="string"),),
 }
-"""By the name of their struct's first member."""
+"""Templates for the most frequent replies, by the name of the struct's first member."""
 
 _CALLED = re.compile(rf"{re.escape(PROLOG)}<methodCall><methodName>(\w+)</methodName>").match
 _REPLIED = re.compile(
@@ -128,7 +126,7 @@ _REPLIED = re.compile(
 
 
 def read_call(text: str) -> tuple[str, list[Any]] | None:
-    """The method and parameters of a call that fits a shape."""
+    """Return the method name and parameters of a call, or None if no template matches."""
     called = _CALLED(text)
     for shape in CALLS.get(called[1], ()) if called else ():
         values = shape.read(text)
@@ -138,7 +136,7 @@ def read_call(text: str) -> tuple[str, list[Any]] | None:
 
 
 def read_reply(text: str) -> dict[str, Any] | None:
-    """The struct of a reply that fits a shape."""
+    """Return the struct in a reply, or None if no template matches."""
     replied = _REPLIED(text)
     for shape in REPLIES.get(replied[1], ()) if replied else ():
         values = shape.read(text)

@@ -1,8 +1,8 @@
-"""The heads of our own messages, written and read whole: the short cut past the library's HTTP.
+"""An optional fast path for parsing HTTP headers, and the functions that write headers in its format.
 
-The standard library reads headers with its parser for e-mail, which takes longer than all the rest of a
-small call. So a head that is just as our other side writes it is read by one expression; any other is left
-to `http.server` and `http.client`. Next: server.py and client.py, the two sides.
+The standard library parses headers with its email parser, which takes longer than the rest of a small call.
+Headers written by this module are matched by one regular expression instead. All others are left to `http.server`
+and `http.client`.
 """
 
 import re
@@ -10,7 +10,7 @@ from http import HTTPStatus
 from typing import Final
 
 MAX_BODY_BYTES: Final = 24 * 1024 * 1024
-"""Default bound of a body. A command has at most 4 MiB, and each of its characters can take five in XML."""
+"""Default size limit of a request body. A command has up to 4 MiB, and XML escaping can expand it fivefold."""
 
 OUR_REQUEST: Final = re.compile(
     rb"POST /RPC2 HTTP/1\.1\r\nHost: [!-~]{1,300}\r\nContent-Type: text/xml\r\n"
@@ -22,13 +22,13 @@ OUR_ANSWER: Final = re.compile(
 
 
 def request_bytes(host: str, body: bytes, path: str = "/RPC2", more: bytes = b"") -> bytes:
-    """A POST of `body`, to be sent in one piece. `host` goes into the Host header; `more` are whole lines."""
+    """Return a complete HTTP POST request. `extra_headers` must consist of whole header lines."""
     head = f"POST {path} HTTP/1.1\r\nHost: {host}\r\nContent-Type: text/xml\r\n"
     return b"%bContent-Length: %d\r\n%b\r\n%b" % (head.encode("latin-1", "replace"), len(body), more, body)
 
 
 def answer_bytes(body: bytes, closes: bool = False) -> bytes:
-    """The answer to a call, to be sent in one piece; `closes`: the connection ends with it."""
+    """Return a complete HTTP 200 response, with "Connection: close" if `close` is true."""
     end = b"Connection: close\r\n" if closes else b""
     return b"HTTP/1.1 200 OK\r\nContent-Type: text/xml\r\nContent-Length: %d\r\n%b\r\n%b" % (
         len(body),
@@ -38,7 +38,7 @@ def answer_bytes(body: bytes, closes: bool = False) -> bytes:
 
 
 def refusal_bytes(status: int, why: str) -> bytes:
-    """An HTTP status with a line of plain text, and the connection's end."""
+    """Return an HTTP error response that has a one-line plain-text body and closes the connection."""
     body = f"{why}\n".encode()
     head = f"HTTP/1.1 {status} {HTTPStatus(status).phrase}\r\nContent-Type: text/plain; charset=utf-8\r\n"
     return b"%bContent-Length: %d\r\nConnection: close\r\n\r\n%b" % (head.encode("latin-1"), len(body), body)

@@ -1,8 +1,7 @@
-"""The refusals that a node answers with, as one table of documented codes.
+"""The errors that a node returns to its callers, and the table of their documented codes.
 
-A fault travels as XML-RPC's own `<fault>`: `faultCode` is the code, `faultString` a sentence
-for people and, where there is more to say, a second line of JSON for programs. Only the table
-and its translation live here. Next: codec.py, which puts a fault into bytes.
+A fault is sent as an XML-RPC `<fault>`. `faultCode` is the code. `faultString` holds a human-readable message
+and, optionally, a second line with details as JSON.
 """
 
 import json
@@ -16,7 +15,7 @@ from glassraft.errors import GlassraftError
 
 @dataclass(frozen=True, slots=True)
 class FaultKind:
-    """One row of the table: what a code means, and the keys that its detail may have."""
+    """A fault's code, name and meaning, and a description of the keys in its `detail`."""
 
     code: int
     name: str
@@ -120,15 +119,23 @@ _ROWS = (
 )
 
 FAULTS: Mapping[str, FaultKind] = MappingProxyType({kind.name: kind for kind in _ROWS})
-"""The table, by name."""
+"""All fault kinds, by name."""
 
 _NAMES: Mapping[int, str] = MappingProxyType({kind.code: kind.name for kind in _ROWS})
 
 
 class Fault(GlassraftError):
-    """A refusal with a documented code: raised by a method, and again at its caller.
+    """A node rejected a request or could not complete it.
 
-    `detail` is a JSON object with what a program needs, such as the leader's address.
+    An RPC method raises the fault on the node, and the client raises it again. docs/wire.md lists all faults.
+
+    Args:
+        code: The numeric fault code.
+        name: The name of the code, such as "not_leader".
+        message: A human-readable description.
+        detail: JSON-compatible data about the fault, such as the leader's address.
+
+    Each argument is available as an attribute of the same name. `detail` is always a dict, which may be empty.
     """
 
     def __init__(self, code: int, name: str, message: str, detail: Mapping[str, Any] | None = None) -> None:
@@ -143,17 +150,41 @@ class Fault(GlassraftError):
 
     @classmethod
     def named(cls, name: str, message: str, detail: Mapping[str, Any] | None = None) -> "Fault":
-        """The fault of this name in the table. KeyError where there is none."""
+        """Create a fault from its name.
+
+        Args:
+            name: A documented fault name, such as "not_found".
+            message: A human-readable description.
+            detail: JSON-compatible data about the fault.
+
+        Returns:
+            A fault with the code that belongs to `name`.
+
+        Raises:
+            KeyError: No fault has this name.
+        """
         return cls(FAULTS[name].code, name, message, detail)
 
     @classmethod
     def from_wire(cls, code: int, text: str) -> "Fault":
-        """Read what `wire_text` wrote. A code from a newer node is kept, named "unknown"."""
+        """Decode a fault from the fields of an XML-RPC fault response.
+
+        Args:
+            code: The `faultCode`.
+            text: The `faultString`, in the format of `wire_text`. A detail that is not a JSON object is ignored.
+
+        Returns:
+            The fault. An unrecognised code, such as one from a newer node, is kept and named "unknown".
+        """
         message, _, rest = text.partition("\n")
         return cls(code, _NAMES.get(code, "unknown"), message, _parse_detail(rest))
 
     def wire_text(self) -> str:
-        """The faultString: the message on one line, then the detail as a line of JSON."""
+        """Encode the fault as an XML-RPC `faultString`.
+
+        Returns:
+            The message on one line, followed by `detail` as a line of JSON unless it is empty.
+        """
         sentence = " ".join(self.message.splitlines())
         return f"{sentence}\n{json.dumps(self.detail)}" if self.detail else sentence
 
@@ -162,7 +193,7 @@ class Fault(GlassraftError):
 
 
 def _parse_detail(text: str) -> dict[str, Any]:
-    """The second line of a faultString; empty where a server that is not ours wrote another text."""
+    """Parse the JSON line of a `faultString`. Return {} if the server sent anything but a JSON object."""
     try:
         detail = json.loads(text) if text else {}
     except (ValueError, RecursionError):

@@ -1,6 +1,7 @@
-"""What a server reads and writes on one connection: the library's handler, and a short cut for our own clients.
+"""The HTTP request handler of the RPC server.
 
-HEAD, HTTP/1.0, `Expect`, gzip and whatever else HTTP has are the library's. Next: server.py, whose it is.
+Requests from Glassraft's own clients use a fast path. The standard library handles all others, including HEAD,
+HTTP/1.0, `Expect` and gzip.
 """
 
 import socket
@@ -19,21 +20,20 @@ if TYPE_CHECKING:
     from glassraft.rpc.server import RpcServer
 
 REFUSAL_S = 2.0
-"""How long a refused client may go on sending before it is cut, so that it can read the refusal."""
+"""Seconds to keep draining a rejected client's input, so that the client can read the error response."""
 
 
 class Handler(SimpleXMLRPCRequestHandler):
-    """One connection's, on its own thread."""
+    """The handler for all HTTP requests on one connection. Each handler has its own thread."""
 
-    protocol_version = "HTTP/1.1"  # connections stay open: opening one costs more than a call
-    default_request_version = "HTTP/1.1"  # what cannot be read is refused with a status, and not as in 1991
+    protocol_version = "HTTP/1.1"  # keep connections open: connecting costs more than a call
+    default_request_version = "HTTP/1.1"  # reject unparsable requests with a status line, unlike HTTP/0.9
     rpc_paths = ("/", "/RPC2")
-    encode_threshold = None  # type: ignore[assignment]  # gzip costs more than it saves between near machines
-    error_message_format = "%(message)s\n"  # for people who call by hand, too
+    encode_threshold = None  # type: ignore[assignment]  # gzip costs more than it saves on a local network
+    error_message_format = "%(message)s\n"  # readable when calling manually
     error_content_type = "text/plain; charset=utf-8"
 
     def setup(self) -> None:
-        """The library's."""
         super().setup()
         self.resting = threading.Semaphore(0)
         self._next_is_likely_short = False
@@ -41,10 +41,10 @@ class Handler(SimpleXMLRPCRequestHandler):
         self.watched = cast(WatchedConnection, CALLER.get())
 
     def handle_one_request(self) -> None:
-        """The library's, but for a head as our own clients write it: read at once, a call takes half the time."""
+        """Serve one request. Headers from Glassraft's own clients use a fast path that halves the call's time."""
         self.watched.await_call()
-        received = self.rfile.peek()  # type: ignore[attr-defined]  # it is buffered
-        if received.startswith(b"\r\n"):  # some clients end a body with it, and RFC 9112, 2.2 has it ignored
+        received = self.rfile.peek()  # type: ignore[attr-defined]  # `rfile` is buffered
+        if received.startswith(b"\r\n"):  # some clients append CRLF to a body; ignore it (RFC 9112 §2.2)
             self.rfile.read(2)
             received = self.rfile.peek()  # type: ignore[attr-defined]
         self.watched.await_answer()
@@ -61,14 +61,14 @@ class Handler(SimpleXMLRPCRequestHandler):
                 answer = self.serving.answer(body)
                 if answer:
                     self.watched.send(answer)
-                # More than the one call is here, or was: the reception would not see what is buffered already.
-                # Nor would it see that with TLS, where the socket may be silent and the next call here.
+                # The selector loop cannot see input that is already buffered. That may exist if more than this
+                # call was received, or with TLS, which can hold the next call while the socket is silent.
                 is_all = len(received) == start + length and not self.watched.speaks_tls
                 self._next_is_likely_short = is_all and self.serving.never_waits(body)
             self.close_connection = len(body) < length or self.watched.is_last
 
     def handle(self) -> None:
-        """The library's; after a call that never waits, the reception reads the next one."""
+        """Serve requests until the connection closes. After a non-blocking call, wait in the selector loop."""
         self.close_connection = False
         while not self.close_connection:
             self.handle_one_request()
@@ -78,7 +78,10 @@ class Handler(SimpleXMLRPCRequestHandler):
         self.watched.await_last_answer()
 
     def serve_short_call(self) -> bool:
-        """On the reception's thread, when something has come: serve it if all of it is here and it never waits."""
+        """Serve a fully received, non-blocking call on the selector loop's thread.
+
+        Return False if the connection's own thread must continue.
+        """
         try:
             received = self.rfile.peek()  # type: ignore[attr-defined]
         except OSError:
@@ -98,16 +101,16 @@ class Handler(SimpleXMLRPCRequestHandler):
         self.watched.await_message()
         if received[:1].isalpha() or received[:1] in (b"", b"\r", b"\n"):
             return super().handle_one_request()
-        self.raw_requestline = received  # TLS, or no HTTP at all: the library would wait for the line's end
+        self.raw_requestline = received  # TLS or other non-HTTP data: the base class would wait for a newline
         self.parse_request()
         self.close_connection = True
 
     def parse_request(self) -> bool:
-        """The library's, and what has to be refused before a body is read."""
+        """Parse the request line and headers, and reject an invalid request before its body is read."""
         return super().parse_request() and self._is_taken()
 
     def handle_expect_100(self) -> bool:
-        """The library's, which leaves its answer in the buffer."""
+        """Validate the headers, then send "100 Continue" and flush it, which the base class does not do."""
         is_taken = self._is_taken() and super().handle_expect_100()
         self.wfile.flush()
         return is_taken
@@ -116,7 +119,7 @@ class Handler(SimpleXMLRPCRequestHandler):
         headers, length = self.headers, self.headers.get("Content-Length", "")
         scheme, _, token = headers.get("Authorization", "").partition(" ")
         self.watched.token = token.strip().encode("latin-1") if scheme.lower() == "basic" else None
-        if "Origin" in headers:  # else any page that the user visits could submit jobs to this machine
+        if "Origin" in headers:  # otherwise any web page that the user visits could submit jobs
             return self._refuse(403, "calls and pages are not for other sites' pages in a browser")
         if "Transfer-Encoding" in headers:
             return self._refuse(501, "Transfer-Encoding is not taken; send a Content-Length")
@@ -139,7 +142,7 @@ class Handler(SimpleXMLRPCRequestHandler):
         return False
 
     def send_error(self, code: int, message: str | None = None, explain: str | None = None) -> None:
-        """The library's; then what still comes is read and dropped, or closing would undo the answer."""
+        """Send an HTTP error, then drain the input: closing with unread data could discard the response."""
         super().send_error(code, message, explain)
         self.wfile.flush()
         self.watched.await_end(REFUSAL_S)
@@ -148,7 +151,7 @@ class Handler(SimpleXMLRPCRequestHandler):
             pass
 
     def end_headers(self) -> None:
-        """The library's, with what HTTP/1.0 clients want to be told, and those of a server that stops."""
+        """Finish the headers, adding "Connection: close" during shutdown or "keep-alive" for HTTP/1.0 clients."""
         if self.serving.stopping:
             self.send_header("Connection", "close")
         elif self.request_version == "HTTP/1.0" and not self.close_connection:
@@ -156,20 +159,20 @@ class Handler(SimpleXMLRPCRequestHandler):
         super().end_headers()
 
     def do_POST(self) -> None:
-        """The library's, for so many large calls at a time."""
+        """Serve a POST request, subject to the limit on concurrent large calls."""
         with self.serving.room_for(int(self.headers["Content-Length"])):
             super().do_POST()
 
     def is_rpc_path_valid(self) -> bool:
-        """The library's, whatever query stands behind the path."""
+        """Return True if the request path, without its query string, is an RPC endpoint."""
         return self.path.partition("?")[0] in self.rpc_paths
 
     def report_404(self) -> None:
-        """The library's would leave the body there, as the next request."""
+        """Send 404 and close the connection. The base class would read the unread body as the next request."""
         self.send_error(404, f"calls go to {self.rpc_paths[-1]}")
 
     def do_GET(self) -> None:
-        """Show a page."""
+        """Serve the page that is registered for the request path, if the caller may access it."""
         path = self.path.partition("?")[0]
         make = self.serving.pages.get(path)
         if make and (why := self.serving.objection_to(path)):
@@ -177,7 +180,7 @@ class Handler(SimpleXMLRPCRequestHandler):
         nothing = Page(405 if path in self.rpc_paths else 404, f"nothing is shown at {path[:100]}\n")
         try:
             page = make() if make else nothing
-        except Exception as error:  # as of a method
+        except Exception as error:  # report a bug in a page like one in an RPC method
             log_warning(f"GET {path} failed:")
             log_exception(error)
             page = Page(500, "this page failed: a bug; the node's error log has more\n")
@@ -198,4 +201,4 @@ class Handler(SimpleXMLRPCRequestHandler):
     do_HEAD = do_GET
 
     def log_message(self, format: str, *args: object) -> None:
-        """The library writes to standard error; a node's log is for what people should see to."""
+        """Suppress request logging, because a node's log is reserved for problems that need attention."""

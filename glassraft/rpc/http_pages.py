@@ -1,6 +1,6 @@
-"""What a server shows to a plain GET, for those who watch it: monitoring, load balancers, a browser.
+"""Types for the pages that a server returns for GET requests from monitoring, load balancers or browsers.
 
-Next: handler.py, which serves them; service/http_pages.py, a node's.
+A node's pages are defined in service/http_pages.py.
 """
 
 from collections.abc import Callable, Mapping
@@ -10,7 +10,7 @@ PLAIN_TEXT = "text/plain; charset=utf-8"
 
 
 class Page(NamedTuple):
-    """An HTTP status, a text and its media type."""
+    """The status, body and media type of a response to an HTTP GET request."""
 
     status: int
     text: str
@@ -18,4 +18,4 @@ class Page(NamedTuple):
 
 
 Pages = Mapping[str, Callable[[], Page]]
-"""By path. Each is made when it is asked for."""
+"""A mapping from URL paths to the functions that render each page on request."""

@@ -1,7 +1,7 @@
-"""Calls to whichever node leads, over real connections: found, followed, and tried again until there is an answer.
+"""A client that finds the cluster's leader, follows redirects and retries until it gets a response.
 
-Sessions, which make trying again harmless, are their caller's. Next: leader_search.py, whom to ask and what is in
-doubt; client.py, one connection; client/client.py, who calls.
+This module does the I/O and leader_search.py makes the decisions. The caller is responsible for the client
+sessions that make retries idempotent.
 """
 
 import contextlib
@@ -21,28 +21,29 @@ from glassraft.rpc.leader_search import KnownNodes, LeaderSearch
 from glassraft.util.at_fork import begin_in_each_process
 
 TRY_TIMEOUT_S = 2.5
-"""How long one node may be silent before its answer, or take nothing of a call: less than a paused leader needs to be
-forgotten, and many times what a busy one needs."""
+"""Seconds that one attempt may make no progress. This is shorter than it takes to forget a paused leader, and
+many times longer than a busy leader needs.
+"""
 
 LEAST_TRY_S = 0.25
-"""A try that begins has so long, past the call's timeout if need be: cut off, it would be in doubt."""
+"""Minimum seconds for an attempt, even past the call's deadline. Aborting it would leave its outcome unknown."""
 
 CONNECT_TIMEOUT_S = 1.0
 PROBE_TIMEOUT_S = 0.75
-"""Of a node that was silent, for the words of a failure: a busy one must not be called gone."""
+"""Timeout for probing a silent node before reporting a failure. A busy node must not be reported as down."""
 
 SILENT_S = 0.7
-"""A leader that is silent for so long may be paused: the others are asked whether another leads by now."""
+"""Seconds of silence after which the client asks the other nodes whether a new leader has been elected."""
 
 LOOK_AGAIN_S = 0.1
 LOOK_TIMEOUT_S = 0.25
 
 LEARN_EVERY_S = 10.0
-"""So often a client that calls asks who belongs to the cluster."""
+"""Seconds between an active client's requests for the current member list."""
 
 
 class LeaderClient:
-    """Calls to one cluster. Thread-safe: each thread has connections of its own, all know one leader."""
+    """A thread-safe RPC client for a cluster's leader. Threads have separate connections but share the leader hint."""
 
     def __init__(
         self,
@@ -52,7 +53,7 @@ class LeaderClient:
         try_timeout_s: float = TRY_TIMEOUT_S,
         access: Access = OPEN,
     ) -> None:
-        """`timeout_s` is how long a call may look for an answer. ConfigError where there are no nodes."""
+        """Set `timeout_s` as the default time limit of a call. Raises `ConfigError` if `nodes` is empty."""
         if not nodes:
             raise ConfigError("a client needs the address of at least one node")
         self.known = KnownNodes(nodes)
@@ -64,7 +65,7 @@ class LeaderClient:
         begin_in_each_process(self)
 
     def begin(self) -> None:
-        """In each process: what another one held when this one was forked off is not there."""
+        """Initialise the per-process state. This runs again after a fork, which invalidates locks and connections."""
         self.known.begin()
         self._chance = random.Random()
         self._local = threading.local()
@@ -79,12 +80,12 @@ class LeaderClient:
         wait_s: float = 0.0,
         changes: bool = True,
     ) -> Any:
-        """The answer to a call that only the leader can answer.
+        """Call a method on the leader, retrying on other nodes as needed, and return its result.
 
-        `wait_s` is how long the method itself may wait before it answers; `changes` says whether
-        it has an effect: then trying again must be harmless. Raises the Fault that refuses it;
-        NoQuorum or NoCluster where it surely had no effect within `timeout_s`; OutcomeUnknown
-        where it may have had one.
+        `wait_s` is how long the method may block on the server. A call that changes state must be idempotent.
+
+        Raises the leader's `Fault`. If no result arrives within `timeout_s`, raises `OutcomeUnknown` if the call
+        may have taken effect, and otherwise `NoQuorum` or `NoCluster`.
         """
         patience_s = self.timeout_s if timeout_s is None else timeout_s
         closings = self._closings
@@ -121,7 +122,7 @@ class LeaderClient:
         raise search.verdict(self._answers_a_probe)
 
     def _leads_as_before(self, silent: int) -> bool:
-        """Whether no other node leads the highest term that those say who can be asked."""
+        """Ping the other nodes and return True unless one of them is the leader of the highest reported term."""
         newest, is_led = 0, False
         for node in range(len(self.known.nodes)):
             if node == silent:
@@ -134,7 +135,7 @@ class LeaderClient:
         return not is_led
 
     def learn_members(self, node: int = 0) -> None:
-        """Ask a node who belongs to the cluster by now: all those that this client began with may be replaced."""
+        """Fetch the current member list from a node, since all initially known nodes may eventually be replaced."""
         self._learn_at = time.monotonic() + LEARN_EVERY_S
         with contextlib.suppress(GlassraftError):
             self.known.learn_of(self.connection(node).call("Ping", timeout_s=PROBE_TIMEOUT_S).get("nodes"))
@@ -146,11 +147,11 @@ class LeaderClient:
         except ConnectionFailed:
             return False
         except Fault:
-            pass  # that is an answer, too
+            pass  # a fault also shows that the node is up
         return True
 
     def connection(self, node: int) -> Connection:
-        """This thread's connection to the node at that place."""
+        """Return the calling thread's connection to the node with the given index."""
         mine: _Connections | None = getattr(self._local, "connections", None)
         if mine is None:
             mine = self._local.connections = _Connections(self.known.nodes, self.access)
@@ -159,7 +160,7 @@ class LeaderClient:
         return mine.to(node)
 
     def close(self) -> None:
-        """End the connections of all threads, and the calls under way with them. Later ones open new connections."""
+        """Close the connections of all threads and abort the calls in progress. Later calls reconnect."""
         with self._lock:
             self._closings += 1
             everyone = list(self._all)
@@ -168,7 +169,7 @@ class LeaderClient:
 
 
 def _for_people(fault: Fault, method: str) -> Fault:
-    """Programs call what nodes of their own release serve: one that does not know it is older."""
+    """Reword an `unknown_method` fault as advice to upgrade, since it means that the node is older than the client."""
     if fault.name != "unknown_method":
         return fault
     words = f"the cluster's nodes cannot do this ({method}) until the program of all of them is updated"
@@ -176,7 +177,7 @@ def _for_people(fault: Fault, method: str) -> Fault:
 
 
 class _Connections:
-    """One thread's connections, which end with their thread."""
+    """One thread's connections to the nodes. They are closed when the thread exits."""
 
     def __init__(self, nodes: Sequence[tuple[str, int]], access: Access) -> None:
         self._nodes, self._access = nodes, access

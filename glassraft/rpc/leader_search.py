@@ -1,8 +1,8 @@
-"""One call on its way to whichever node leads: whom to ask next, how long to pause, and what it ended with.
+"""The retry policy for one call to the leader: which node to try, how long to back off, and what to raise.
 
-What is known of a try whose answer was lost is kept apart from what surely never happened, so that a caller is
-never told "nothing was done" of something that was. No socket, thread or clock: leader.py asks over real
-connections, simulation/actors/client_call.py in simulated time. Next: leader.py.
+The policy tracks whether an attempt may have taken effect, so it never reports "nothing was done" for a call that
+was executed. It does no I/O and reads no clock. leader_client.py runs it over real connections, and
+simulation/actors/client_call.py in simulated time.
 """
 
 import random
@@ -17,52 +17,53 @@ from glassraft.util import host_port
 Address = tuple[str, int]
 
 SHORTEST_PAUSE_S, LONGEST_PAUSE_S = 0.02, 0.4
-"""Between rounds over all nodes, doubling, with jitter: an election takes a second."""
+"""Bounds of the jittered exponential backoff between rounds over all nodes. An election takes about a second."""
 
 AVOID_SILENT_S = 1.0
-"""For so long a node that stayed silent is not asked where others are left, though they still take it for
-the leader. One that refuses connections costs nothing to ask again in the next round."""
+"""Seconds to avoid a node that timed out, even if other nodes name it as the leader. A node that refuses
+connections is cheap to retry and is not avoided.
+"""
 
 GIVE_UP_UNSEEN_S = 1.0
-"""A cluster that never answered, and whose nodes all refuse connections, is given up after this."""
+"""Seconds after which a call fails early if all nodes refuse connections and none has ever responded."""
 
 MOST_NODES = 256
-"""A client remembers no more nodes than this, whatever it is told."""
+"""Maximum number of node addresses that a client remembers."""
 
 NOTHING_DONE = frozenset({"not_leader", "no_quorum", "busy"})
-"""Faults that say: not here, or not now, and nothing happened."""
+"""Faults that guarantee that the call had no effect, and that it can be retried later or on another node."""
 
 IN_DOUBT = frozenset({"outcome_unknown", "timeout", "shutting_down"})
-"""Faults that say: it may still happen."""
+"""Faults after which the call may still take effect."""
 
 SILENT_ON_EARLIER = frozenset(
     {"full", "session_expired", "stale_number"}
-    | {"already_member", "not_member", "change_under_way", "not_caught_up"}  # perhaps by the earlier try
+    | {"already_member", "not_member", "change_under_way", "not_caught_up"}  # a retry can cause these
 )
-"""Faults that refuse this try and say nothing of an earlier one whose answer was lost."""
+"""Faults that reject one attempt but do not show whether an earlier, unanswered attempt took effect."""
 
 
 class KnownNodes:
-    """What a client knows of a cluster's nodes, for all its calls and threads. A node is its place in `nodes`."""
+    """The node addresses and leader hint shared by a client's threads. A node is identified by its index in `nodes`."""
 
     def __init__(self, nodes: Sequence[Address]) -> None:
-        self.nodes = list(nodes)  # grows as faults tell of others; a place in it stays one node's
+        self.nodes = list(nodes)  # append-only, so that indexes stay valid
         self.leader: int | None = None
         self.has_answered = False
         self.avoid_until = [0.0] * len(nodes)
         self.begin()
 
     def begin(self) -> None:
-        """In each process: when this one was forked off, a thread that is not here may have held the lock."""
+        """Create the lock. This runs again after a fork, because another thread may have held it."""
         self._lock = threading.Lock()
 
     def learn(self, fault: Fault) -> None:
-        """A fault may name members that were added since this client was told of the nodes."""
+        """Add the node addresses in a fault's detail, which may include members that joined recently."""
         self.learn_of(fault.detail.get("nodes"))
         self.learn_of([[fault.detail.get("host"), fault.detail.get("port")]])
 
     def learn_of(self, rows: object) -> None:
-        """These are members, [host, port] each, as a node tells them; what is none is passed over."""
+        """Add the nodes in a list of [host, port] pairs, and ignore malformed items."""
         for row in rows if isinstance(rows, list) else ():
             match row:
                 case [str(host), int(port)]:
@@ -75,16 +76,16 @@ class KnownNodes:
                 self.nodes.append(address)
 
     def place_of(self, fault: Fault) -> int | None:
-        """The leader that a fault names, if it is one of the nodes."""
+        """Return the index of the leader that a fault names, or None if it is not a known node."""
         address = (fault.detail.get("host"), fault.detail.get("port"))
         return self.nodes.index(address) if address in self.nodes else None
 
 
 class LeaderSearch:
-    """Of one call. `now` is in seconds, from anywhere, and never goes back.
+    """The retry state of one call. `now` is in seconds on any monotonic clock.
 
-    Until it is over: ask next_node(), or where that is None wait as long as next_round() says; say what came of it with
-    no_answer() or refused(), or that it was answered().
+    Until `should_give_up`, send the call to `next_node`, or sleep for `start_next_round` seconds if that is None.
+    Report each result with `on_success`, `on_fault` or `on_no_response`.
     """
 
     def __init__(
@@ -99,34 +100,34 @@ class LeaderSearch:
     ) -> None:
         self._deadline = deadline
         self.in_doubt = False
-        """Whether an earlier try may have been served, or may still be."""
+        """Whether an earlier attempt may have taken effect, or still may."""
         self._known = known
         self._method = method
         self._changes = changes
         self._began = now
         self._chance = chance
         self._next = known.leader
-        self._tried: set[int] = set()  # in this round over the nodes
-        self._answers: dict[int, bool] = {}  # whether a node answered when it was asked last
-        self._refusals: set[int] = set()  # those that refused the connection, or broke it at once
+        self._tried: set[int] = set()  # in the current round
+        self._answers: dict[int, bool] = {}  # whether each node responded to its latest attempt
+        self._refusals: set[int] = set()  # nodes that refused or immediately broke the connection
         self._start = chance.randrange(len(known.nodes))
         self._pause_s = SHORTEST_PAUSE_S
         self._last_words = ""
-        self._obstacles: dict[int, str] = {}  # why nodes that are not just down did not answer, newest last
-        self._busy_words = ""  # of a node that takes no more: most often the leader, which all others name
-        self._members = len(known.nodes)  # until a node says how many there really are
+        self._obstacles: dict[int, str] = {}  # failures other than a refused connection, newest last
+        self._busy_words = ""  # from an overloaded node, usually the leader that all others redirect to
+        self._members = len(known.nodes)  # an estimate until a node reports the number of voters
 
-    # Whom to ask, and when
+    # Choosing the next node
 
     def is_over(self, now: float) -> bool:
-        """Whether to give up: its time has passed, or nothing runs there."""
+        """Return True if the deadline has passed or the cluster does not appear to be running."""
         nobody_is_there = len(self._refusals) == len(self._known.nodes) and not self._known.has_answered
         return now >= self._deadline or (nobody_is_there and now - self._began > GIVE_UP_UNSEEN_S)
 
     def next_node(self, now: float) -> int | None:
-        """None where each has been asked in this round."""
+        """Return the index of the next node to try, or None if none is left in this round."""
         node = self._next if self._next is not None else self._untried(now)
-        if node is None and not self._tried:  # all are to be avoided: still better than none
+        if node is None and not self._tried:  # every node is being avoided, so try the best of them
             node = min(range(len(self._known.nodes)), key=lambda place: self._known.avoid_until[place])
         self._next = None
         if node is not None:
@@ -134,7 +135,7 @@ class LeaderSearch:
         return node
 
     def next_round(self, now: float) -> float:
-        """Begin another round over the nodes, after a pause of so many seconds: an election may end meanwhile."""
+        """Start another round over the nodes, and return the seconds to wait first so that an election can finish."""
         pause_s = self._pause_s * self._chance.uniform(0.5, 1.5)
         self._pause_s = min(self._pause_s * 2, LONGEST_PAUSE_S)
         self._tried.clear()
@@ -151,19 +152,19 @@ class LeaderSearch:
     def _is_avoided(self, node: int, now: float) -> bool:
         return self._known.avoid_until[node] > now
 
-    # What came of it
+    # Recording the result of an attempt
 
     def answered(self, node: int) -> None:
-        """It leads."""
+        """Remember the node that served the call as the leader."""
         self._known.leader = node
         self._known.has_answered = True
 
     def no_answer(
         self, node: int, now: float, why: str, *, sent: bool, timed_out: bool, is_refused: bool = True
     ) -> None:
-        """If the call may have reached the node, its fate is in doubt from now on.
+        """Record an attempt that got no response. If a write was `sent`, its outcome is unknown from here on.
 
-        `is_refused`: nobody listens at its address, so that there is no more to say.
+        `is_refused` means that no process listens at the address, so `reason` is not worth reporting.
         """
         self.in_doubt = self.in_doubt or (sent and self._changes)
         self._answers[node] = False
@@ -179,7 +180,7 @@ class LeaderSearch:
         self._forget_leader(node)
 
     def refused(self, node: int, now: float, fault: Fault) -> None:
-        """Go on elsewhere, or raise the fault where it is the answer."""
+        """Record a fault and follow its leader hint, or raise an error if the call must not be retried."""
         self._answers[node] = True
         self._known.has_answered = True
         self._last_words = fault.message
@@ -191,7 +192,7 @@ class LeaderSearch:
         if fault.name in IN_DOUBT:
             self.in_doubt = self.in_doubt or self._changes
         elif fault.name == "full" and self.in_doubt:
-            pass  # the earlier try may be what fills it
+            pass  # the earlier attempt may have caused the limit to be reached
         elif fault.name not in NOTHING_DONE:
             if self.in_doubt and fault.name in SILENT_ON_EARLIER:
                 raise OutcomeUnknown(
@@ -208,10 +209,10 @@ class LeaderSearch:
         if self._known.leader == node:
             self._known.leader = None
 
-    # What to tell the caller
+    # Reporting failure
 
     def verdict(self, probe: Callable[[int], bool]) -> GlassraftError:
-        """How many nodes answer, and whether anything may have happened. `probe` asks one that was silent again."""
+        """Return the exception for a call that failed on all nodes. `probe` rechecks nodes that were silent."""
         nodes = self._known.nodes
         answering = sum(self._does_answer(node, probe) for node in range(len(nodes)))
         needed = self._members // 2 + 1
@@ -233,14 +234,14 @@ class LeaderSearch:
         return NoCluster(said) if answering == 0 and not self.in_doubt else self.given_up(said)
 
     def given_up(self, said: str) -> GlassraftError:
-        """What to tell whoever gets no answer, and why."""
+        """Return `OutcomeUnknown` if the call may have taken effect, and `NoQuorum` otherwise."""
         if self.in_doubt:
             return OutcomeUnknown(f"the outcome of {self._method} is not known: {said}; it may still be done")
         done = "submitted" if self._method.startswith("Submit") else "done" if self._changes else "read"
         return NoQuorum(f"{said}; nothing was {done}")
 
     def _does_answer(self, node: int, probe: Callable[[int], bool]) -> bool:
-        """As it was seen last, where that is certain."""
+        """Return True if the node is up. Call `probe` only if the latest attempt was inconclusive."""
         if self._answers.get(node) or node in self._refusals:
             return self._answers[node]
         return probe(node)

@@ -1,7 +1,7 @@
-"""A method as it is served: a plain function, called with what its annotations say.
+"""RPC methods: plain functions whose arguments are checked against their type annotations.
 
-An XML-RPC client sends what its language has; here it is held against the signature, and what does
-not fit is refused with the parameter's name. Next: server.py, where methods are registered.
+Client languages differ in their types, so some values are converted. Any other mismatch is rejected with a fault
+that names the parameter.
 """
 
 import inspect
@@ -16,7 +16,9 @@ from glassraft.rpc.faults import Fault
 
 
 def _take_int(value: Any) -> int | None:
-    """Integers can pass 2^31, where a stock client must send a double or a decimal string instead."""
+    """Convert a whole double or a decimal string, which standard clients send for integers above 2^31, or return
+    None.
+    """
     if type(value) is float and value.is_integer() and abs(value) <= 2**53:
         return int(value)
     if type(value) is str and re.fullmatch(r"-?[0-9]{1,19}", value):
@@ -35,7 +37,7 @@ def _take_nothing_else(_value: Any) -> None:
 
 @dataclass(frozen=True, slots=True)
 class _Kind:
-    """One of XML-RPC's types: its name, what is taken for it besides, and how people are told."""
+    """An XML-RPC type: its name, a converter from other accepted types, and its description in error messages."""
 
     name: str
     convert: Callable[[Any], Any]
@@ -54,10 +56,10 @@ _KINDS: Mapping[type, _Kind] = {
 
 
 class ServedMethod:
-    """A function under the name by which clients call it."""
+    """A function registered under an RPC name, with argument checks derived from its annotations."""
 
     def __init__(self, name: str, function: Callable[..., Any]) -> None:
-        """KeyError where an annotation is none of XML-RPC's types."""
+        """Inspect the function's signature. Raises `KeyError` if an annotation has no XML-RPC type."""
         signature = inspect.signature(function, eval_str=True)
         parameters = signature.parameters.values()
         self.name = name
@@ -70,24 +72,24 @@ class ServedMethod:
         self._as_they_are = {
             tuple(self._types[:count]) for count in range(self._required, len(self._types) + 1)
         }
-        """The types of parameters with which it is called without another look."""
+        """The tuples of argument types that need no conversion or further checks."""
         self.never_waits = get_origin(signature.return_annotation) is Future
-        """It only brings what others complete."""
+        """Whether the method returns a `Future` for another thread to complete, and so never blocks."""
         self.returns = _KINDS[_python_type(signature.return_annotation)].name
 
     def __call__(self, *params: Any) -> Any:
-        """Check the parameters, then run the function. Raises Fault bad_argument naming what is wrong."""
+        """Check the arguments and call the function. Raises a `bad_argument` fault that names the problem."""
         if tuple(map(type, params)) not in self._as_they_are:
             params = self._coerced(params)
         return self._function(*params)
 
     def signatures(self) -> list[list[str]]:
-        """As system.methodSignature answers: one signature for each number of parameters that is taken."""
+        """Return the result of `system.methodSignature`: one signature per accepted number of arguments."""
         whole = [self.returns, *(kind.name for kind in self._kinds)]
         return [whole[: count + 1] for count in range(self._required, len(whole))]
 
     def spoken(self) -> str:
-        """How the method is called, as people write it: parameters' types and names, [optional] ones too."""
+        """Return a readable signature such as `Name(string a, [int b])`, with optional parameters in brackets."""
         said = [f"{kind.name} {name}" for kind, name in zip(self._kinds, self._names, strict=True)]
         optional = [f"[{one}]" for one in said[self._required :]]
         return f"{self.name}({', '.join(said[: self._required] + optional)})"
@@ -111,14 +113,14 @@ class ServedMethod:
 
 
 def _python_type(annotation: Any) -> Any:
-    """`dict[str, Any]` is a struct like any other dict, and a future is what it will hold."""
+    """Reduce an annotation to its runtime type: `dict[str, Any]` to `dict`, and `Future[T]` to the type of `T`."""
     if get_origin(annotation) is Future:
         [annotation] = get_args(annotation)
     return get_origin(annotation) or annotation
 
 
 def find(methods: Mapping[str, Any], name: str) -> "ServedMethod":
-    """The method of this name. Raises Fault unknown_method."""
+    """Return the RPC method with the given name, or raise an `unknown_method` fault."""
     method = methods.get(name)
     if method is None:
         raise Fault.named("unknown_method", f"no method {name[:80]!r}; system.listMethods lists them")
@@ -127,7 +129,7 @@ def find(methods: Mapping[str, Any], name: str) -> "ServedMethod":
 
 
 def as_fault(method: str, error: Exception) -> Fault:
-    """What a caller is told of the exception that a method ended with."""
+    """Convert an exception raised by an RPC method to the fault that is sent to the caller."""
     if isinstance(error, Fault):
         return error
     if isinstance(error, BadArgument):

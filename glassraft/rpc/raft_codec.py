@@ -1,8 +1,7 @@
-"""The paper's messages as XML-RPC calls and replies, and back again.
+"""Conversion between Raft messages and XML-RPC calls and replies (see docs/wire.md).
 
-A call has the paper's parameters in the paper's order and spelling (Figure 2) and ends with
-one struct of what the transport adds; a reply is one struct. What arrives is checked here, so
-that `Server` is given sound values only. Next: replica/peers.py, which sends them; docs/wire.md.
+A call has the parameters of Figure 2, in the paper's order and spelling, followed by one struct of additional
+fields. A reply is one struct. Incoming messages are validated here, so `Server` receives only valid values.
 """
 
 import json
@@ -34,14 +33,14 @@ Reply = RequestVoteReply | AppendEntriesReply | InstallSnapshotReply | TimeoutNo
 
 
 class Context(NamedTuple):
-    """What travels with every message beside the paper's parameters.
+    """The metadata that accompanies every Raft message, in addition to the paper's parameters.
 
-    `id` names the message ("n1-19ab3f0c2d1-1234"), the same in the sender's and the receiver's events;
-    `clock` is the sender's Lamport clock, `wall_ms` its wall clock in milliseconds since the
-    epoch, `cluster` the cluster's id. A heartbeat also says up to which index the sender has
-    `applied`, and the `digest` of its queue there, so that two nodes that differ are found. A reply
-    says now and then which version of the `machine` its sender can apply (0: not said), and
-    why it has no room for more jobs, its `shortage`; and whether it `cannotCall` the leader whom it answers.
+    `id` (such as "n1-19ab3f0c2d1-1234") identifies the message in the events of both nodes. `clock` is the
+    sender's Lamport clock, `wall_ms` its Unix time in milliseconds, and `cluster` the cluster ID.
+
+    A heartbeat also carries the sender's `applied` index and the `digest` of its queue at that index, to detect
+    diverging replicas. Some replies carry the state machine version that the sender supports (0 if omitted), the
+    reason why it is low on disk space, and whether it cannot connect to the leader.
     """
 
     id: str
@@ -56,7 +55,7 @@ class Context(NamedTuple):
     cannot_call: bool = False
 
     def to_struct(self) -> dict[str, Any]:
-        """As it goes onto the wire."""
+        """Return the metadata as an XML-RPC struct, without the optional fields that are unset."""
         struct = {
             "id": self.id,
             "clock": self.clock,
@@ -76,7 +75,7 @@ class Context(NamedTuple):
 
     @classmethod
     def from_struct(cls, struct: Mapping[str, Any]) -> "Context":
-        """Read and check it. BadArgument names the field that is wrong."""
+        """Parse the metadata from an XML-RPC struct. Raises `BadArgument` with the name of an invalid field."""
         return cls(
             id=_text(struct, "id"),
             clock=_natural(struct, "clock"),
@@ -91,11 +90,11 @@ class Context(NamedTuple):
         )
 
 
-# --- Calls -----------------------------------------------------------------------------------
+# Calls
 
 
 def to_call(message: Request, context: Context, *, as_they_are: bool = False) -> tuple[str, tuple[Any, ...]]:
-    """The method's name and the parameters that carry `message`, its commands `as_they_are` where the receiver can."""
+    """Return the RPC method name and parameters for a Raft request. Set `raw_commands` if the peer supports it."""
     struct = context.to_struct()
     if isinstance(message, RequestVote):
         last = message.last_log
@@ -138,7 +137,7 @@ def _install_snapshot_params(message: InstallSnapshot, struct: dict[str, Any]) -
 
 
 def from_call(method: str, params: Sequence[Any], receiver: int) -> tuple[Request, Context]:
-    """The message that a call carries. BadArgument where it is none that a sound server sends."""
+    """Decode a Raft request and its metadata from an RPC call. Raises `BadArgument` if it is invalid."""
     read = _REQUESTS.get(method)
     if read is None:
         raise BadArgument(f"{method!r} is not one of Raft's calls: {', '.join(_REQUESTS)}")
@@ -253,20 +252,20 @@ def _sender(named: Mapping[str, Any], name: str, context: Context) -> int:
     return sender
 
 
-# --- Entries ---------------------------------------------------------------------------------
+# Entries
 
 _encode = make_encoder()
 _decode = json.JSONDecoder().raw_decode
 _KINDS = ("noop", "command", "configuration")
 _latest: tuple[Entry | None, Entry | None, int, bool, str] = (None, None, 0, False, "")
-"""What was encoded last: a leader sends the same entries to each of its peers."""
+"""A cache of the most recently encoded entries, because a leader sends the same entries to every peer."""
 
 
 def entries_text(entries: Sequence[Entry], *, as_they_are: bool) -> str:
-    """Entries as JSON, [[index, term, kind, command], ...]: a seventh of the cost of structs.
+    """Encode entries as JSON, [[index, term, kind, command], ...], at a seventh of the cost of XML-RPC structs.
 
-    With commands `as_they_are` the JSON has their lengths, and they follow it, so that long ones are not escaped once
-    more. The first release does not read that.
+    With `raw_commands`, the JSON holds only the commands' lengths and the commands follow it, which avoids
+    escaping them again. The first release cannot read this format.
     """
     if not entries:
         return "[]"
@@ -274,7 +273,7 @@ def entries_text(entries: Sequence[Entry], *, as_they_are: bool) -> str:
     first, last, *form, text = _latest
     if entries[0] is not first or entries[-1] is not last or form != [len(entries), as_they_are]:
         commands = [entry.command for entry in entries]
-        if as_they_are and all(map(is_printable, commands)):  # XML does not carry all others
+        if as_they_are and all(map(is_printable, commands)):  # other characters may be invalid in XML
             rows = [(entry.index, entry.term, entry.kind, len(entry.command)) for entry in entries]
             text = "".join((_encode(rows), *commands))
         else:
@@ -284,7 +283,7 @@ def entries_text(entries: Sequence[Entry], *, as_they_are: bool) -> str:
 
 
 def parse_entries(text: str, prev_log: LogPosition, term: int) -> tuple[Entry, ...]:
-    """Read `entries_text`. BadArgument unless indexes follow `prev_log` and terms never fall."""
+    """Decode log entries. Raises `BadArgument` unless they follow `prev_log` and their terms never decrease."""
     if text == "[]":
         return ()
     try:
@@ -334,11 +333,11 @@ def _check_configuration(command: str) -> None:
         raise BadArgument(f"entries holds {error}") from None
 
 
-# --- Replies ---------------------------------------------------------------------------------
+# Replies
 
 
 def to_reply(reply: Reply, context: Context) -> dict[str, Any]:
-    """The struct that answers a call."""
+    """Encode a Raft reply and its metadata as an XML-RPC struct."""
     struct = context.to_struct()
     struct["term"] = reply.term
     if isinstance(reply, TimeoutNowReply):
@@ -365,7 +364,7 @@ def to_reply(reply: Reply, context: Context) -> dict[str, Any]:
 
 
 def from_reply(request_kind: str, struct: Any, receiver: int) -> tuple[Reply, Context]:
-    """The reply to a call of the method `request_kind`. BadArgument where it is none."""
+    """Decode the reply to the Raft RPC named `request_kind`. Raises `BadArgument` if it is invalid."""
     read = _REPLIES.get(request_kind)
     if read is None:
         raise BadArgument(f"{request_kind!r} is not one of Raft's calls: {', '.join(_REPLIES)}")
@@ -426,7 +425,7 @@ _REPLIES: Mapping[str, Callable[[Mapping[str, Any], int, int], Reply]] = {
 }
 
 
-# --- Fields ----------------------------------------------------------------------------------
+# Fields
 
 
 def _natural(fields: Mapping[str, Any], name: str) -> int:
@@ -444,7 +443,7 @@ def _text(fields: Mapping[str, Any], name: str) -> str:
 
 
 def _mark(fields: Mapping[str, Any], name: str) -> bool:
-    """What is false where it is absent."""
+    """Return the value of a boolean field, or False if it is absent."""
     return _truth(fields, name) if name in fields else False
 
 

@@ -1,9 +1,9 @@
-"""One thread that reads the short calls of many clients, while their own threads rest.
+"""An optional fast path that serves the non-blocking calls of many connections on one thread.
 
-Sixteen busy clients are sixteen threads that wake for each call and contend for the interpreter, and the thread that
-commits their commands waits for them: an eighth fewer get done. So where a call was answered that never waits, the
-next one is awaited here, for all connections at once. Whatever else comes wakes the connection's own thread, and
-without this file everything would work the same. Next: handler.py, whose connections these are.
+With a thread per connection, sixteen busy clients contend for the GIL with the thread that commits their
+commands, which lowers throughput by an eighth. So after a non-blocking call, a connection is parked: its thread
+sleeps and this loop waits for its next request. Any other kind of request wakes the connection's thread. The
+server would behave the same without this module.
 """
 
 import contextlib
@@ -18,11 +18,11 @@ if TYPE_CHECKING:
     from glassraft.rpc.handler import Handler
 
 MOST_ON_WINDOWS = 500
-"""Its select() takes 512 sockets; other connections keep to their own threads."""
+"""Maximum number of parked connections on Windows, where `select` is limited to 512 sockets."""
 
 
 class SelectorLoop:
-    """The thread, and the connections that rest."""
+    """A thread that waits on all parked connections and serves their non-blocking calls."""
 
     def __init__(self, name: str) -> None:
         self._selector = selectors.DefaultSelector()
@@ -34,11 +34,10 @@ class SelectorLoop:
         self._thread = threading.Thread(target=self._receive, name=f"{name}-reception", daemon=True)
 
     def start(self) -> None:
-        """Begin to read."""
         self._thread.start()
 
     def stop(self) -> None:
-        """Everybody reads for themselves again."""
+        """Stop the selector thread and return every parked connection to its own thread."""
         with self._lock:
             self._stopping = True
         self._wake()
@@ -53,20 +52,19 @@ class SelectorLoop:
 
     @property
     def guest_count(self) -> int:
-        """How many connections rest here."""
         with self._lock:
             return len(self._selector.get_map()) - 1
 
     def rest(self, handler: "Handler") -> None:
-        """For a connection's own thread: returns when something is there that only it can serve."""
+        """Block the connection's own thread, and let the loop serve it, until a request needs that thread."""
         with self._lock:
             if self._stopping or (sockets.IS_WINDOWS and len(self._selector.get_map()) >= MOST_ON_WINDOWS):
                 return
             try:
                 self._selector.register(handler.connection, selectors.EVENT_READ, handler)
-            except (OSError, ValueError, KeyError):  # the connection is gone
+            except (OSError, ValueError, KeyError):  # the connection is closed
                 return
-        self._wake()  # a selector that is waiting need not see what was registered meanwhile
+        self._wake()  # a `select` in progress may not notice the new registration
         handler.resting.acquire()
 
     def _wake(self) -> None:
@@ -77,7 +75,7 @@ class SelectorLoop:
         while not self._stopping:
             try:
                 ready = self._selector.select()
-            except (OSError, ValueError):  # Windows: a connection was closed while it rested here
+            except (OSError, ValueError):  # on Windows, a parked connection was closed
                 self._send_back_the_closed()
                 continue
             for key, _ in ready:

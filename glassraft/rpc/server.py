@@ -1,7 +1,7 @@
-"""A node's server: the standard library's `SimpleXMLRPCServer`, with `ThreadingMixIn` for a thread a connection.
+"""A node's XML-RPC server: the standard `SimpleXMLRPCServer` with one thread per connection.
 
-Register functions, start, stop. What is different here overrides the library's own methods, and each says why.
-Next: methods.py, how a call meets its function; handler.py, what is read and written on a connection.
+Register functions, then call `start` and finally `stop`. The overrides add access control, TLS, deadlines and
+resource limits. methods.py checks arguments, and handler.py reads and writes HTTP.
 """
 
 import contextlib
@@ -39,30 +39,30 @@ from glassraft.util.diagnostics import log_exception, log_warning
 __all__ = ["RpcServer", "ServerLimits"]
 
 LAST_WAIT_S: Final = 1.0
-"""How long a thread may take to notice that its connection was cut."""
+"""Seconds to wait for a connection's thread to exit after the connection is aborted."""
 
 FAREWELL_S: Final = 0.25
-"""How long a client that was turned away may take to read why."""
+"""Seconds that a rejected connection stays open so that the client can read the error."""
 
 MOST_FAREWELLS: Final = 64
 
 LARGE_CALL_BYTES: Final = 1024 * 1024
 MOST_LARGE_CALLS: Final = 3
-"""So many are read at a time, and one of them at a time is taken apart, which needs six times its length."""
+"""Maximum number of large calls read concurrently. Only one is decoded at a time, which needs six times its size."""
 
 _NO_WAIT: Final[AbstractContextManager[object]] = contextlib.nullcontext()
 
 
 class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
-    """Serves registered functions at a host's addresses, from `start` until `stop`.
+    """A threaded XML-RPC server that listens at all addresses of a host.
 
-    `vital` names the methods that are served even where clients have all connections. An exception that is
-    neither a Fault nor a BadArgument is a bug: its caller gets a fault, and the traceback goes to standard error.
+    `priority_methods` are served even if clients occupy all regular connections. An exception other than `Fault`
+    or `BadArgument` is a bug: the caller gets a fault, and the traceback is written to standard error.
     """
 
-    daemon_threads = True  # a method that hangs must not keep the process from ending
+    daemon_threads = True  # a hung method must not prevent the process from exiting
     request_queue_size = 128
-    allow_reuse_address = not sockets.IS_WINDOWS  # there, a second server could take the port over
+    allow_reuse_address = not sockets.IS_WINDOWS  # on Windows, a second server could steal the port
 
     def __init__(
         self,
@@ -77,9 +77,9 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         guard: Guard | None = None,
         tls: ssl.SSLContext | None = None,
     ) -> None:
-        """Bind and listen. ConfigError where the address cannot be had. Port 0 takes a free one.
+        """Bind and listen, or raise `ConfigError` if the address is unavailable. Port 0 selects a free port.
 
-        `pages`: what a GET is answered with. With `tls` it is spoken to who begins with it.
+        `pages` serves GET requests. With `tls`, the same port also accepts clients that start a TLS handshake.
         """
         self._guard, self._tls = guard, tls
         self.name = name
@@ -104,16 +104,16 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         )
 
     def start(self) -> None:
-        """Begin to serve. Calls that came in since binding wait in the listener's queue."""
+        """Start serving in background threads, beginning with connections that have queued up since binding."""
         self._acceptor.start()
         for door in self._doors:
             door.open()
         self.reception.start()
 
     def stop(self, grace_s: float = 2.0) -> None:
-        """Take no more calls; those under way have `grace_s` seconds to be answered; end every thread.
+        """Stop accepting calls, give those in progress `grace_s` seconds to finish, and stop all threads.
 
-        A method that still runs after that is left to end with its process. Stopping twice is no error.
+        A method that is still running afterwards is abandoned. Calling `stop` again has no effect.
         """
         if self.stopping:
             return
@@ -125,7 +125,7 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
             self.shutdown()
         self.server_close()
         self.reception.stop()
-        connections = self._end_after_answers()  # those that came meanwhile, too
+        connections = self._end_after_answers()  # include those accepted during shutdown
         deadline = time.monotonic() + grace_s
         for connection in connections:
             connection.join(max(0.0, deadline - time.monotonic()))
@@ -137,36 +137,38 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
 
     @property
     def connection_count(self) -> int:
-        """How many connections are open now."""
         return len(self._connections)
 
     # Calls
 
     def never_waits(self, body: bytes) -> bool:
-        """Whether a call, of which only the beginning is looked at, is a client's for a method that never waits."""
+        """Return True if the start of a request body names a non-blocking method that is not a priority method."""
         method = self.funcs.get(_called(body))
         return isinstance(method, ServedMethod) and method.never_waits and method.name not in self._vital
 
     def room_for(self, length: int, begins: bytes = b"") -> AbstractContextManager[object]:
-        """To be held while a call of this length is read and answered: the memory for large ones is bounded.
+        """Return a context manager that bounds memory use by limiting the number of concurrent large calls.
 
-        `begins`: what is known of it. Peers never wait.
+        Hold it while reading and serving a call. Priority methods, recognised by `body_prefix`, never wait.
         """
         return _NO_WAIT if length < LARGE_CALL_BYTES or _called(begins) in self._vital else self._large_calls
 
     def register_function(self, function: Any = None, name: str | None = None) -> Any:
-        """The library's; the function is called with what its annotations say."""
+        """Register a function as an RPC method whose arguments are checked against its annotations."""
         name = name or function.__name__
         return super().register_function(ServedMethod(name, function), name)
 
-    def _marshaled_dispatch(  # type: ignore[override]  # typeshed has text for bytes
+    def _marshaled_dispatch(  # type: ignore[override]  # typeshed declares str instead of bytes
         self, data: bytes, dispatch_method: Any = None, path: Any = None
     ) -> bytes:
-        """The library's, with a codec that has `<i8>` and refuses what is doubtful (codec.py)."""
+        """Serve a call with the strict codec, which supports `<i8>`, instead of the standard library's codec."""
         return self.answer(data, at_once=True)
 
     def answer(self, body: bytes, at_once: bool = False) -> bytes:
-        """The body that answers a call; empty, unless wanted `at_once`, where another thread sends it."""
+        """Execute a call and return the response body, or b"" if another thread will send the response.
+
+        With `synchronous`, always wait for the result and return it.
+        """
         connection = _connection()
         connection.deadline = NEVER
         method = "?"
@@ -185,7 +187,7 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
             answer = _reply(value)
         except Malformed as error:
             answer = encode_fault(Fault.named("malformed", str(error)))
-        except Exception as error:  # whatever a method raises, its caller gets an answer
+        except Exception as error:  # the caller gets a response whatever the method raises
             answer = _refusal(method, error)
         finally:
             connection.encode = None
@@ -193,7 +195,7 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         return answer
 
     def _dispatch(self, method: str, params: Any) -> Any:
-        """The library's, with the faults of docs/wire.md."""
+        """Check access and call the method. Failures raise the faults that docs/wire.md specifies."""
         connection = _connection()
         if why := self.objection_to(method):
             raise Fault.named("unauthorised", why)
@@ -203,22 +205,22 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         return find(self.funcs, method)(*params)
 
     def objection_to(self, what: str) -> str:
-        """Why whoever asks may not call this method, or see this page; nothing where he may."""
+        """Return the reason to deny the current caller access to a method or page, or "" if access is allowed."""
         if self._guard is None:
             return ""
         caller = _connection()
         return self._guard.objection_to(what, caller.token, by_tls=caller.speaks_tls, host=caller.host)
 
     def system_listMethods(self) -> list[str]:
-        """The names of all methods."""
+        """Return the names of all RPC methods."""
         return super().system_listMethods()
 
     def system_methodHelp(self, method_name: str) -> str:
-        """What a method does."""
+        """Return the documentation of an RPC method."""
         return find(self.funcs, method_name).__doc__ or ""
 
     def system_methodSignature(self, method_name: str) -> list[Any]:  # type: ignore[override]
-        """A method's signatures, one for each number of parameters: the result's type, then theirs."""
+        """Return a method's signatures, one per number of arguments: the result type, then the parameter types."""
         return find(self.funcs, method_name).signatures()
 
     # Connections
@@ -230,12 +232,11 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         return connections
 
     def get_request(self) -> tuple[socket.socket, Any]:
-        """The library's."""
         with unhurried():
             return super().get_request()
 
     def process_request(self, request: Any, client_address: Any) -> None:
-        """The library's, for as many connections as the limits allow."""
+        """Start a thread for a new connection, or reject the connection if the limit is reached."""
         over = self.connection_count - self.limits.max_connections
         if over >= self.limits.reserved_connections:
             return self._turn_away(request)
@@ -243,7 +244,7 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         super().process_request(request, client_address)
 
     def finish_request(self, request: Any, client_address: Any) -> None:
-        """The library's, on the connection's thread, which knows from now on whose calls it runs."""
+        """Serve a connection on its own thread, after a TLS handshake if the client starts one."""
         connection = self._connections[request]
         connection.host = client_address[0]
         connection.begin(f"{self.name}-{connection.host}:{client_address[1]}")
@@ -256,18 +257,17 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
             super().finish_request(private, client_address)
 
     def shutdown_request(self, request: Any) -> None:
-        """The library's; the connection is over."""
         self._connections.pop(request, None)
         super().shutdown_request(request)
 
     def handle_error(self, request: Any, client_address: Any) -> None:
-        """The library prints a traceback; a client that went, or was cut off, is not worth one."""
+        """Log an unexpected exception, but not the `OSError` of a client that disconnected or was aborted."""
         error = sys.exception()
         if error is not None and not isinstance(error, OSError):
             log_exception(error)
 
     def service_actions(self) -> None:
-        """The library calls this in each round: cut what has passed its deadline."""
+        """Close the connections whose deadline has passed. `serve_forever` calls this in every iteration."""
         now = time.monotonic()
         for connection in list(self._connections.values()):
             if connection.deadline < now:
@@ -276,11 +276,10 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
             self._farewells.pop(0)[1].close()
 
     def full(self) -> str:
-        """What is said to who comes when there is no room."""
         return f"this node serves {self.limits.max_connections} connections already; try again later"
 
     def _turn_away(self, request: socket.socket) -> None:
-        """Say 503 and leave the socket open for a moment: closed at once, the answer could be lost."""
+        """Send HTTP 503 and keep the socket open briefly, because closing it at once could discard the response."""
         with contextlib.suppress(OSError):
             request.setblocking(False)
             request.send(refusal_bytes(503, self.full()))
@@ -294,13 +293,13 @@ _CALLED = re.compile(rb"<\?xml version='1\.0'\?><methodCall><methodName>(\w+)</m
 
 
 def _called(begins: bytes) -> str:
-    """The method of a call that begins as our own clients write it; nothing of any other."""
+    """Return the method name at the start of a call from Glassraft's own encoder, or "" for any other call."""
     called = _CALLED(begins)
     return called[1].decode() if called else ""
 
 
 def _connection() -> WatchedConnection:
-    """The one that this thread serves."""
+    """Return the connection that the calling thread is serving."""
     caller = CALLER.get()
     assert isinstance(caller, WatchedConnection)
     return caller
@@ -308,7 +307,7 @@ def _connection() -> WatchedConnection:
 
 def _outcome(method: str, done: Future[Any]) -> bytes:
     refused = done.exception()
-    if isinstance(refused, Exception):  # not raised here: it would hold this frame, and so itself
+    if isinstance(refused, Exception):  # raising it here would create a reference cycle with this frame
         return _refusal(method, refused)
     try:
         return _reply(done.result())

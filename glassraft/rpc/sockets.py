@@ -1,7 +1,6 @@
-"""What operating systems do differently about TCP sockets, told apart here once.
+"""TCP socket helpers that hide the differences between operating systems.
 
-Opening either side, and looking at a socket without waiting. No bytes of a protocol are known
-here. Next: server.py and client.py, who own the sockets.
+They bind, connect and inspect sockets without blocking, and know nothing about the protocol.
 """
 
 import contextlib
@@ -22,7 +21,7 @@ if sys.platform == "linux":
     import termios
 
 SEND_BUFFER_BYTES = 256 * 1024
-"""What the system is asked to buffer, so that a sender with less than that unanswered never blocks."""
+"""The requested send buffer size. A sender with fewer bytes outstanding never blocks."""
 
 _SILENCE = {
     "TCP_KEEPIDLE": 30,
@@ -31,36 +30,36 @@ _SILENCE = {
     "TCP_KEEPCNT": 3,
     "TCP_USER_TIMEOUT": 10_000,
 }
-"""Seconds, a number, and milliseconds without a sign of what was sent; where the system has the option.
+"""TCP options that detect a dead peer, set if available: times in seconds, a probe count, and a timeout in ms.
 
-The first is called TCP_KEEPALIVE on macOS.
+`TCP_KEEPALIVE` is the macOS name for `TCP_KEEPIDLE`.
 """
 
 IS_WINDOWS = os.name == "nt"
 _DONT_WAIT = getattr(socket, "MSG_DONTWAIT", 0)
 
 _PIECE_BYTES = 4 * 1024
-"""A socket that can be written to takes so much without waiting."""
+"""Bytes that a writable socket accepts without blocking."""
 
 _SHORT_BYTES = 16 * 1024
-"""For so much the system has room on each new connection."""
+"""Bytes that fit into the send buffer of any new connection."""
 
 
 NO_PORT = f"is not a port; choose one from 1 to {host_port.MAX_PORT}"
 
 
 class AddressInUse(ConfigError):
-    """Another program listens there."""
+    """Another process is listening at the address."""
 
 
 class AddressMissing(ConfigError):
-    """This machine has no such address, or not yet: it may start before its network and its names are there."""
+    """The address does not belong to this host. This can be temporary while the network or DNS is starting."""
 
 
 def places(host: str, port: int) -> list[tuple[socket.AddressFamily, tuple[Any, ...]]]:
-    """Where to bind for a host: IPv4 first, since that is where others look first.
+    """Return the family and socket address of each address of `host`, IPv4 first since clients try it first.
 
-    All that a socket needs there: a link-local address has its interface, too.
+    A link-local address includes its interface.
     """
     if not host:
         return [(socket.AF_INET, (host, port))]
@@ -70,19 +69,19 @@ def places(host: str, port: int) -> list[tuple[socket.AddressFamily, tuple[Any, 
 
 
 def without_interface(host: str) -> str:
-    """A host as certificates have it: `fe80::1%eth0` is fe80::1 there."""
+    """Remove the interface from a link-local address (`fe80::1%eth0` becomes `fe80::1`), as certificates do."""
     return host.partition("%")[0]
 
 
 def is_loopback(host: str, port: int) -> bool:
-    """Whether only this machine reaches it. OSError where nobody knows the host."""
+    """Return True if `host` resolves only to loopback addresses. Raises `OSError` if it cannot be resolved."""
     places = [found[4][0] for found in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)]
     return all(ipaddress.ip_address(place).is_loopback for place in places)
 
 
 @contextlib.contextmanager
 def explained(host: str, port: int) -> Iterator[None]:
-    """Around listening there: ConfigError, which says what to do, where the address cannot be had."""
+    """Convert an error from binding `host` and `port` to a `ConfigError` that suggests a remedy."""
     try:
         yield
     except (OSError, OverflowError) as error:
@@ -109,15 +108,15 @@ def _why_not_bound(host: str, port: int, error: OSError | OverflowError) -> Conf
 
 
 def connect(host: str, port: int, timeout_s: float) -> socket.socket:
-    """An open, blocking socket with Nagle's algorithm off. OSError within about `timeout_s` seconds."""
-    if port > host_port.MAX_PORT:  # the system would leave out what is too much, and go elsewhere
+    """Return a connected, blocking socket with Nagle's algorithm off, or raise `OSError` within about `timeout_s`."""
+    if port > host_port.MAX_PORT:  # the OS would truncate the number and connect to another port
         raise OSError(errno.EADDRNOTAVAIL, f"{port} {NO_PORT}")
     try:
         opened = socket.create_connection((host, port), timeout=timeout_s)
-    except UnicodeError as error:  # Python's word for "a..b", and for what is too long
+    except UnicodeError as error:  # raised for invalid host names, such as "a..b" or overlong ones
         raise OSError(errno.EADDRNOTAVAIL, "no host has such a name") from error
     try:
-        if opened.getsockname() == opened.getpeername():  # a free local port can be connected to itself
+        if opened.getsockname() == opened.getpeername():  # connecting to a free local port can self-connect
             raise ConnectionRefusedError(errno.ECONNREFUSED, "connection refused")
         without_delay(opened)
         _notice_silence(opened)
@@ -130,9 +129,9 @@ def connect(host: str, port: int, timeout_s: float) -> socket.socket:
 
 
 def _notice_silence(opened: socket.socket) -> None:
-    """Keep an idle connection known to the firewalls on its way, and end one that has been forgotten.
+    """Enable TCP keepalive, so that firewalls remember an idle connection and a dropped one is detected.
 
-    Else the next message would disappear, and its sender wait for as long as an answer may take.
+    Otherwise the next message would be lost, and its sender would wait for the full response timeout.
     """
     opened.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
     for option, value in _SILENCE.items():
@@ -141,21 +140,21 @@ def _notice_silence(opened: socket.socket) -> None:
 
 
 def without_delay(opened: socket.socket) -> None:
-    """Turn Nagle's algorithm off: with it, a call can take 44 ms."""
+    """Disable Nagle's algorithm, which can delay a call by 44 ms."""
     opened.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
 
 
 def shut(opened: socket.socket) -> None:
-    """End a connection that another thread uses; that thread wakes from its read or write, and closes it."""
+    """Shut down a socket that another thread uses. That thread wakes from its read or write and closes it."""
     with contextlib.suppress(OSError):
         opened.shutdown(socket.SHUT_RDWR)
-    if IS_WINDOWS:  # shutdown alone does not wake a blocked read there
+    if IS_WINDOWS:  # `shutdown` alone does not interrupt a blocked read on Windows
         opened.close()
 
 
 def is_readable(opened: socket.socket, within_s: float = 0.0) -> bool:
-    """Whether a read would return at once, now or soon: bytes are here, or the other side has closed."""
-    if hasattr(select, "poll"):  # select itself takes no descriptor above 1023
+    """Return True if data arrives or the other side closes the connection within `within_s` seconds."""
+    if hasattr(select, "poll"):  # `select` cannot handle descriptors above 1023
         poll = select.poll()
         poll.register(opened, select.POLLIN)
         return bool(poll.poll(1000 * within_s))
@@ -163,7 +162,7 @@ def is_readable(opened: socket.socket, within_s: float = 0.0) -> bool:
 
 
 def has_ended(opened: socket.socket) -> bool:
-    """Whether the other side has closed, as far as is known. Where it left bytes unread, Linux alone can tell."""
+    """Return True if the other side has closed the connection. Only Linux detects this while data is unread."""
     try:
         if hasattr(select, "POLLRDHUP"):
             poll = select.poll()
@@ -175,7 +174,7 @@ def has_ended(opened: socket.socket) -> bool:
 
 
 def on_its_way(opened: socket.socket) -> int:
-    """How many bytes were sent and have not arrived yet. Linux alone can tell; 0 elsewhere."""
+    """Return the number of bytes written to a socket but not yet delivered. Always 0 except on Linux."""
     if sys.platform == "linux":
         with contextlib.suppress(OSError, ValueError):
             return int.from_bytes(fcntl.ioctl(opened, termios.TIOCOUTQ, bytes(4)), sys.byteorder)
@@ -183,15 +182,15 @@ def on_its_way(opened: socket.socket) -> int:
 
 
 def _make_room(opened: socket.socket) -> None:
-    """By itself the system makes more room only as a connection is used, and may have made more than this."""
-    if opened.getsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF) < 2 * SEND_BUFFER_BYTES:  # Linux counts double
+    """Grow the send buffer to `SEND_BUFFER_BYTES` unless it is larger. The OS grows it only gradually."""
+    if opened.getsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF) < 2 * SEND_BUFFER_BYTES:  # Linux doubles it
         opened.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, SEND_BUFFER_BYTES)
 
 
 def send_at_once(opened: socket.socket, message: bytes) -> int:
-    """How many bytes a blocking socket's buffer took without waiting; none where the connection is gone.
+    """Send as much as a blocking socket accepts without waiting, and return the byte count (0 if it is closed).
 
-    Of one that reads, it takes all where that is less than SEND_BUFFER_BYTES.
+    If the other side keeps reading, a message smaller than `SEND_BUFFER_BYTES` is sent completely.
     """
     sent = 0
     try:
@@ -199,7 +198,7 @@ def send_at_once(opened: socket.socket, message: bytes) -> int:
             _make_room(opened)
         if _DONT_WAIT:
             return opened.send(message, _DONT_WAIT)
-        # Windows waits in `send` until all of a message has found room, so it gets no more than surely has.
+        # On Windows, `send` blocks until the whole message is buffered, so send only chunks that are sure to fit.
         while sent < len(message) and select.select([], [opened], [], 0)[1]:
             sent += opened.send(message[sent : sent + _PIECE_BYTES])
     except (OSError, ValueError):

@@ -1,8 +1,7 @@
-"""TLS on a connected socket, for one thread that reads while another writes.
+"""A TLS socket that one thread can read while another writes.
 
-The standard library's `SSLSocket` must not be read and written at the same time: with Python 3.13 it then waits for
-ever (cpython issue 137583). So the records are made and opened in memory, under a lock that is never held while
-anything waits for the network. Next: access.py, which opens connections with it; server.py, which takes them.
+The standard `SSLSocket` can hang in Python 3.13 if it is read and written concurrently (CPython issue 137583).
+This module encrypts and decrypts in memory instead, under a lock that is never held during network I/O.
 """
 
 import socket
@@ -12,39 +11,39 @@ from pathlib import Path
 from typing import Any, Final, cast
 
 AUTHORITY: Final = "authority.pem"
-"""In a folder of certificates: who signed them. Beside it, each node's `node-N.pem` and `node-N.key`."""
+"""File name of the CA certificate, in the directory that also holds each `node-N.pem` and `node-N.key`."""
 
 RECORD_BYTES: Final = 16 * 1024
 PIECE_BYTES: Final = 256 * 1024
-"""So much of a large message is sealed at a time."""
+"""Bytes of a large message to encrypt at a time."""
 
 HANDSHAKE: Final = b"\x16"
-"""With this byte a TLS connection begins, and no HTTP request does."""
+"""The first byte of every TLS connection. No HTTP request starts with it."""
 
 
 class TlsFailed(ConnectionError):
-    """The other side was reached, and no TLS agreed upon, as where it speaks none."""
+    """The other side was reached but the TLS handshake failed, for example because it does not use TLS."""
 
 
 class CertificateRefused(TlsFailed):
-    """Its certificate is not accepted: it has ended, or is another's, or nobody signed it who is believed."""
+    """The server's certificate has expired, names another host, or is not signed by a trusted CA."""
 
 
 class TlsSocket(socket.socket):
-    """Takes over a connected socket; `shake_hands` comes before anything else."""
+    """A TLS wrapper that takes ownership of a connected socket. Call `handshake` before any other method."""
 
     def __init__(self, opened: socket.socket, context: ssl.SSLContext, host: str | None = None) -> None:
-        """`host`: of the server that was connected to; None on the server's side."""
+        """Wrap a socket. `host` is the server's name on the client side, and None on the server side."""
         timeout = opened.gettimeout()
         super().__init__(opened.family, opened.type, opened.proto, fileno=opened.detach())
         self.settimeout(timeout)
         self._received, self._sealed = ssl.MemoryBIO(), ssl.MemoryBIO()
         self._records = context.wrap_bio(self._received, self._sealed, host is None, host)
-        self._lock = threading.Lock()  # around the three above
-        self._sending = threading.Lock()  # records arrive in the order in which they were made
+        self._lock = threading.Lock()  # protects the TLS object and its two buffers
+        self._sending = threading.Lock()  # keeps records in the order of their encryption
 
     def shake_hands(self) -> None:
-        """Agree with the other side. OSError where that fails, with words for people."""
+        """Perform the TLS handshake. Raises an `OSError` with a readable message if it fails."""
         try:
             while not self._has_agreed():
                 if not self._receive():
@@ -55,7 +54,7 @@ class TlsSocket(socket.socket):
             raise TlsFailed(f"no TLS was agreed upon: {error.reason or error}") from error
 
     def valid_until(self) -> float:
-        """When the other side's certificate ends, in seconds since the epoch."""
+        """Return the expiry time of the other side's certificate, in seconds since the epoch."""
         certificate = self._records.getpeercert() or {}
         return ssl.cert_time_to_seconds(str(certificate["notAfter"]))
 
@@ -65,12 +64,12 @@ class TlsSocket(socket.socket):
             return True
         except ssl.SSLWantReadError:
             return False
-        finally:  # also what says why it failed
+        finally:  # on failure, this sends the TLS alert
             if self._sealed.pending:
                 super().sendall(self._sealed.read())
 
     def _receive(self) -> bool:
-        """Wait for bytes; False where the other side has closed."""
+        """Wait for encrypted data and pass it to the TLS layer. Return False if the other side has closed."""
         data = super().recv(RECORD_BYTES)
         with self._lock:
             if data:
@@ -80,39 +79,39 @@ class TlsSocket(socket.socket):
         return bool(data)
 
     def recv_into(self, buffer: Any, nbytes: int = 0, flags: int = 0) -> int:
-        """The socket's."""
         if flags:
             return super().recv_into(buffer, nbytes, flags)
         while True:
             with self._lock:
                 try:
-                    # typeshed knows only what it returns without a buffer
+                    # typeshed lacks the overload that takes a buffer
                     return cast(int, self._records.read(nbytes or len(buffer), buffer))
                 except ssl.SSLWantReadError:
                     answer = self._sealed.read()
                 except (ssl.SSLZeroReturnError, ssl.SSLEOFError):
                     return 0
-            if answer:  # the protocol's own, as to a change of keys
+            if answer:  # a TLS protocol message, such as the reply to a key update
                 with self._sending:
                     super().sendall(answer)
             self._receive()
 
     def recv(self, bufsize: int, flags: int = 0) -> bytes:
-        """The socket's; to look ahead, only whether something is there."""
+        """Return decrypted data. With `flags` such as MSG_PEEK, return raw bytes, which only show that data is
+        waiting.
+        """
         if flags:
             return super().recv(bufsize, flags)
         buffer = bytearray(bufsize)
         return bytes(buffer[: self.recv_into(buffer)])
 
     def sendall(self, data: Any, flags: int = 0) -> None:
-        """The socket's."""
         view = memoryview(data)
         with self._sending:
             for start in range(0, len(view), PIECE_BYTES):
                 super().sendall(self._seal(view[start : start + PIECE_BYTES]), flags)
 
     def send(self, data: Any, flags: int = 0) -> int:
-        """The socket's, but all or nothing: after 0 the connection is of no use any more."""
+        """Send all of `data` and return its length, or return 0, after which the connection is unusable."""
         with self._sending:
             sealed = self._seal(data)
             return len(data) if super().send(sealed, flags) == len(sealed) else 0
@@ -124,25 +123,25 @@ class TlsSocket(socket.socket):
 
 
 def begins_tls(opened: socket.socket) -> bool:
-    """Wait for the first byte of a connection, and leave it there."""
+    """Wait for a connection's first byte, without consuming it, and return True if it starts a TLS handshake."""
     return opened.recv(1, socket.MSG_PEEK) == HANDSHAKE
 
 
 def for_server(folder: Path, node: int) -> ssl.SSLContext:
-    """What a node answers TLS with. OSError where its files cannot be used."""
+    """Return a TLS context with a node's certificate and key. Raises `OSError` if they cannot be loaded."""
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
     context.load_cert_chain(folder / f"node-{node}.pem", folder / f"node-{node}.key")
-    # Tickets would come in behind the handshake, where a client takes whatever it did not ask for for the end.
+    # Session tickets would arrive after the handshake, and clients treat unsolicited data as a closed connection.
     context.num_tickets = 0
     return context
 
 
 def for_client(authority: Path | None = None) -> ssl.SSLContext:
-    """Whose certificates are believed: this authority's, or without one, whom the system trusts."""
+    """Return a TLS context that trusts the CA certificate in `ca_file`, or by default the system's trust store."""
     return ssl.create_default_context(cafile=authority)
 
 
 def authority_ends(authority: Path) -> float:
-    """When its own certificate ends, in seconds since the epoch. OSError where the file cannot be used."""
+    """Return the expiry of a CA certificate in seconds since the epoch. Raises `OSError` if it cannot be loaded."""
     believed = for_client(authority).get_ca_certs()
     return min(ssl.cert_time_to_seconds(str(each["notAfter"])) for each in believed)
