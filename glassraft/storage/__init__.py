@@ -1,6 +1,6 @@
-"""A node's two SQLite files: what Raft must not forget, and the queue that follows from it.
+"""A node's two SQLite files: the persistent Raft state, and the job queue that results from applying the log.
 
-raft_store.py is node-N.raft.db (term, vote, log, membership; synced once a batch);
-queue_store.py is node-N.queue.db (what was applied; never waited for); identity.py says
-whose files they are and refuses those of another node, cluster or version.
+Reading order: raft_store.py (term, vote, log and membership), queue_store.py (the state machine), identity.py
+(ownership and format checks), node_files.py (opening both files), snapshot_file.py, then restoring.py (backups)
+and recovery.py (loss of a majority). sqlite_files.py has shared helpers.
 """

@@ -1,8 +1,7 @@
-"""Whose files these are: which cluster, which node, and the members that the cluster was made of.
+"""The cluster, node and initial members that a node's files belong to, and checks shared by all storage code.
 
-config.json makes a new cluster and no more. What it said then is stored in each node's
-files; a start that differs is refused here, because a quorum changed by hand loses what
-was committed.
+config.json only bootstraps a cluster. Its values are stored in each node's files, and a later start with
+different values is rejected, because changing the quorum manually can lose committed entries.
 """
 
 import json
@@ -18,35 +17,35 @@ from glassraft.errors import StorageError
 from glassraft.raft.configuration import Address, Configuration, encode_configuration, parse_addresses
 from glassraft.util import host_port
 
-APPLICATION_ID = 0x676C7266  # "glrf", in the header of each file
+APPLICATION_ID = 0x676C7266  # "glrf", stored in the header of each file
 FORMAT_VERSION = 1
 
 OLDEST_SQLITE = (3, 37, 0)
-"""The first that knows STRICT tables, of which the raft file is made. An older one takes the file for damaged."""
+"""The first SQLite version with STRICT tables. Older versions report the Raft file as corrupt."""
 
 
 class DamagedFile(StorageError):
-    """The file is not a database, or its contents contradict each other."""
+    """The file is not a database, or its contents are inconsistent."""
 
 
 class WrongFile(StorageError):
-    """The file is sound, but of another node, cluster, list of members or version."""
+    """A node's file is missing or retired, or belongs to another node, cluster, member list or version."""
 
 
 class DiskFailed(StorageError):
-    """The disk refused to read or write: full, failing, or not permitted."""
+    """A read or write failed because the disk is full or faulty, or permission was denied."""
 
 
 class FileInUse(DiskFailed):
-    """Another process has the file open: its node runs already."""
+    """Another process has locked the file, which means that the node is already running."""
 
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """`members` maps each node's id to its "host:port", as config.json has them for a new cluster.
+    """The cluster and node that a set of files belongs to. `members` maps initial members' IDs to "host:port".
 
-    A file's own are empty where config.json has no say (any longer): where the node joined a cluster that
-    was there, or the cluster has changed its members since. The configuration in the log counts then.
+    In a stored identity, `members` is empty if the node joined an existing cluster or the membership has changed.
+    The configuration in the log then applies instead of config.json.
     """
 
     cluster_id: str
@@ -55,25 +54,25 @@ class Identity:
     members: Mapping[int, str]
 
     def members_text(self) -> str:
-        """The members as canonical JSON, as the files store them."""
+        """Return the members as the canonical JSON that is stored in the Raft file."""
         return json.dumps({str(id): self.members[id] for id in sorted(self.members)}, separators=(",", ":"))
 
     def configuration_text(self) -> str:
-        """The configuration that the cluster was made with, as its log's entries spell later ones."""
+        """Return the initial cluster configuration, encoded like a configuration entry in the log."""
         addresses = {id: host_port.from_text(address) for id, address in self.members.items()}
         return encode_configuration(Configuration(tuple(sorted(addresses))), addresses, 0)
 
     def has_members(self, members: Mapping[int, str]) -> bool:
-        """Whether these are its own, however their addresses are written."""
+        """Return True if `members` equals this identity's members after normalising the addresses."""
         own, others = (
             {id: host_port.plain(address) for id, address in each.items()} for each in (self.members, members)
         )
         return own == others
 
     def check(self, stored: "Identity", path: Path) -> None:
-        """Compare what config.json says with what the file says; `self.cluster_id` may be "" for any.
+        """Raise `WrongFile`, with a remedy, if the `stored` identity differs from this configured one.
 
-        Raises WrongFile with what differs and what to do.
+        An empty `self.cluster_id` matches any cluster ID.
         """
         if stored.node_id != self.node_id:
             raise WrongFile(
@@ -101,17 +100,17 @@ class Identity:
 
 
 def describe_members(members: Mapping[int, str]) -> str:
-    """The members in a few words, for a message."""
+    """Format a member list for an error message, such as "2 nodes (n1 at a:1, n2 at b:2)"."""
     return f"{len(members)} nodes (" + ", ".join(f"n{id} at {members[id]}" for id in sorted(members)) + ")"
 
 
 def members_from_text(text: str) -> dict[int, str]:
-    """The inverse of Identity.members_text."""
+    """Parse the JSON produced by `Identity.encode_members`."""
     return {int(id): str(address) for id, address in json.loads(text).items()}
 
 
 def check_sqlite() -> None:
-    """Raises StorageError where this Python's SQLite is too old for a node's files."""
+    """Raise `StorageError` if Python's SQLite library is too old for a node's files."""
     if sqlite3.sqlite_version_info < OLDEST_SQLITE:
         needed = ".".join(map(str, OLDEST_SQLITE))
         raise StorageError(
@@ -121,9 +120,9 @@ def check_sqlite() -> None:
 
 
 def read_identity(raft_file: Path) -> Identity | None:
-    """Whose this raft file is; None where there is no such file.
+    """Return the identity stored in a Raft file, or None if the file does not exist.
 
-    Raises StorageError when it cannot be read, and FileInUse while its node has it open.
+    Raises `StorageError` if the file is unreadable, and `FileInUse` if its node is running.
     """
     check_sqlite()
     if not raft_file.exists():
@@ -134,16 +133,16 @@ def read_identity(raft_file: Path) -> Identity | None:
 
 
 def load_identity(connection: sqlite3.Connection, path: Path) -> Identity:
-    """The identity that an open raft file holds."""
+    """Return the identity stored in an open Raft file."""
     row = the_row(connection, path, "SELECT cluster_id, cluster, node_id, members FROM identity")
     (newest,) = the_row(connection, path, "SELECT max(idx) FROM membership")
     return Identity(row[0], row[1], row[2], {} if newest else members_from_text(row[3]))
 
 
 def read_newest_members(raft_file: Path) -> tuple[int, dict[int, Address]]:
-    """The members of the newest configuration that a node's file holds, and the index of its entry.
+    """Return the log index and the member addresses of the latest configuration in a Raft file.
 
-    Raises StorageError when it cannot be read, and FileInUse while its node has it open.
+    Raises `StorageError` if the file is unreadable, and `FileInUse` if its node is running.
     """
     check_sqlite()
     with closing(connect(raft_file)) as connection, translated_errors(raft_file):
@@ -154,7 +153,7 @@ def read_newest_members(raft_file: Path) -> tuple[int, dict[int, Address]]:
 
 
 def read_last_position(raft_file: Path) -> tuple[int, int]:
-    """Term and index of the last entry that a node's file holds, or stands for. Raises as read_newest_members."""
+    """Return the last term and index in a Raft file's log or snapshot. Raises `StorageError` or `FileInUse`."""
     check_sqlite()
     with closing(connect(raft_file)) as connection, translated_errors(raft_file):
         check_header(connection, raft_file)
@@ -164,7 +163,7 @@ def read_last_position(raft_file: Path) -> tuple[int, int]:
 
 
 def the_row(connection: sqlite3.Connection, path: Path, query: str) -> tuple[Any, ...]:
-    """The one row that a table must have. Raises DamagedFile where it has none."""
+    """Return the first row of a query that must have a result. Raises `DamagedFile` if it has none."""
     row: tuple[Any, ...] | None = connection.execute(query).fetchone()
     if row is None:
         raise DamagedFile(f"{path} is damaged ({query} finds nothing): {WHAT_TO_DO_WITH_DAMAGE}")
@@ -172,19 +171,19 @@ def the_row(connection: sqlite3.Connection, path: Path, query: str) -> tuple[Any
 
 
 def connect(path: Path) -> sqlite3.Connection:
-    """A connection without Python's own transactions, usable from whichever thread drives."""
+    """Open a SQLite connection in autocommit mode that may be passed between threads."""
     with translated_errors(path):
         connection = sqlite3.connect(path, isolation_level=None, check_same_thread=False, timeout=1.0)
-        # Debian's SQLite writes zeros over all that is deleted, which holds a node up for seconds where that is large.
+        # Debian's SQLite overwrites deleted data with zeros, which stalls a node for seconds after a large delete.
         connection.execute("PRAGMA secure_delete = OFF")
-        if sys.platform == "darwin":  # there, syncing leaves what it can in the drive's own cache
+        if sys.platform == "darwin":  # on macOS, a plain fsync does not flush the drive's cache
             connection.execute("PRAGMA fullfsync = 1")
             connection.execute("PRAGMA checkpoint_fullfsync = 1")
         return connection
 
 
 def check_header(connection: sqlite3.Connection, path: Path) -> None:
-    """Refuse a file that is not ours, or that a newer Glassraft wrote."""
+    """Raise `WrongFile` if the database is not a Glassraft file or has a newer format."""
     application_id = connection.execute("PRAGMA application_id").fetchone()[0]
     version = connection.execute("PRAGMA user_version").fetchone()[0]
     if application_id != APPLICATION_ID:
@@ -197,13 +196,13 @@ def check_header(connection: sqlite3.Connection, path: Path) -> None:
 
 
 def stamp_header(connection: sqlite3.Connection) -> None:
-    """Mark a new file as ours, in the format of this version."""
+    """Write Glassraft's application ID and the current format version to a new database."""
     connection.execute(f"PRAGMA application_id = {APPLICATION_ID}")
     connection.execute(f"PRAGMA user_version = {FORMAT_VERSION}")
 
 
 def check_soundness(connection: sqlite3.Connection, path: Path) -> None:
-    """SQLite's own quick check of a file's structure."""
+    """Run SQLite's `quick_check` and raise `DamagedFile` if it fails."""
     verdict = connection.execute("PRAGMA quick_check(1)").fetchone()[0]
     if verdict != "ok":
         in_one_line = " ".join(verdict.split())
@@ -217,7 +216,7 @@ WHAT_TO_DO_WITH_DAMAGE = (
 
 
 class translated_errors:
-    """Turn sqlite3's errors into StorageErrors that name the file and say what to do."""
+    """A context manager that converts SQLite and OS errors to a `StorageError` with the file name and a remedy."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -231,7 +230,7 @@ class translated_errors:
             return
         code = getattr(error, "sqlite_errorcode", None)
         if code is None:
-            return  # not SQLite's, but Python's complaint about how it was called: a bug
+            return  # misuse of the sqlite3 module is a bug, not a storage error
         if code & PRIMARY_CODE in (sqlite3.SQLITE_BUSY, sqlite3.SQLITE_LOCKED):
             raise FileInUse(f"{self.path} is in use by another process: stop that node first") from error
         if code & PRIMARY_CODE in DISK_REFUSES:
@@ -249,7 +248,7 @@ class translated_errors:
 
 
 PRIMARY_CODE = 0xFF
-"""SQLite's extended error codes carry the primary one in their lowest byte."""
+"""Mask that extracts the primary error code from an extended SQLite error code."""
 
 DISK_REFUSES = (
     sqlite3.SQLITE_CANTOPEN,
@@ -258,7 +257,7 @@ DISK_REFUSES = (
     sqlite3.SQLITE_PERM,
     sqlite3.SQLITE_READONLY,
 )
-"""What the disk or its permissions are to blame for."""
+"""SQLite error codes that indicate a problem with the disk or with permissions."""
 
 DAMAGED = (
     sqlite3.SQLITE_CONSTRAINT,
@@ -266,4 +265,4 @@ DAMAGED = (
     sqlite3.SQLITE_MISMATCH,
     sqlite3.SQLITE_NOTADB,
 )
-"""What is wrong with the file itself, or contradicts what it holds; so does a table or column that is missing."""
+"""SQLite error codes that indicate a corrupt or inconsistent file, as does a missing table or column."""

@@ -1,7 +1,7 @@
-"""Both files of a node together: made for a new one, opened for one that comes back.
+"""Creating and opening a node's Raft file and queue file together.
 
-A node without files starts only as a new one. Coming back as an empty voter, its vote and its
-copies forgotten, it would break what was promised.
+A node without files can start only as a new node. If it rejoined as a voter after losing its vote and log, it
+could violate Raft's safety guarantees.
 """
 
 from dataclasses import dataclass, replace
@@ -17,28 +17,27 @@ from glassraft.util.fsync import make_folder
 
 @dataclass(frozen=True, slots=True)
 class NodeFiles:
-    """An open node's files, checked against each other, and its log."""
+    """A node's open Raft store, queue store and log, verified to be consistent with each other."""
 
     raft: RaftStore
     queue: QueueStore
     log: Log
 
     def close(self) -> None:
-        """Close both."""
         self.queue.close()
         self.raft.close()
 
 
 def check_is_new(raft_file: Path) -> None:
-    """Raises WrongFile where there is a raft file already."""
+    """Raise `WrongFile` if the Raft file already exists."""
     if raft_file.exists():
         raise WrongFile(f"{raft_file} exists: a new node must not write over it. Start it without --new")
 
 
 def create(raft_file: Path, queue_file: Path, identity: Identity) -> None:
-    """Make a new node's files. The raft file comes last: without it, a node was never made.
+    """Create a new node's files. The Raft file is written last, because its presence marks the node as created.
 
-    Raises WrongFile where there is a raft file already, DiskFailed where the folder cannot be written.
+    Raises `WrongFile` if the Raft file exists, and `DiskFailed` if the directory is not writable.
     """
     check_is_new(raft_file)
     try:
@@ -50,14 +49,14 @@ def create(raft_file: Path, queue_file: Path, identity: Identity) -> None:
 
 
 def backup_beside(queue_file: Path) -> Path:
-    """Where a node that has this queue's file keeps a backup until it is read."""
+    """Return the path, next to the queue file, at which a node stores a backup until it is downloaded."""
     return queue_file.with_name(f"{queue_file.name.partition('.queue.')[0]}.backup.db")
 
 
 def remove_leftovers(raft_file: Path, queue_file: str) -> None:
-    """Remove snapshots and backups that were under way, and queue files that others took the place of.
+    """Delete temporary snapshots and backups, and all queue files except `queue_file`.
 
-    For a start alone: nobody may have them open.
+    Call this only at startup, when none of them is open.
     """
     names = SnapshotNames(raft_file)
     for pattern in ("snapshot.db", "backup.db", "incoming.*.db", "queue.db", "queue.*.db"):
@@ -67,10 +66,9 @@ def remove_leftovers(raft_file: Path, queue_file: str) -> None:
 
 
 def open_files(raft_file: Path, identity: Identity) -> NodeFiles:
-    """Open a node's files; `identity` is what it is configured to be, its cluster_id "" for any.
+    """Open a node's files and check them against its configured `identity`. An empty cluster ID matches any.
 
-    Raises WrongFile, DamagedFile or DiskFailed, each saying what to do, and UnknownCommand where the queue
-    needs a newer program.
+    Raises `WrongFile`, `DamagedFile` or `DiskFailed`, or `UnknownCommand` if the queue needs a newer version.
     """
     if not raft_file.exists():
         id = identity.node_id
@@ -91,7 +89,7 @@ def open_files(raft_file: Path, identity: Identity) -> NodeFiles:
                     f"{queue_file} is not there, and the log begins after entry {log.base.index}: what came before is "
                     "in that file alone. Replace this server by a new one: python cluster.py remove, and node.py --join"
                 )
-            # Nothing was compacted, so the log alone leads to the same queue again.
+            # The log was never compacted, so replaying it rebuilds the queue.
             QueueStore.create(queue_file, stored)
         queue = QueueStore(queue_file, stored)
         try:

@@ -1,8 +1,8 @@
-"""node-N.queue.db: the queue's tables, applied behind the log and never waited for.
+"""node-N.queue.db: the tables of the job queue, which is the replicated state machine.
 
-Its commits are not synced, because the log has it all: after a power failure it may be a
-little older, never torn, and the log goes on from there. Users may open it with `sqlite3`.
-Next: jobqueue/machine/machine.py, which says what applying means.
+Commits are not synced, because the log is durable. After a power failure the file may be slightly out of date but
+is consistent, and the missing entries are applied again. Users may open it with `sqlite3`.
+jobqueue/machine/machine.py applies the commands.
 """
 
 import sqlite3
@@ -32,17 +32,17 @@ from glassraft.util.fsync import sync_database
 CHECKPOINT_PAGES = 4_000
 
 READING_S = 10.0
-"""An old file is removed under who still reads it after so long: far longer than an answer takes."""
+"""Seconds to wait for readers before a replaced queue file is deleted. This far exceeds any normal read."""
 
 MOST_READERS = 32
-"""Who else wants to read waits: SQLite keeps the descriptors of all that ever read at once while the file is in use."""
+"""Maximum number of concurrent readers. SQLite retains the peak number of descriptors while the file is open."""
 
 IDLE_READERS = 8
-"""So many connections of readers are kept for the next ones; each has a cache of its own."""
+"""Maximum number of idle read connections to keep for reuse. Each has its own page cache."""
 
 
 class Readers:
-    """Connections of those who read one file, kept for the next ones. For any number of threads."""
+    """A thread-safe pool of read-only connections to one SQLite file."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -50,10 +50,10 @@ class Readers:
         self._in_use = 0
         self._is_closed = False
         self._lock = RLock()
-        self._changed = Condition(self._lock)  # only to wait and to notify, as in client_session.py
+        self._changed = Condition(self._lock)  # only for waiting and notifying; acquire `_lock` directly
 
     def take(self) -> sqlite3.Connection | None:
-        """A connection for one thread, until it is given back; None once this is closed."""
+        """Return a connection for exclusive use, waiting if too many are in use, or None if the pool is closed."""
         with self._lock:
             self._changed.wait_for(lambda: self._is_closed or self._in_use < MOST_READERS)
             if self._is_closed:
@@ -70,7 +70,7 @@ class Readers:
         return connection
 
     def give_back(self, connection: sqlite3.Connection) -> None:
-        """Somebody has read what they wanted."""
+        """Return a connection to the pool, or close it if the pool is full or closed."""
         with self._lock:
             is_kept = len(self._idle) < IDLE_READERS and not self._is_closed
             if is_kept:
@@ -85,7 +85,7 @@ class Readers:
             self._changed.notify_all()
 
     def close(self) -> None:
-        """Close what is idle now, and the rest when it is given back."""
+        """Close the idle connections. Connections in use are closed when they are released."""
         with self._lock:
             self._is_closed = True
             self._changed.notify_all()
@@ -94,13 +94,13 @@ class Readers:
             connection.close()
 
     def wait_until_unused(self, timeout_s: float) -> None:
-        """Returns when nobody reads this file any longer, or after so long."""
+        """Block until all connections have been released, or for at most `timeout_s` seconds."""
         with self._lock:
             self._changed.wait_for(lambda: not self._in_use, timeout_s)
 
 
 def cluster_of(path: Path) -> str:
-    """The id of the cluster whose queue this is. Raises WrongFile or DamagedFile where it is none."""
+    """Return the cluster ID stored in a queue file. Raises `WrongFile` or `DamagedFile` if the file is invalid."""
     with translated_errors(path), closing(connect(path)) as connection:
         check_header(connection, path)
         cluster_id: str = the_row(connection, path, "SELECT cluster_id FROM applied")[0]
@@ -108,12 +108,12 @@ def cluster_of(path: Path) -> str:
 
 
 class QueueStore:
-    """The open queue file of one node. `apply` belongs to one thread at a time; readers have their own connections."""
+    """A node's open queue file. One thread at a time may call `apply`; readers use separate connections."""
 
     def __init__(self, path: Path, identity: Identity) -> None:
-        """Open an existing file. Raises WrongFile, DamagedFile or DiskFailed, each saying what to do.
+        """Open an existing queue file.
 
-        Raises UnknownCommand where the file needs a newer program.
+        Raises `WrongFile`, `DamagedFile` or `DiskFailed`, or `UnknownCommand` if the file needs a newer version.
         """
         self._identity = identity
         self._left: list[tuple[Readers, sqlite3.Connection]] = []
@@ -151,13 +151,13 @@ class QueueStore:
 
     @classmethod
     def create(cls, path: Path, identity: Identity) -> None:
-        """Make an empty queue's file, synced together with its folder."""
+        """Create an empty queue file, and sync it and its directory."""
         with new_database(path) as connection:
             schema.create(connection, identity.cluster_id, identity.node_id)
             connection.execute("UPDATE applied SET configuration = ?", (identity.configuration_text(),))
 
     def check_against(self, log: Log) -> None:
-        """The queue must be what this log leads to. Raises WrongFile when it is ahead of it, or beside it."""
+        """Raise `WrongFile` unless the queue's last applied entry is in `log` or is the log's base."""
         applied = LogPosition(self.machine.applied_term, self.machine.applied_index)
         if applied.index < log.base.index:
             raise WrongFile(
@@ -171,10 +171,11 @@ class QueueStore:
             )
 
     def apply(self, entries: Sequence[Entry]) -> list[Outcome]:
-        """Apply in order; one outcome each. own_reader() sees what came of it at once, others after commit().
+        """Apply entries in order and return their outcomes. Only `uncommitted_reader` sees the changes before
+        `commit`.
 
-        Raises DiskFailed or DamagedFile, and what the machine raises: then the file is as it was
-        at the last commit(), and the node must stop and open it anew.
+        Raises `DiskFailed`, `DamagedFile` or any error of the state machine. The file is then rolled back to the
+        last commit, and the node must stop and reopen it.
         """
         with self._all_or_nothing():
             if not self._owes_commit:
@@ -186,9 +187,9 @@ class QueueStore:
 
     @contextmanager
     def _all_or_nothing(self) -> Iterator[None]:
-        """Half a command must never be committed, not even on the way out; the log has it whole.
+        """Roll back on any exception, so that a partly applied command is never committed, even during shutdown.
 
-        Nor what comes after commands that were undone, by an error that only somebody who read was told of.
+        Also raise `DiskFailed` if an error during a read has already rolled back earlier commands.
         """
         if self._owes_commit and not self.connection.in_transaction:
             raise DiskFailed(
@@ -202,9 +203,10 @@ class QueueStore:
                 raise
 
     def commit(self) -> None:
-        """Let readers, and the file, have what was applied. Not synced, and nobody's answer waits for it.
+        """Commit the applied entries, which makes them visible to readers. No sync happens and no response waits
+        for it.
 
-        Many applies share one commit: a node that is killed before it applies them again, from the log.
+        Many `apply` calls share one commit. A node that crashes before it applies the entries again from the log.
         """
         if self._owes_commit:
             with self._all_or_nothing():
@@ -213,31 +215,31 @@ class QueueStore:
                 self._owes_commit = False
 
     def go_back(self) -> None:
-        """Be as at the last commit() again, in memory too, wherever applying was cut short."""
+        """Restore the file and the in-memory state to the last commit, even if `apply` was interrupted."""
         with translated_errors(self.path):
             self.connection.rollback()
             self.machine.read_again()
             self._owes_commit = False
 
     def used_bytes(self) -> int:
-        """What the file holds, without its free pages, which are used again. For the thread that applies."""
+        """Return the size of the queue file without its free pages. Call only from the thread that applies entries."""
         with translated_errors(self.path):
             return pages_of(self.connection).used
 
     def free_bytes(self) -> int:
-        """What is free within the file. For the thread that applies."""
+        """Return the size of the queue file's free pages. Call only from the thread that applies entries."""
         with translated_errors(self.path):
             return pages_of(self.connection).free
 
     def sync(self) -> None:
-        """Make durable what was committed before. From any thread; takes as long as the disk does."""
+        """Flush all earlier commits to disk. Any thread may call this; it blocks until the disk has finished."""
         with translated_errors(self.path):
             sync_database(self.path)
 
     def go_on_from(self, file: str) -> None:
-        """Serve another file of the same folder from now on: a snapshot's, which holds all of this one and more.
+        """Switch to `file`, an installed snapshot in the same directory that supersedes the current queue file.
 
-        Who reads the old one just now reads on. remove_left() closes and removes it, in its own time.
+        Active readers continue on the old file, which `remove_replaced_files` closes and deletes later.
         """
         readers, connection = self._readers, self.connection
         self._open(self.path.parent / file)
@@ -245,23 +247,25 @@ class QueueStore:
         self._left.append((readers, connection))
 
     def remove_left(self) -> None:
-        """Close and remove the files that this store went on from, once nobody reads them. From any one thread."""
+        """Close and delete the queue files replaced by snapshots, after waiting for their readers. Use from one
+        thread.
+        """
         while self._left:
             readers, connection = self._left.pop()
-            with suppress(sqlite3.Error):  # nobody needs what it holds
+            with suppress(sqlite3.Error):  # the contents are obsolete
                 connection.close()
             readers.wait_until_unused(READING_S)
             remove(readers.path)
 
     def own_reader(self) -> QueueReader:
-        """A view of what is applied, committed or not, for the thread that applies."""
+        """Return a reader that also sees uncommitted changes. Call only from the thread that applies entries."""
         with self._all_or_nothing():
             self.machine.drain()
         return QueueReader(self.connection)
 
     @contextmanager
     def reading(self) -> Iterator[QueueReader]:
-        """A view of what is applied, for one thread at a time; the writer and it never wait for each other."""
+        """Yield a single-threaded reader of the committed queue. Readers and the writer never block each other."""
         with translated_errors(self.path):
             readers, connection = self._take_reader()
             try:
@@ -275,11 +279,11 @@ class QueueStore:
             connection = readers.take()
             if connection is not None:
                 return readers, connection
-            if readers is self._readers:  # else another file took its place in between
+            if readers is self._readers:  # otherwise a snapshot has just replaced the file, so retry
                 raise DiskFailed(f"{self.path} is closed: this node stops")
 
     def close(self) -> None:
-        """Close the file and all idle readers. What a failing disk does not take now, the log brings again."""
+        """Commit and close the file and all idle readers. If the commit fails, the log restores the changes."""
         self._readers.close()
         self.remove_left()
         with suppress(DiskFailed):

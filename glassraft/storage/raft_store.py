@@ -1,7 +1,6 @@
-"""node-N.raft.db: Figure 2's persistent state, synced once a batch.
+"""node-N.raft.db: the persistent state of Figure 2, synced once per batch.
 
-One transaction holds everything that a Ready wants durable. The file is locked for its node
-alone. Next: queue_store.py, for what is applied; raft/server.py, for who decides.
+Everything that a `Ready` needs to persist is written in one transaction. The node locks the file exclusively.
 """
 
 import sqlite3
@@ -38,7 +37,7 @@ SCHEMA = (
     " voted_for INTEGER) STRICT",
     "CREATE TABLE log (idx INTEGER PRIMARY KEY, term INTEGER NOT NULL, kind TEXT NOT NULL,"
     " command TEXT NOT NULL) STRICT",
-    # Where each term begins in the log: so a start needs not read it all.
+    # The first index of each term, so that startup does not have to read the whole log.
     "CREATE TABLE terms (term INTEGER PRIMARY KEY, first_idx INTEGER NOT NULL) STRICT",
     "CREATE TABLE membership (idx INTEGER PRIMARY KEY, term INTEGER NOT NULL, configuration TEXT NOT NULL) STRICT",
     "CREATE TABLE snapshot (id INTEGER PRIMARY KEY CHECK (id = 1), idx INTEGER NOT NULL, term INTEGER NOT NULL,"
@@ -46,27 +45,27 @@ SCHEMA = (
 )
 
 CHECKPOINT_PAGES = 2_000
-"""How long SQLite's write-ahead log gets before it is copied into the file and begun anew."""
+"""Size in pages at which SQLite checkpoints and restarts its write-ahead log."""
 
 PAGE_BYTES = 4_096
 
 READ_BYTES = 4 * 1024 * 1024
-"""How much is read back at a time, for a follower or a queue far behind: more than a message or a batch takes."""
+"""Bytes of log to read at a time for a lagging follower or state machine. This exceeds one message or batch."""
 
 CHECK_SIZE_LIMIT = 64 * 1024 * 1024
-"""A start checks a file's whole structure only up to this size, so that it stays a matter of a second.
+"""Maximum size of a Raft file that gets an integrity check at startup, so that the check takes about a second.
 
-A larger file's damage is found when its pages are read, and stops the node then.
+Corruption in a larger file is detected when the page is read, and stops the node at that point.
 """
 
 
 class RaftStore:
-    """The open raft file of one node. Only one thread may use it at a time."""
+    """A node's open Raft file, with its term, vote and log. Only one thread may use it at a time."""
 
     def __init__(self, path: Path, identity: Identity) -> None:
-        """Open an existing file; `identity` is what this node is configured to be.
+        """Open an existing Raft file and check it against the node's configured `identity`.
 
-        Raises WrongFile, DamagedFile or DiskFailed, each saying what to do.
+        Raises `WrongFile`, `DamagedFile` or `DiskFailed`.
         """
         check_sqlite()
         self.path = path
@@ -76,8 +75,8 @@ class RaftStore:
                 self.connection.execute("PRAGMA locking_mode = EXCLUSIVE")
                 check_header(self.connection, path)
                 self._set_up()
-                # A process that was killed may not have synced what it wrote, and the server takes all that it finds
-                # for promised. SQLite reads that from the write-ahead log, which it does not sync by itself.
+                # A killed process may have left unsynced writes in the write-ahead log. SQLite reads them without
+                # syncing, and Raft treats everything that it loads as durable.
                 sync_database(path)
                 if path.stat().st_size <= CHECK_SIZE_LIMIT:
                     check_soundness(self.connection, path)
@@ -97,15 +96,15 @@ class RaftStore:
         self.connection.execute("PRAGMA journal_mode = WAL")
         self.connection.execute("PRAGMA synchronous = FULL")
         self.connection.execute(f"PRAGMA wal_autocheckpoint = {CHECKPOINT_PAGES}")
-        # Takes the lock now, so that a second process learns at once whose file it is.
+        # Acquire the lock immediately, so that a second process fails at startup.
         self.connection.execute("BEGIN IMMEDIATE")
         self.connection.execute("COMMIT")
 
     def _lengthen_wal(self) -> None:
-        """Give the write-ahead log its full length once, so that saves write over it in place.
+        """Grow the write-ahead log to its full size once, so that later writes overwrite it in place.
 
-        Syncing a file that grows also writes the file system's journal; one that does not takes
-        half the time (measured). Where there is no room for it, saves are slower and as safe.
+        Syncing a growing file also writes the file system's journal, which was measured to take twice as long. If
+        the disk is too full for this, saves are slower but equally safe.
         """
         wal = self.path.with_name(self.path.name + "-wal")
         if wal.exists() and wal.stat().st_size >= CHECKPOINT_PAGES * PAGE_BYTES:
@@ -124,7 +123,7 @@ class RaftStore:
 
     @classmethod
     def create(cls, path: Path, identity: Identity, queue_file: str, base: LogPosition = EMPTY_LOG) -> None:
-        """Make a new node's file, synced together with its folder. Its log begins after `base`."""
+        """Create a Raft file whose log starts after `base`, and sync it and its directory."""
         check_sqlite()
         if path.exists():
             raise WrongFile(
@@ -147,11 +146,11 @@ class RaftStore:
 
     @property
     def base(self) -> LogPosition:
-        """The last entry that the queue's file stands for alone: the log begins after it (§7)."""
+        """The position of the last compacted entry, after which the log starts (§7)."""
         return LogPosition(*the_row(self.connection, self.path, "SELECT term, idx FROM snapshot"))
 
     def check_beginning(self) -> None:
-        """The log must go on from its base. Raises DamagedFile."""
+        """Raise `DamagedFile` unless the first log entry directly follows the last compacted entry."""
         first = self.connection.execute("SELECT min(idx) FROM log").fetchone()[0]
         base = self.base.index
         if first is not None and first != base + 1:
@@ -161,7 +160,7 @@ class RaftStore:
             )
 
     def load_log(self) -> Log:
-        """The log as `Server` wants it: every term's run, the newest entries, and a reader for the rest."""
+        """Return a `Log` that holds the term boundaries and newest entries in memory and reads the rest on demand."""
         with translated_errors(self.path):
             base = self.base
             last_index = self.connection.execute("SELECT max(idx) FROM log").fetchone()[0] or base.index
@@ -171,11 +170,11 @@ class RaftStore:
         )
 
     def load_history(self) -> list[tuple[int, Configuration]]:
-        """The configurations that the log stands under, oldest first, each with its entry's index."""
+        """Return the stored cluster configurations as (log index, configuration) pairs, oldest first."""
         return [(index, parse_configuration(text)) for index, text in self._membership()]
 
     def load_addresses(self) -> dict[int, Address]:
-        """Where each server is that the log ever named, by the newest configuration that did."""
+        """Return the latest address of every server that appears in a stored configuration."""
         addresses: dict[int, Address] = {}
         for _, text in self._membership():
             addresses.update(parse_addresses(text))
@@ -200,12 +199,12 @@ class RaftStore:
         return self.read(first, last_index)
 
     def read(self, first: int, last: int) -> list[Entry]:
-        """The entries first..last, both included."""
+        """Return the log entries from index `first` to `last`, inclusive."""
         with translated_errors(self.path):
             return [Entry(*row) for row in self._rows(first, last)]
 
     def read_some(self, first: int, last: int) -> list[Entry]:
-        """The entries from `first` on, up to `last` or to READ_BYTES, but at least one."""
+        """Return the entries from `first` to `last`, but stop once they add up to `READ_BATCH_BYTES`."""
         entries: list[Entry] = []
         size = 0
         with translated_errors(self.path):
@@ -225,7 +224,7 @@ class RaftStore:
     # Writing
 
     def save(self, hard_state: HardState | None, truncate_from: int | None, entries: Sequence[Entry]) -> None:
-        """Make all of it durable, in one transaction and one sync. Raises DiskFailed; then nothing was written."""
+        """Persist the term, vote, truncation and entries with one sync. On `DiskFailed`, nothing was written."""
 
         def write() -> None:
             self._write_state(hard_state, truncate_from)
@@ -244,9 +243,9 @@ class RaftStore:
         queue_file: str,
         configuration: str,
     ) -> None:
-        """save(), and in the same transaction a snapshot, `queue_file`, takes the log's place (§7).
+        """Do the work of `save` and, in the same transaction, replace the log with the snapshot in `queue_file` (§7).
 
-        Either all of it is durable, the file's name with it, or nothing. Raises DiskFailed.
+        Either everything becomes durable, including the new queue file's name, or nothing does. Raises `DiskFailed`.
         """
         snapshot = installation.snapshot
 
@@ -268,11 +267,11 @@ class RaftStore:
         self.queue_file = queue_file
 
     def retire(self, successor: str) -> None:
-        """Store that the cluster goes on without this node, at that address: the file is not opened any more."""
+        """Record that the cluster at `successor` replaced this node's cluster. The file cannot be reopened."""
         self._durably(lambda: recovery.retire(self.connection, successor))
 
     def go_on_alone(self, identity: Identity, base: LogPosition, queue_file: str) -> None:
-        """Begin a new cluster of this node, whose log goes on after `base`, in one transaction."""
+        """Atomically make this node the only member of a new cluster whose log starts after `base`."""
         self._durably(lambda: recovery.go_on_alone(self.connection, identity, base, queue_file))
 
     def _write_state(self, hard_state: HardState | None, truncate_from: int | None) -> None:
@@ -285,7 +284,7 @@ class RaftStore:
             execute("DELETE FROM membership WHERE idx >= ?", (truncate_from,))
 
     def _durably(self, write: Callable[[], None]) -> None:
-        """All that `write` does becomes durable together, or nothing of it."""
+        """Run `write` in one synced transaction, and roll back if it fails."""
         with translated_errors(self.path):
             self.connection.execute("BEGIN IMMEDIATE")
             try:
@@ -315,9 +314,10 @@ class RaftStore:
                 )
 
     def compact(self, base: LogPosition) -> None:
-        """Let the entries up to `base` go, in one transaction (§7). The queue's file must hold them on disk.
+        """Discard the log entries up to `base` in one transaction (§7). The queue file must already be synced
+        that far.
 
-        Raises DiskFailed; then nothing was written.
+        On `DiskFailed`, nothing was written.
         """
         self._durably(lambda: self._cut_below(base))
 
@@ -325,29 +325,29 @@ class RaftStore:
         execute = self.connection.execute
         execute("UPDATE snapshot SET idx = ?, term = ?", (base.index, base.term))
         execute("DELETE FROM log WHERE idx <= ?", (base.index,))
-        # The term that goes on above the base begins there now; those before it are gone.
+        # Drop the terms that end at or before the base. A term that continues past it starts at base + 1.
         execute(
             "DELETE FROM terms WHERE first_idx <= ?1"
             " AND term IS NOT (SELECT term FROM log WHERE idx = ?1 + 1)",
             (base.index,),
         )
         execute("UPDATE terms SET first_idx = ?1 + 1 WHERE first_idx <= ?1", (base.index,))
-        # A configuration counts until the next: the last one up to the base is the base's.
+        # Keep the last configuration at or before the base, because it stays in effect until the next one.
         execute(
             "DELETE FROM membership WHERE idx < (SELECT max(idx) FROM membership WHERE idx <= ?)",
             (base.index,),
         )
 
     def free_bytes(self) -> int:
-        """What is free within the file. For the thread that saves."""
+        """Return the size of the Raft file's free pages. Call only from the thread that calls `save`."""
         with translated_errors(self.path):
             return pages_of(self.connection).free
 
     def persisted(self, last_log: LogPosition) -> Persisted:
-        """What `Server` is told once save() has returned."""
+        """Return the `Persisted` input that notifies `Server` of a completed `save`."""
         return Persisted(self.hard_state, last_log)
 
     def close(self) -> None:
-        """Close the file; what save() returned for is on disk already."""
+        """Close the Raft file. Every completed `save` is already durable."""
         with translated_errors(self.path):
             self.connection.close()

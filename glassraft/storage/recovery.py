@@ -1,7 +1,7 @@
-"""A cluster that lost its majority for good goes on as a new one: what the raft files of both keep of that.
+"""Storage operations for recovering a cluster that has permanently lost its majority.
 
-The best survivor's begins the new cluster, and knows whom it left behind. Theirs say, once they were told, that they
-are retired. Next: node/recovery.py, who decides it; node/fencing.py, who tells them.
+The most up-to-date survivor starts a new cluster and records the old cluster's other members. Once notified,
+those mark their own files as retired. node/recovery.py runs the recovery and node/fencing.py notifies them.
 """
 
 import sqlite3
@@ -22,11 +22,11 @@ TABLES: Final = (
     "CREATE TABLE IF NOT EXISTS left_behind (cluster_id TEXT NOT NULL, node_id INTEGER NOT NULL,"
     " address TEXT NOT NULL) STRICT",
 )
-"""Only files that need them have them."""
+"""The tables that record a forced recovery. They are created only in Raft files that need them."""
 
 
 class LeftBehind(NamedTuple):
-    """A node of the old cluster, which may come back and does not know yet that this is over."""
+    """A node excluded by a forced recovery. It may restart without knowing that its cluster was replaced."""
 
     cluster_id: str
     node_id: int
@@ -34,20 +34,20 @@ class LeftBehind(NamedTuple):
 
 
 def retire(connection: sqlite3.Connection, successor: str) -> None:
-    """Within a transaction."""
+    """Mark the Raft file as retired in favour of the cluster at `successor`. Call within a transaction."""
     _make_tables(connection)
     connection.execute("INSERT INTO retired VALUES (?)", (successor,))
 
 
 def refuse_retired(connection: sqlite3.Connection, path: Path, node_id: int) -> None:
-    """Raises WrongFile where the node was told that its cluster goes on without it."""
+    """Raise `WrongFile` if the node was retired because a recovered cluster replaced its own."""
     found = _rows(connection, "retired", "SELECT successor FROM retired")
     if found:
         raise WrongFile(f"{path} is retired: {what_to_do_when_retired(node_id, found[0][0])}")
 
 
 def what_to_do_when_retired(node_id: int, successor: str) -> str:
-    """Why a node does not go on, and how it comes back."""
+    """Return the message that explains why a node is retired and how it can join the new cluster."""
     return (
         f"a majority of its cluster was given up for lost, and {successor} went on as a new cluster. Move the files of "
         f"n{node_id} away (they may hold what is missing there), then let it join: python node.py --id {node_id} "
@@ -56,7 +56,7 @@ def what_to_do_when_retired(node_id: int, successor: str) -> str:
 
 
 def left_behind(connection: sqlite3.Connection) -> list[LeftBehind]:
-    """Whom this node's cluster has left behind."""
+    """Return the members of the old cluster that were excluded when this node was recovered."""
     rows = _rows(connection, "left_behind", "SELECT cluster_id, node_id, address FROM left_behind")
     return [LeftBehind(*row) for row in rows]
 
@@ -64,9 +64,9 @@ def left_behind(connection: sqlite3.Connection) -> list[LeftBehind]:
 def copy_queue(
     queue_file: Path, names: SnapshotNames, identity: Identity, at_ms: int
 ) -> tuple[LogPosition, str]:
-    """Copy a survivor's queue, which has applied its whole log, for the new cluster.
+    """Copy a survivor's queue file for the new cluster. The queue must have applied the whole log.
 
-    Returns where the log of that begins, and the copy's name. Until the raft file names it, a start removes it.
+    Return the new log's base and the copy's file name. A restart deletes the copy until the Raft file refers to it.
     """
     copy = names.made
     snapshot_file.make(queue_file, copy)
@@ -86,7 +86,7 @@ def copy_queue(
 def go_on_alone(
     connection: sqlite3.Connection, identity: Identity, base: LogPosition, queue_file: str
 ) -> None:
-    """Within a transaction: the file is the new cluster's first node's, and remembers the others of the old one."""
+    """Rewrite the Raft file for a new single-node cluster and record the old members. Call within a transaction."""
     execute = connection.execute
     _make_tables(connection)
     (old,) = execute("SELECT cluster_id FROM identity").fetchone()
@@ -103,7 +103,7 @@ def go_on_alone(
         execute(f"DELETE FROM {table}")
     execute("UPDATE identity SET cluster_id = ?, members = ?", (identity.cluster_id, identity.members_text()))
     execute("UPDATE hard_state SET voted_for = NULL")
-    # Not of index 0: config.json lists the old members, and has no say in this cluster.
+    # The index is not 0, so that the old member list in config.json is ignored for the new cluster.
     execute("INSERT INTO membership VALUES (?, ?, ?)", (base.index, base.term, identity.configuration_text()))
     execute("UPDATE snapshot SET idx = ?, term = ?, queue_file = ?", (base.index, base.term, queue_file))
 

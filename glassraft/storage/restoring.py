@@ -1,6 +1,6 @@
-"""A new node's files, made of a backup: its copy first, while others may still be missing, then the rest at once.
+"""Creating a new node's files from a backup: the queue is copied first, and the rest follows at bootstrap.
 
-Next: jobqueue/machine/restoring.py, what changes in the queue; node/bootstrap_server.py, who calls.
+node/bootstrap_server.py runs both steps, and jobqueue/machine/restoring.py adapts the queue's contents.
 """
 
 from contextlib import closing
@@ -15,10 +15,10 @@ from glassraft.util.fsync import make_folder, sync_file, sync_folder
 
 
 class Copied:
-    """The queue of a backup, copied to where a new node will have it, and checked."""
+    """A verified copy of a backup's queue in a new node's data directory, waiting for the cluster to bootstrap."""
 
     def __init__(self, path: Path, raft_file: Path, queue_file: Path) -> None:
-        """Raises BadBackup, or DiskFailed; then nothing is left of the copy."""
+        """Copy and verify the backup at `path`. Raises `BadBackup` or `DiskFailed`, and then leaves no copy behind."""
         self._raft_file, self._queue_file = raft_file, queue_file
         self._copy = copy = queue_file.with_name(f"{queue_file.name}.new")
         backup = backup_file.read(path)
@@ -38,7 +38,7 @@ class Copied:
             raise
 
     def finish(self, identity: Identity, at_ms: int) -> None:
-        """Make it this node's, of a cluster restored at `at_ms`. The raft file comes last: before, there is no node."""
+        """Install the copy as the queue of a cluster restored at `at_ms`. Creating the Raft file completes the node."""
         copy = self._copy
         beginning = Beginning(identity.cluster_id, identity.configuration_text(), at_ms)
         with translated_errors(copy):

@@ -1,8 +1,8 @@
-"""A snapshot as a file: made of a queue's file, received in chunks, checked, and put in its place (§7).
+"""Snapshot files: creating, transferring in chunks, verifying and installing them (§7).
 
-A snapshot is `VACUUM INTO`: a whole queue.db without free pages, as it was after one entry. It
-holds nothing of its maker's vote or log. What stands here takes its time, but for `write_chunk`,
-`read_chunk` and `put_in_place`; who calls what on which thread is replica/snapshots.py's business.
+A snapshot is a compact copy (`VACUUM INTO`) of the queue file as of one log entry. It contains no vote and no
+log. Except for `read_chunk`, `write_chunk` and `rename_durably`, the operations are slow; replica/snapshots.py
+decides which thread runs them.
 """
 
 import hashlib
@@ -27,14 +27,14 @@ from glassraft.storage.sqlite_files import pages_of
 from glassraft.util.fsync import sync_file, sync_folder
 
 LEFT_FREE_BYTES = 64 * 1024 * 1024
-"""What a snapshot leaves free on the disk: the node goes on writing meanwhile, and would stop where it cannot."""
+"""Disk space that must remain free after a snapshot is written, because the node stops if its own writes fail."""
 
 READ_BYTES = 1024 * 1024
 
 
 @dataclass(frozen=True, slots=True)
 class MadeSnapshot:
-    """A snapshot that was made here: the last entry that it stands for, its size in bytes, and its SHA-256."""
+    """A locally created snapshot's last included entry, size in bytes and SHA-256."""
 
     last: LogPosition
     size: int
@@ -43,13 +43,13 @@ class MadeSnapshot:
 
 @dataclass(frozen=True, slots=True)
 class SnapshotNames:
-    """Where a node keeps its snapshots, beside its raft file."""
+    """The paths of a node's snapshot files, which are in the same directory as its Raft file."""
 
     raft_file: Path
 
     @property
     def stem(self) -> str:
-        """What the names of all files of this node begin with."""
+        """The common prefix of the node's file names, such as "node-1"."""
         return self.raft_file.name.removesuffix(".raft.db")
 
     def _beside(self, ending: str) -> Path:
@@ -57,22 +57,22 @@ class SnapshotNames:
 
     @property
     def made(self) -> Path:
-        """The snapshot that is sent to others."""
+        """The path of the snapshot that is sent to followers."""
         return self._beside("snapshot")
 
     def incoming(self, number: int) -> Path:
-        """One that is being received, the so manyeth since the node started."""
+        """Return the path for the `number`th snapshot received since the node started."""
         return self._beside(f"incoming.{number}")
 
     def installed(self, index: int) -> Path:
-        """The queue's file that begins with a snapshot which ends at this index."""
+        """Return the path of the queue file installed from a snapshot whose last included index is `index`."""
         return self._beside(f"queue.{index}")
 
 
 def make(queue_file: Path, target: Path) -> MadeSnapshot:
-    """Write what `queue_file` has committed to a new file, while its writer goes on.
+    """Copy the committed contents of `queue_file` to `target` without blocking the writer.
 
-    Raises DiskFailed or DamagedFile; then there is no such file.
+    Raises `DiskFailed` or `DamagedFile`, in which case `target` is deleted.
     """
     remove(target)
     try:
@@ -89,12 +89,12 @@ def make(queue_file: Path, target: Path) -> MadeSnapshot:
 
 
 def last_applied(connection: sqlite3.Connection, path: Path) -> LogPosition:
-    """The last entry that a queue's file stands for."""
+    """Return the term and index of the last entry applied to a queue file."""
     return LogPosition(*the_row(connection, path, "SELECT applied_term, applied_index FROM applied"))
 
 
 def look_for_room(size: int, target: Path) -> None:
-    """Raises DiskFailed where a file of this size would leave too little of the disk."""
+    """Raise `DiskFailed` if writing `size` bytes to `target` would leave too little free disk space."""
     free, needed = shutil.disk_usage(target.parent).free, size + LEFT_FREE_BYTES
     if free < needed:
         raise DiskFailed(
@@ -104,30 +104,30 @@ def look_for_room(size: int, target: Path) -> None:
 
 
 def read_chunk(path: Path, offset: int, size: int) -> bytes:
-    """So many bytes from `offset` on, fewer at the end. Raises DiskFailed."""
+    """Return up to `size` bytes of a file, starting at `offset`. Raises `DiskFailed`."""
     with translated_errors(path), path.open("rb") as file:
         file.seek(offset)
         return file.read(size)
 
 
 def write_chunk(path: Path, offset: int, data: bytes) -> None:
-    """Put these bytes where they belong; not synced, which check() does. Raises DiskFailed."""
+    """Write a snapshot chunk at `offset`. The file is not synced until `verify`. Raises `DiskFailed`."""
     with translated_errors(path), path.open("r+b" if offset else "wb") as file:
         file.seek(offset)
         file.write(data)
 
 
 def check(path: Path, snapshot: SnapshotMeta, identity: Identity) -> str:
-    """Make sure that a received file is what `snapshot` says, whole and sound, and this node's from now on.
+    """Verify a received snapshot file against its metadata, assign it to this node, and sync it.
 
-    Returns its configuration's text. It is on disk when this returns. Raises DamagedFile or DiskFailed.
+    Return the snapshot's encoded cluster configuration. Raises `DamagedFile` or `DiskFailed`.
     """
     with translated_errors(path):
         if path.stat().st_size != snapshot.size or sha256_of(path) != snapshot.sha256:
             raise DamagedFile(f"{path} is not the snapshot {snapshot.id}: its size or its SHA-256 differs")
         with closing(connect(path)) as connection:
             configuration = _check_contents(connection, path, snapshot, identity)
-            # Synced with its commit, like everything before it in the file.
+            # The commit also syncs all earlier writes to the file.
             connection.execute("PRAGMA synchronous = FULL")
             connection.execute("UPDATE applied SET node_id = ?", (identity.node_id,))
         sync_file(path)
@@ -158,21 +158,21 @@ def _check_contents(
 
 
 def put_in_place(path: Path, target: Path) -> None:
-    """Give a checked snapshot the name under which it will be opened, durably. Nobody may have that file open."""
+    """Rename a verified snapshot to `target` and sync the directory. The file must not be open."""
     with translated_errors(path):
         path.replace(target)
         sync_folder(target.parent)
 
 
 def remove(path: Path) -> None:
-    """Remove a queue's file or a snapshot's, and what SQLite left beside it. What cannot be removed stays."""
+    """Delete a queue or snapshot file and SQLite's auxiliary files, ignoring errors."""
     for suffix in ("", "-wal", "-shm", "-journal"):
-        with suppress(OSError):  # not there, or on Windows still open in a reader: the next start removes it
+        with suppress(OSError):  # missing, or still open on Windows; the next start deletes it
             path.with_name(path.name + suffix).unlink()
 
 
 def sha256_of(path: Path) -> str:
-    """Of the whole file, in hex."""
+    """Return the SHA-256 of a file's contents as a hexadecimal string."""
     digest = hashlib.sha256()
     with path.open("rb") as file:
         while data := file.read(READ_BYTES):

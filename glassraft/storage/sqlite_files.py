@@ -1,9 +1,7 @@
-"""Making a new database file so that it is there whole or not at all.
+"""Atomic creation of SQLite files, and measurement of their used and free space.
 
-A process that is killed while it makes its files must be able to make them again. So a file
-gets its name only when all of it is on disk. Next: node_files.py, which files a node has.
-
-How much of an SQLite file is in use: it never gets smaller, and what is free in it is filled again first.
+A new file gets its final name only when it is completely on disk, so a process that is killed while creating it
+can start over. SQLite files never shrink, but their free pages are reused first.
 """
 
 import sqlite3
@@ -18,10 +16,10 @@ from glassraft.util.fsync import sync_folder
 
 @contextmanager
 def new_database(path: Path) -> Iterator[sqlite3.Connection]:
-    """Fill a new file in one transaction; then it is synced together with its name.
+    """Yield a connection that fills a new database in one transaction, then sync the file and rename it to `path`.
 
-    What an older file of that name left beside it is removed first: SQLite would read an old
-    -wal into the new file. Raises DiskFailed.
+    Remnants of an earlier file of that name are deleted first, because SQLite would replay an old -wal file into
+    the new database. Raises `DiskFailed`.
     """
     unfinished = path.with_name(path.name + ".new")
     with translated_errors(path):
@@ -38,14 +36,14 @@ def new_database(path: Path) -> Iterator[sqlite3.Connection]:
 
 
 class Pages(NamedTuple):
-    """Bytes that hold something, and bytes that are free within the file."""
+    """The bytes in a SQLite file's used pages and in its free pages."""
 
     used: int
     free: int
 
 
 def pages_of(connection: sqlite3.Connection) -> Pages:
-    """Of the connection's file, with what it wrote itself."""
+    """Return the used and free bytes of a database, including the connection's uncommitted writes."""
     pages, free, size = (
         connection.execute(f"PRAGMA {name}").fetchone()[0]
         for name in ("page_count", "freelist_count", "page_size")
