@@ -1,5 +1,5 @@
-"""Who belongs to a cluster: its file of secrets, its certificates, and what programs make of them.
+"""A cluster's secrets and TLS certificates. The `rpc` package applies them to connections.
 
-accounts.py reads the file, cluster_access.py says what a program calls or serves with, making.py makes both anew.
-The bytes on the wire are rpc's.
+Reading order: accounts.py reads the secrets file, credentials.py builds client credentials and a node's access
+policy from the configuration, and provisioning.py generates secrets and certificates.
 """

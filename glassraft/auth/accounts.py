@@ -1,4 +1,4 @@
-"""The file of secrets: names, with what each may do. It is read again when it changes.
+"""The secrets file, which lists accounts with their secrets and rights, and is reloaded when it changes.
 
 {"nodes": {"secret": "...", "may": ["peer"]}, "reports": {"secret": ["new", "old"], "may": ["client"]}}
 """
@@ -15,27 +15,27 @@ from glassraft.util import text_input
 from glassraft.util.diagnostics import log_warning
 
 VARIABLE: Final = "GLASSRAFT_SECRETS"
-"""The same text in a node's environment takes the place of the file."""
+"""The environment variable whose JSON content, if set, is used instead of the secrets file."""
 
 LOOK_EVERY_S: Final = 1.0
 LEAST_LENGTH: Final = 16
-"""Of a secret: what a person makes up is guessed by a program."""
+"""Minimum number of characters in a secret. Short, hand-picked secrets are easy to guess."""
 
 
 class AccountsFile:
-    """One file as it is now. Any thread may ask."""
+    """A thread-safe view of the secrets file that reloads it when it changes."""
 
     def __init__(self, path: Path, *, is_nodes: bool = False) -> None:
-        """Raises ConfigError where it cannot be used; `is_nodes`: by a node, which calls others of its kind."""
+        """Load the secrets file or raise `ConfigError`. Nodes set `require_peer`, since they need a peer account."""
         self._path, self._is_nodes = path, is_nodes
         text = os.environ.get(VARIABLE)
         self._is_fixed = text is not None
-        self._stamp = _stamp(path)  # before it is read: what changes meanwhile is read again
+        self._stamp = _stamp(path)  # before reading, so that a concurrent change triggers a reload
         self._accounts = self._checked(_read(path) if text is None else accounts_in(text, VARIABLE))
         self._look_at = time.monotonic() + LOOK_EVERY_S
 
     def __call__(self) -> Accounts:
-        """Who may call. A file that is damaged while nodes run leaves everything as it was, and is complained of."""
+        """Return the current accounts. If the file has become invalid, log a warning and keep the previous ones."""
         now = time.monotonic()
         if now >= self._look_at and not self._is_fixed:
             self._look_at = now + LOOK_EVERY_S
@@ -59,7 +59,7 @@ class AccountsFile:
 
 
 def _stamp(path: Path) -> tuple[int, int, int, int] | None:
-    """Differs once the file has changed, or who may read it."""
+    """Return a value that changes with the file's contents or permissions, or None if the file is inaccessible."""
     try:
         found = path.stat()
     except OSError:
@@ -78,7 +78,7 @@ def _read(path: Path) -> Accounts:
 
 
 def accounts_in(text: str, name: object) -> Accounts:
-    """What the text says. Raises ConfigError, which never shows a secret."""
+    """Parse the JSON of a secrets file. Raises `ConfigError`, whose message never contains a secret."""
     try:
         value = text_input.parse(text, name)
     except BadArgument as error:

@@ -1,6 +1,6 @@
-"""What a program calls a cluster with, and what a node asks of its callers, by config.json and the environment.
+"""Client credentials and a node's access policy, built from config.json and the environment.
 
-Who may call which method, and see which page: docs/security.md says what each right is for.
+This module also lists the rights that each RPC method and page requires. docs/security.md explains them.
 """
 
 import os
@@ -17,14 +17,14 @@ from glassraft.rpc.client_credentials import Access, Cluster, basic
 from glassraft.rpc.tls import AUTHORITY, for_server
 
 OWN_SECRET: Final = "GLASSRAFT_SECRET"
-"""NAME:SECRET of who calls, where the file of secrets is not for him."""
+"""The environment variable with NAME:SECRET for a client that does not use the secrets file."""
 
 OWN_AUTHORITY: Final = "GLASSRAFT_AUTHORITY"
-"""The file of who signed the nodes' certificates, where the cluster is named by addresses."""
+"""The environment variable with the path of the CA certificate, for clients that are given only addresses."""
 
 
 def guard_of(config: Config) -> Guard | None:
-    """What a node of this cluster asks; None where it takes everybody's calls. Raises ConfigError."""
+    """Return a node's access policy, or None if neither secrets nor TLS are configured. Raises `ConfigError`."""
     if config.secrets is None and config.tls is None:
         return None
     return Guard(
@@ -37,7 +37,7 @@ def guard_of(config: Config) -> Guard | None:
 
 
 def server_tls(config: Config, node: int) -> ssl.SSLContext | None:
-    """A node's certificate, where the cluster speaks TLS. Raises ConfigError."""
+    """Return a node's TLS context, or None if TLS is off. Raises `ConfigError` if its certificate is unusable."""
     if config.tls is None:
         return None
     try:
@@ -50,7 +50,7 @@ def server_tls(config: Config, node: int) -> ssl.SSLContext | None:
 
 
 def peer_access(config: Config) -> Access:
-    """As a node calls the others. Raises ConfigError."""
+    """Return the credentials with which a node calls its peers. Raises `ConfigError`."""
     if config.secrets is None:
         return _access(config, tuple)
     accounts = AccountsFile(config.secrets, is_nodes=True)
@@ -60,7 +60,7 @@ def peer_access(config: Config) -> Access:
 
 
 def own_access(config: Config) -> Access:
-    """As whoever runs this program calls the cluster: by his own secret, or as the most able in the file."""
+    """Return credentials from GLASSRAFT_SECRET, or else those of the most privileged account in the secrets file."""
     tokens = own_tokens()
     is_known = VARIABLE in os.environ or (config.secrets is not None and os.access(config.secrets, os.R_OK))
     if tokens or config.secrets is None or not is_known:
@@ -74,12 +74,12 @@ def own_access(config: Config) -> Access:
 
 
 def cluster_of(config: Config) -> Cluster:
-    """Its nodes, for whoever runs this program. Raises ConfigError."""
+    """Return the configured node addresses together with the user's credentials. Raises `ConfigError`."""
     return Cluster([(node.host, node.port) for node in config.nodes], own_access(config))
 
 
 def own_tokens() -> Sequence[bytes]:
-    """What the environment says of who calls; nothing where it says nothing. Raises ConfigError."""
+    """Return the HTTP Basic token for GLASSRAFT_SECRET, if it is set. Raises `ConfigError` if it is malformed."""
     text = os.environ.get(OWN_SECRET, "")
     name, colon, secret = text.partition(":")
     if text and not (name and colon and secret):
@@ -88,7 +88,7 @@ def own_tokens() -> Sequence[bytes]:
 
 
 def access_by_environment(tokens: Sequence[bytes], *, speaks_tls: bool) -> Access:
-    """Where only addresses are known. Raises ConfigError."""
+    """Return credentials for a client without a config file, trusting GLASSRAFT_AUTHORITY. Raises `ConfigError`."""
     file = os.environ.get(OWN_AUTHORITY)
     return _believing(Path(file) if file and speaks_tls else None, lambda: tokens, speaks_tls=speaks_tls)
 
@@ -126,9 +126,9 @@ _METHODS: Final[Mapping[tuple[Right, ...], str]] = {
 }
 
 OPEN_PAGES: Final = frozenset({"/healthz", "/readyz"})
-"""Whoever starts processes again asks these, and has no secret."""
+"""Pages that need no authentication, because the process supervisors that poll them have no secret."""
 
 RIGHTS_OF: Final[Mapping[str, tuple[Right, ...]]] = {
     what: rights for rights, methods in _METHODS.items() for what in methods.split()
 }
-"""What is not in it, as Ping and system.listMethods, is for everybody who has a name."""
+"""The rights that allow each method or page. Unlisted methods, such as Ping, are open to every account."""

@@ -1,6 +1,6 @@
-"""Makes what a cluster needs to know its people: a file of secrets, and certificates of its own authority.
+"""Generation of a cluster's secrets file, its certificate authority (CA) and its node certificates.
 
-Certificates are made by the program `openssl`, since Python's library can only use them.
+Certificates are created with the `openssl` command, because the standard library cannot create them.
 """
 
 import ipaddress
@@ -24,18 +24,18 @@ from glassraft.util import text_input
 DAYS: Final = "3650"
 
 LONGEST_NAME: Final = 64
-"""Of who signs (RFC 5280, ub-common-name)."""
+"""Maximum length of the CA's common name (RFC 5280, ub-common-name)."""
 
 EVERYBODY: Final[Mapping[str, Collection[Right]]] = {
     "nodes": ["peer"],
     "operator": ["client", "worker", "watch", "admin", "faults"],
     "apps": ["client", "worker"],
 }
-"""Who is in a new file: the nodes, whoever looks after them, and programs that use the queue."""
+"""The accounts in a new secrets file and their rights: for nodes, operators and applications."""
 
 
 def make_secrets(path: Path) -> None:
-    """A new file, which only its owner can read. Raises ConfigError where there is one."""
+    """Create a secrets file that only its owner can read. Raises `ConfigError` if the file exists."""
     rows = {name: {"secret": _new(), "may": list(rights)} for name, rights in EVERYBODY.items()}
     try:
         with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w") as file:
@@ -49,7 +49,10 @@ def make_secrets(path: Path) -> None:
 
 
 def change_secret(path: Path, name: str, may: Collection[str], *, only_new: bool) -> None:
-    """Somebody gets a secret, and keeps his old ones unless `only_new`; `may` is what he may do, where it changes."""
+    """Add a new secret to an account, creating the account if necessary. Non-empty `rights` replace its rights.
+
+    With `only_new`, an existing account gets no new secret and keeps only its newest one.
+    """
     rows = text_input.parse(text_input.text(path), path)
     known = accounts_in(json.dumps(rows), path).by_name.get(name)
     if known is None and not may:
@@ -70,9 +73,9 @@ def _text(rows: Mapping[str, Any]) -> str:
 
 
 def _replace(path: Path, text: str, mode: int = 0o600) -> None:
-    """At once, since nodes that run read it at any moment. Until `mode` is set, only its owner can read it.
+    """Replace a file atomically, since running nodes may read it. It is private until `mode` is applied.
 
-    A link stays one, and the file its owner's: whoever looks after the nodes is often not who runs them.
+    Symbolic links are followed, and root preserves the owner, because nodes often run as another user.
     """
     there = path.resolve()
     try:
@@ -94,7 +97,7 @@ def _replace(path: Path, text: str, mode: int = 0o600) -> None:
 
 # Certificates
 
-# What Python 3.13 wants to see (VERIFY_X509_STRICT) is here, too: RFC 5280, 4.2.1.
+# These include the extensions that Python 3.13 requires (VERIFY_X509_STRICT; RFC 5280 §4.2.1).
 _EXTENSIONS: Final = """\
 [req]
 distinguished_name = name
@@ -114,10 +117,10 @@ subjectAltName = {names}
 
 
 def make_certificates(folder: Path, cluster: str, hosts: Mapping[int, str]) -> list[str]:
-    """An authority, unless the folder has one, and a key and a certificate for each node; returns what was made.
+    """Create a key and a certificate for each node, and a CA if there is none. Return the new certificates' names.
 
-    What was there stays as it is until all is made. Raises ConfigError where `openssl` is missing or refuses, and
-    where the folder has only a half of the authority.
+    Existing files are replaced only after everything has been generated. Raises `ConfigError` if `openssl` is
+    missing or fails, or if the directory has only one of the CA's certificate and key.
     """
     openssl = shutil.which("openssl")
     if openssl is None:
@@ -136,7 +139,7 @@ def make_certificates(folder: Path, cluster: str, hosts: Mapping[int, str]) -> l
     subject = f"/CN={_common_name(cluster)}"
     with tempfile.TemporaryDirectory() as scratch:
         extensions, request = Path(scratch) / "extensions", Path(scratch) / "request"
-        made: list[Path] = []  # each certificate's key is beside it
+        made: list[Path] = []  # each certificate's key is in the same directory
 
         def run(*words: object) -> None:
             _run(openssl, *map(str, words))
@@ -170,13 +173,15 @@ def make_certificates(folder: Path, cluster: str, hosts: Mapping[int, str]) -> l
 
 
 def _common_name(cluster: str) -> str:
-    """The authority's, for people: what `openssl` takes on every system, and not nothing."""
+    """Derive a non-empty common name for the CA from the cluster name, using characters that `openssl` always
+    accepts.
+    """
     letters = [letter for letter in cluster if letter.isascii() and (letter.isalnum() or letter in " -_.")]
     return "".join(letters).strip()[:LONGEST_NAME] or "glassraft"
 
 
 def _names(host: str) -> str:
-    """Under which a node may be called: its own address, and on its own machine as people type it."""
+    """Return the subjectAltName value for a node: its own host, localhost and 127.0.0.1."""
     names = {"DNS:localhost", "IP:127.0.0.1"}
     try:
         names.add(f"IP:{ipaddress.ip_address(without_interface(host))}")
@@ -186,7 +191,7 @@ def _names(host: str) -> str:
 
 
 def _run(*words: str) -> None:
-    """Keys are for their owner alone."""
+    """Run an `openssl` command with a umask that keeps keys private. Raises `ConfigError` if it fails."""
     private = {"umask": 0o077} if os.name == "posix" else {}
     done = subprocess.run(words, capture_output=True, text=True, stdin=subprocess.DEVNULL, **private)  # type: ignore[call-overload]
     if done.returncode:
