@@ -1,7 +1,7 @@
-"""config.json: what is known before a node starts. `load` reads one, `Config` is what it says.
+"""The cluster configuration. `load` reads and validates a config.json and returns a `Config`.
 
-model.py has the values and the names of files, reader.py the checks and their messages; what
-each setting means to a user is in docs/config.md.
+Reading order: model.py defines the settings and file names, and reader.py validates the JSON. docs/config.md
+explains each setting.
 """
 
 from glassraft.config.model import Config, Folders, Limits, NodeAddress, Timings, WorkerSettings

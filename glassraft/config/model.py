@@ -1,7 +1,6 @@
-"""A configuration as typed values: which nodes there are, how fast they are, where their files lie.
+"""The configuration as immutable values: nodes, timings, limits and the paths of each node's files.
 
-Everything that is known before a node starts belongs here, and this is the one place that
-knows the names of files. Reading and checking the JSON text is reader.py's work.
+Everything that is known before a node starts belongs here. reader.py parses and validates the JSON.
 """
 
 import ipaddress
@@ -19,7 +18,7 @@ from glassraft.util.fsync import make_folder
 
 MAX_NODE_ID = 999
 
-# What a node may leave behind, for any id: SQLite's companions and the snapshots' files with them.
+# The files that a node with any ID may create, including snapshots and SQLite's auxiliary files.
 _DATA_NAMES = re.compile(
     r"node-(\d+)\.(raft|queue(\.\d+)?|snapshot|backup|incoming\.\d+)\.db(-wal|-shm|-journal|\.new)?"
 )
@@ -28,7 +27,13 @@ _LOG_NAMES = re.compile(r"node-(\d+)(\.\d+)?\.jsonl")
 
 @dataclass(frozen=True, slots=True)
 class NodeAddress:
-    """One node of a new cluster: its number and where it listens."""
+    """The ID and address of a node.
+
+    Args:
+        id: The node ID, from 1 to 999.
+        host: The IP address or host name at which peers and clients reach the node.
+        port: The TCP port on which the node listens.
+    """
 
     id: int
     host: str
@@ -36,12 +41,12 @@ class NodeAddress:
 
     @property
     def name(self) -> str:
-        """How people see the node: n1, n2, ..."""
+        """The node's display name, such as "n1"."""
         return f"n{self.id}"
 
     @property
     def is_loopback(self) -> bool:
-        """Whether only this machine can reach the address."""
+        """Whether the host is a loopback address or "localhost"."""
         try:
             return ipaddress.ip_address(self.host).is_loopback
         except ValueError:
@@ -53,14 +58,19 @@ class NodeAddress:
 
 @dataclass(frozen=True, slots=True)
 class Timings:
-    """How often a leader is heard, and how long a follower waits for it (§5.2, §5.6)."""
+    """The heartbeat interval and election timeout (§5.2, §5.6).
+
+    Args:
+        heartbeat_ms: Milliseconds between the leader's heartbeats.
+        election_timeout_ms: The range, in milliseconds, from which each election timeout is drawn.
+    """
 
     heartbeat_ms: int = 100
     election_timeout_ms: tuple[int, int] = (600, 1200)
 
     @property
     def heartbeat_s(self) -> float:
-        """The heartbeat's interval in seconds."""
+        """The heartbeat interval in seconds."""
         return self.heartbeat_ms / 1000
 
     @property
@@ -72,19 +82,30 @@ class Timings:
 
 @dataclass(frozen=True, slots=True)
 class RaftOptions:
-    """What an operator may choose about the algorithm."""
+    """Optional Raft optimisations that an operator can turn on or off."""
 
     lease_reads: bool = False
-    """Reads at the leader without asking a majority each time: trusts the nodes' clocks (diss. §6.4.1)."""
+    """Whether the leader serves reads under a read lease, which relies on the nodes' clocks (diss. §6.4.1)."""
     quick_elections: bool = True
-    """Whether nodes stand at once where the leader's process has ended, and wait for no election timeout."""
+    """Whether followers start an election as soon as the leader's process exits, without waiting for a timeout."""
     fewer_messages: bool = True
-    """Whether followers that no majority needs get the entries of several commands with one message."""
+    """Whether the leader defers and batches entries for followers that are not needed for a majority."""
 
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """Bounds that keep one client, one batch or one log file from taking a node down."""
+    """Resource limits that keep a single client, batch or event file from overloading a node.
+
+    Args:
+        max_body_bytes: Maximum size of a request body.
+        max_connections: Maximum number of concurrent client connections per node.
+        max_batch_entries: Maximum number of entries in one AppendEntries.
+        max_batch_bytes: Maximum size of the commands in one AppendEntries. A single larger command is still sent.
+        kept_log_entries: Number of entries that log compaction retains for followers that are slightly behind.
+        kept_for_snapshot_entries: Maximum number of entries retained while a follower receives a snapshot.
+        event_file_bytes: Size at which an event file is rotated.
+        event_files_kept: Number of rotated event files to retain per node.
+    """
 
     max_body_bytes: int = 24 * 1024 * 1024
     max_connections: int = 512
@@ -98,7 +119,7 @@ class Limits:
 
 @dataclass(frozen=True, slots=True)
 class DiskSettings:
-    """How much of its data folder's disk a node keeps free: with less, nothing more is submitted."""
+    """The disk space that a node keeps free: the larger of the two values. With less, it is low on disk space."""
 
     min_free_bytes: int = 1024**3
     min_free_percent: int = 5
@@ -106,7 +127,12 @@ class DiskSettings:
 
 @dataclass(frozen=True, slots=True)
 class Folders:
-    """Where nodes keep their files: absolute once read from a file."""
+    """The directories for the nodes' files. `load` returns them as absolute paths.
+
+    Args:
+        data: The directory for the Raft and queue databases.
+        logs: The directory for the event files.
+    """
 
     data: Path
     logs: Path
@@ -114,14 +140,36 @@ class Folders:
 
 @dataclass(frozen=True, slots=True)
 class WorkerSettings:
-    """The worker that cluster.py starts: how many jobs it runs at a time."""
+    """Settings for the worker that cluster.py starts.
+
+    Args:
+        slots: Number of jobs that the worker runs concurrently.
+    """
 
     slots: int = 2
 
 
 @dataclass(frozen=True, slots=True)
 class Config:
-    """One checked configuration. `warnings` are sentences to show once, at start."""
+    """A validated cluster configuration, as returned by `load` and `parse`.
+
+    Args:
+        cluster: The cluster's name.
+        nodes: The initial members of a new cluster.
+        timings: The heartbeat interval and election timeout.
+        raft: Optional Raft optimisations.
+        limits: The resource limits of each node.
+        disk: The disk space that each node keeps free.
+        folders: The data and log directories.
+        worker: Settings for the worker that cluster.py starts.
+        log_events: Whether nodes write event files.
+        allow_faults: Whether nodes accept injected link faults (`SetLinks`).
+        path: The file from which the configuration was read.
+        secrets: The secrets file, or None if authentication is off.
+        tls: The directory of certificates, or None if TLS is off.
+        access: "required" to enforce secrets and TLS, or "offered" to make them optional during a migration.
+        warnings: Messages about questionable settings, to be shown once at startup.
+    """
 
     cluster: str
     nodes: tuple[NodeAddress, ...]
@@ -135,28 +183,32 @@ class Config:
     allow_faults: bool
     path: Path
     secrets: Path | None = None
-    """Who may call, where not everybody may."""
     tls: Path | None = None
-    """The folder of certificates, where nodes speak TLS."""
     access: Literal["required", "offered"] = "required"
-    """Whether secrets and TLS must be, or may be while a cluster gets them."""
     warnings: tuple[str, ...] = field(default=(), compare=False)
 
     def members(self) -> tuple[int, ...]:
-        """The ids of the nodes that make a new cluster, in the file's order."""
+        """Return the IDs of the configured nodes, in the order of the file."""
         return tuple(node.id for node in self.nodes)
 
     @property
     def majority(self) -> int:
-        """How many nodes it takes to elect a leader and to commit an entry."""
+        """Number of configured nodes needed to elect a leader or commit an entry."""
         return len(self.nodes) // 2 + 1
 
     def addresses(self) -> dict[int, tuple[str, int]]:
-        """Each node's (host, port) by its id."""
+        """Return a mapping from each node's ID to its (host, port)."""
         return {node.id: (node.host, node.port) for node in self.nodes}
 
     def node(self, node_id: int) -> NodeAddress:
-        """The node of that id. ConfigError where there is none."""
+        """Return the address of a configured node.
+
+        Args:
+            node_id: The node's ID.
+
+        Raises:
+            ConfigError: No configured node has this ID.
+        """
         for node in self.nodes:
             if node.id == node_id:
                 return node
@@ -164,33 +216,33 @@ class Config:
         raise ConfigError(f"{self.path}: there is no node with id {node_id}; the ids are {known}")
 
     def raft_file(self, node_id: int) -> Path:
-        """Term, vote and log of a node: what must survive (Figure 2, persistent state)."""
+        """Return the path of the database with node `node_id`'s term, vote and log (Figure 2, persistent state)."""
         return self.folders.data / f"node-{node_id}.raft.db"
 
     def queue_file(self, node_id: int) -> Path:
-        """The queue as far as a node has applied it."""
+        """Return the initial path of the database with node `node_id`'s state machine, the job queue."""
         return self.folders.data / f"node-{node_id}.queue.db"
 
     def log_file(self, node_id: int) -> Path:
-        """A node's newest event file; older ones are node-N.1.jsonl, node-N.2.jsonl, ... beside it."""
+        """Return the path of node `node_id`'s current event file. Rotated files are named node-N.1.jsonl and so on."""
         return self.folders.logs / f"node-{node_id}.jsonl"
 
     def derived_file(self) -> Path:
-        """Where cluster.py writes the configuration it made with --nodes, for its nodes to read."""
+        """Return the path at which `cluster.py --nodes` writes the generated configuration for its nodes."""
         return self.folders.data / "cluster.json"
 
     def nodes_with_files(self) -> tuple[int, ...]:
-        """The ids of the listed nodes that have a raft file: those that have been members before."""
+        """Return the IDs of the configured nodes that have a Raft file, and so have been members before."""
         return tuple(node.id for node in self.nodes if self.raft_file(node.id).exists())
 
     def raft_files(self) -> list[Path]:
-        """The raft files in the data folder, of nodes that are listed or not: members change."""
+        """Return the sorted paths of all Raft files in the data directory, including those of unlisted nodes."""
         return sorted(self.folders.data.glob("node-*.raft.db"))
 
     def written_files(self) -> list[Path]:
-        """Every file in the two folders that some node wrote, known by its name: what --fresh removes.
+        """Return the paths of all node files in the data and log directories, which `--fresh` removes.
 
-        Nodes that are not listed count too, because a data folder belongs to one cluster.
+        Files are recognised by name. Unlisted nodes are included, because a data directory belongs to one cluster.
         """
         found: list[Path] = []
         for folder, names in ((self.folders.data, _DATA_NAMES), (self.folders.logs, _LOG_NAMES)):
@@ -199,7 +251,11 @@ class Config:
         return found
 
     def make_folders(self) -> None:
-        """Create both folders where they are missing. ConfigError where they cannot be written."""
+        """Create the data and log directories if they are missing.
+
+        Raises:
+            ConfigError: A directory cannot be created or is not writable.
+        """
         for key, folder in (("data", self.folders.data), ("logs", self.folders.logs)):
             try:
                 make_folder(folder)
@@ -212,12 +268,23 @@ class Config:
                 ) from error
 
     def with_members(self, addresses: Mapping[int, tuple[str, int]]) -> "Config":
-        """The same with these nodes instead: those that a running cluster says it has."""
+        """Return a copy of the configuration with different nodes, sorted by ID.
+
+        Args:
+            addresses: The (host, port) of each node by ID, for example as reported by a running cluster.
+        """
         nodes = tuple(NodeAddress(id, *addresses[id]) for id in sorted(addresses))
         return replace(self, nodes=nodes, warnings=warnings_for(nodes, self.secrets))
 
     def with_nodes(self, count: int) -> "Config":
-        """The same with the first `count` nodes, or with more, made by counting ids and ports upward."""
+        """Return a copy of the configuration with a different number of nodes.
+
+        Args:
+            count: The number of nodes. The list is truncated, or extended with increasing IDs and ports.
+
+        Raises:
+            ConfigError: `count` is less than 1, or no higher ID or port is available.
+        """
         if count < 1:
             raise ConfigError(f"a cluster of {count} nodes cannot be; give 1 or more")
         nodes = list(self.nodes[:count])
@@ -226,7 +293,7 @@ class Config:
         return replace(self, nodes=tuple(nodes), warnings=warnings_for(nodes, self.secrets))
 
     def to_json(self) -> str:
-        """The text of a config.json that reads as this, wherever it is put: its folders are absolute."""
+        """Return the configuration as the contents of a config.json. Its absolute paths make it valid anywhere."""
         timings, limits = self.timings, self.limits
         value = {
             "cluster": self.cluster,
@@ -249,7 +316,7 @@ class Config:
 
 
 def warnings_for(nodes: Sequence[NodeAddress], secrets: Path | None = None) -> tuple[str, ...]:
-    """What is allowed and probably not meant, one sentence each."""
+    """Return a warning for each setting that is valid but probably unintended."""
     found = []
     count = len(nodes)
     if count % 2 == 0:

@@ -1,7 +1,6 @@
-"""From the text of a config.json to a checked `Config`: each thing that can be wrong has its one line.
+"""Parsing and validation of config.json.
 
-Only parsing and checking belongs here; what the values are for is in model.py. A message
-names the file, the setting by its path (`nodes[2].port`), its value, and what to write instead.
+Each error is one line that names the file, the setting (such as `nodes[2].port`), its value and the remedy.
 """
 
 import difflib
@@ -28,7 +27,7 @@ from glassraft.errors import BadArgument, ConfigError
 from glassraft.util import host_port, text_input
 
 DEFAULT_PATH = Path(__file__).resolve().parents[2] / "config.json"
-"""The checkout's own config.json, which the programs beside it use when none is named."""
+"""The config.json at the root of the checkout, which is used if no other file is specified."""
 
 MAX_NAME = 100
 MAX_MS = 3_600_000
@@ -36,17 +35,18 @@ MAX_LIMIT = 2**40
 MAX_SLOTS = 256
 
 HEARTBEATS_A_TIMEOUT = 3
-"""A follower must be able to miss a heartbeat or two before it starts an election (§5.6)."""
+"""Minimum election timeout in heartbeat intervals, so that a follower can miss one or two heartbeats (§5.6)."""
 
 GROWTH_IN_XML = 5
-"""A character of an entry takes up to five in a call ("&amp;"), so a body must hold a batch this often."""
+"""Maximum factor by which XML escaping expands a command ("&" becomes "&amp;")."""
 
 LEAST_BODY_BYTES = 21 * 1024 * 1024
-"""A call must hold the largest command, 4 MiB, however it grows: one that a leader took and its followers refuse
-would be sent for ever, and nothing behind it be committed."""
+"""Lowest allowed `max_body_bytes`: enough for the largest command (4 MiB) after XML escaping. If followers
+rejected an entry as too large, the leader would resend it forever and nothing after it would commit.
+"""
 
 LIKENESS = 0.7
-"""How alike two keys must be (difflib's ratio) for "did you mean": a slip, not another word."""
+"""Minimum `difflib` similarity at which an unknown key is treated as a misspelling of a known one."""
 
 _HOST_NAME = re.compile(r"(?!-)[A-Za-z0-9_-]{1,63}(?<!-)(\.(?!-)[A-Za-z0-9_-]{1,63}(?<!-))*\.?")
 _UNSEEN = re.compile(r"[\x00-\x1f\x7f-\x9f\ud800-\udfff]")
@@ -56,9 +56,16 @@ Check = Callable[["Section", str, Any], Any]
 
 
 def load(path: Path | str | None = None) -> Config:
-    """Read and check a config.json; without `path`, the checkout's own.
+    """Read and validate a configuration file.
 
-    Raises ConfigError, in one line, for the first thing that is wrong with it.
+    Args:
+        path: The file to read, or None for `DEFAULT_PATH`.
+
+    Returns:
+        The configuration, with relative paths resolved against the file's directory.
+
+    Raises:
+        ConfigError: The file is unreadable or invalid. The one-line message describes the first problem.
     """
     file = Path(path) if path is not None else DEFAULT_PATH
     try:
@@ -71,7 +78,7 @@ def load(path: Path | str | None = None) -> Config:
 
 
 def _elsewhere(named: Path | str | None) -> str:
-    """What may have been meant instead."""
+    """Return a hint to append to the error about a missing configuration file."""
     if named is None:
         return "; name another with --config FILE"
     if _HOST_NAME.fullmatch(str(named)) and not str(named).endswith(".json"):
@@ -82,9 +89,17 @@ def _elsewhere(named: Path | str | None) -> str:
 
 
 def parse(text: str, path: Path) -> Config:
-    """Check the text of a config.json. Relative folders are taken from `path`'s folder.
+    """Parse and validate a configuration from a string.
 
-    Raises ConfigError for the first thing that is wrong.
+    Args:
+        text: The contents of a config.json.
+        path: The file name for error messages and for resolving relative paths. The file is not read.
+
+    Returns:
+        The configuration, with defaults for all omitted settings.
+
+    Raises:
+        ConfigError: `text` is not valid JSON or a setting is invalid. The message describes the first problem.
     """
     try:
         value = text_input.parse(text, path)
@@ -133,7 +148,7 @@ def parse(text: str, path: Path) -> Config:
 
 
 class Section:
-    """One object of the file: gives its settings out one by one and, at the end, refuses those left."""
+    """One JSON object in config.json. Settings are removed as they are read, and leftover keys are rejected."""
 
     def __init__(self, path: Path, where: str, value: object) -> None:
         self.path = path
@@ -144,7 +159,7 @@ class Section:
         self._known: list[str] = []
 
     def take(self, key: str, check: Check, default: object = _REQUIRED) -> Any:
-        """The checked value under `key`, or the default where the file has none."""
+        """Remove, validate and return the setting `key`, or return `default` if it is absent."""
         self._known.append(key)
         if key not in self._values:
             if default is _REQUIRED:
@@ -154,14 +169,14 @@ class Section:
         return check(self, self.name(key), self._values.pop(key))
 
     def section(self, key: str) -> "Section":
-        """The object under `key`; an empty one where the file has none."""
+        """Remove and return the nested object `key`, or an empty section if it is absent."""
         self._known.append(key)
         return Section(self.path, self.name(key), self._values.pop(key, {}))
 
     def done(self, keep_unknown: bool = False) -> None:
-        """Refuse what nobody took: a misspelt setting must not be silently without effect.
+        """Raise `ConfigError` if a key was not read, so that a misspelt setting is not silently ignored.
 
-        With `keep_unknown`, only a key that looks like a misspelling of a known one is refused.
+        With `keep_unknown`, reject only keys that resemble a known key.
         """
         for key in self._values:
             close = difflib.get_close_matches(key, self._known, n=1, cutoff=LIKENESS)
@@ -172,11 +187,11 @@ class Section:
                 self.refuse(f"unknown key {_shown(key)}{self._place()}; known here are {known}")
 
     def refuse(self, problem: str) -> NoReturn:
-        """Raise ConfigError with the file's name before the problem."""
+        """Raise a `ConfigError` whose message is the file name followed by `problem`."""
         raise ConfigError(f"{self.path}: {problem}")
 
     def name(self, key: str) -> str:
-        """The path of a setting within the file, such as limits.max_body_bytes."""
+        """Return the dotted path of a setting, such as `limits.max_body_bytes`."""
         return f"{self.where}.{key}" if self.where else key
 
     def _place(self) -> str:
@@ -286,7 +301,7 @@ def _host(section: Section, name: str, value: Any) -> str:
 
 
 def wrong_with_host(host: str) -> str:
-    """Why no node can serve there for others, and what to write instead; "" where one may."""
+    """Return why `host` cannot be a node's address and how to correct it, or "" if it is valid."""
     try:
         if ipaddress.ip_address(host).is_unspecified:
             return "to which no other node can connect; write the address by which the others reach it"
@@ -312,7 +327,7 @@ def _text(section: Section, name: str, value: Any) -> str:
 
 
 def _folder(section: Section, name: str, value: Any) -> Path:
-    """A folder as people mean it: "D:\\temp" with one backslash is JSON for a tab, and would be made so."""
+    r"""Validate a path and expand "~". Control characters are rejected: in JSON, "D:\temp" contains a tab."""
     text = _text(section, name, value)
     if _UNSEEN.search(text):
         section.refuse(
@@ -321,7 +336,7 @@ def _folder(section: Section, name: str, value: Any) -> Path:
         )
     try:
         return Path(text).expanduser()
-    except RuntimeError:  # pathlib's word for it
+    except RuntimeError:  # the home directory is unknown
         section.refuse(f"{name} is {_shown(text)}, and this machine knows no such home; write the whole path")
 
 
@@ -344,6 +359,6 @@ def _list(section: Section, name: str, value: Any) -> list[Any]:
 
 
 def _shown(value: object) -> str:
-    """A value as it stands in the file, cut where it is long."""
+    """Format a value as JSON for an error message, truncated to 60 characters."""
     text = json.dumps(value, ensure_ascii=False)
     return text if len(text) <= 60 else text[:57] + "..."
