@@ -1,7 +1,6 @@
-"""One node without its process: the turn, its driver, its peers.
+"""The runtime of one node, which connects the Raft algorithm to a disk, a network and the job queue.
 
-turn.py is the heart: step all, persist, then send, apply, release, on a disk, a network and
-a clock that are given to it; replica.py is its state, handlers.py what each arrival means, proposing.py
-what a leader puts into the log. driver.py says which thread runs it, peers.py carries its
-messages, cluster_clock.py makes its stamps, recorder.py writes down what happened.
+Read inputs.py (what a node reacts to), replica.py (its state) and ready_loop.py (step, persist, send, apply)
+first. Continue with handlers.py, proposals.py, driver.py (threads) and peers.py (connections). Each remaining
+module adds one feature and can be read alone.
 """

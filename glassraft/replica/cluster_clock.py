@@ -1,43 +1,49 @@
-"""Cluster time: the median of the nodes' clocks, which no single wrong clock can move.
+"""Cluster time: the median of the nodes' wall clocks, which a single wrong clock cannot move.
 
-The leader stamps each command with it. It never goes back: where the last stamp is ahead of
-the median, it runs at half speed until the median has caught up. A leader that has not yet
-heard a majority goes on from the last stamp with its monotonic clock. So does one that hears an
-even number of clocks, as long as that stays between the two in the middle: with one of three nodes
-silent nobody can say which of the other two is wrong. Messages that come late move nothing, where
-others came in time. Where the median itself leaps far ahead, as when all nodes are on one machine whose
-clock is set wrongly, it is followed only once it has stayed there: there would be no way back.
-Pure: all clocks come in from outside, in seconds (monotonic) and milliseconds (wall).
+The leader timestamps every command with it. These rules keep it stable:
+
+- It never goes backwards. If it is ahead of the median, it runs at half speed until the median catches up.
+- Without samples from a majority, it advances from the last timestamp with the monotonic clock.
+- With an even number of samples it does the same, but stays between the middle two. If one of three nodes is
+  silent, there is no way to know which of the other two is wrong.
+- Delayed messages have no effect, provided that others arrived promptly.
+- A large forward jump of the median cannot be undone, so it is accepted only if it persists. Such a jump occurs,
+  for example, when all nodes share one host whose clock is set wrongly.
+
+The caller supplies all clock readings: monotonic time in seconds and wall time in milliseconds.
 """
 
 from collections.abc import Iterable
 from typing import NamedTuple
 
 BEST_COUNTS_FOR = 10
-"""Times `heard_for_s`: so long the message that came quickest speaks for its sender, though all later ones come late.
+"""Lifetime of a peer's least delayed clock sample, as a multiple of `sample_ttl_s`.
 
-A clock that was set back is believed after that, and one that runs slowly by a few milliseconds more than it shows.
+A clock that is set back is noticed only after this time. A slow clock is overestimated by a few milliseconds.
 """
 
 
 LEAP_MS = 300_000
-"""Clocks are set on by seconds; a majority that is more than this ahead of the time that has passed is doubted."""
+"""Largest jump of the median clock, in milliseconds, that is accepted at once. Normal corrections are seconds."""
 
 BELIEVED_AFTER_S = 60.0
-"""So long the median must stay ahead until time leaps. A new leader begins there at once: then nobody led meanwhile."""
+"""Seconds for which a large forward jump of the median must persist before cluster time follows it.
+
+A new leader accepts the jump at once, because the cluster may have had no leader for that long.
+"""
 
 
 class Heard(NamedTuple):
-    """What a peer's wall clock is ahead of the own monotonic one (milliseconds), by the message that came quickest."""
+    """A peer's wall clock minus the local monotonic clock, as measured by the least delayed message."""
 
     offset_ms: float
     said_at: float
-    """When that message came; `last_at`: when any did (monotonic seconds)."""
+    """Monotonic time at which the offset was measured. `last_contact_at` is the time of the latest message."""
     last_at: float
 
 
 class ClusterClock:
-    """One node's idea of the cluster's time. `heard_for_s`: how long a peer's clock counts after it was heard."""
+    """One node's estimate of cluster time. A peer's clock counts for `sample_ttl_s` after its last message."""
 
     def __init__(self, node: int, members: Iterable[int], heard_for_s: float) -> None:
         self._node = node
@@ -49,19 +55,19 @@ class ClusterClock:
         self._begins = True
         self._ahead_since: float | None = None
         self.leapt_ms = 0
-        """How far the last stamp was ahead of the time that was counted here: clocks were set on, or machines slept."""
+        """Milliseconds by which the last timestamp outran the monotonic clock, after a suspend or clock change."""
         self.doubted_ms = 0.0
-        """How far the median was ahead of the cluster's time when it was read last, where that is doubted; else 0."""
+        """Milliseconds by which the median was ahead at the last reading if that jump is unconfirmed, else 0."""
 
     def counts(self, members: Iterable[int]) -> None:
-        """A majority of these is one from now on."""
+        """Set the voters, a majority of whose clocks is needed to compute the median."""
         self._members = frozenset(members)
 
     def heard(self, node: int, wall_ms: int, now: float) -> None:
-        """A message of this node's said what its wall clock showed when it was sent.
+        """Record the wall-clock time at which a peer sent a message.
 
-        A late one says less than the clock shows by now, so what an earlier one said counts on if it was more, for
-        some time: after that the clock was set back.
+        Network delay makes a clock appear to be behind, so an earlier sample with a larger offset is preferred
+        until it expires. If the offset is still smaller then, the clock was set back.
         """
         offset_ms, said_at = wall_ms - now * 1000, now
         before = self._heard.get(node)
@@ -74,13 +80,13 @@ class ClusterClock:
         self._heard[node] = Heard(offset_ms, said_at, now)
 
     def goes_on_from(self, stamp_ms: int, now: float) -> None:
-        """A new leader begins at the last stamp in its log."""
+        """Continue from the last timestamp in the log, as a new leader must."""
         self._begins = True
         if stamp_ms > self._stamp_ms:
             self._stamp_ms, self._stamped_at = float(stamp_ms), now
 
     def stamp(self, now: float, wall_ms: int) -> int:
-        """The cluster's time for a command, milliseconds UTC; never below an earlier one."""
+        """Return the timestamp for a new command, in Unix milliseconds. Timestamps never decrease."""
         middle = self._middle(now, wall_ms)
         goes_on = self._stamp_ms + (now - self._stamped_at) * 1000
         self._stamp_ms, self._stamped_at = self._read(now, wall_ms, middle), now
@@ -89,13 +95,13 @@ class ClusterClock:
         return int(self._stamp_ms)
 
     def read_ms(self, now: float, wall_ms: int) -> int:
-        """What stamp() would say now."""
+        """Return the current cluster time in Unix milliseconds, without issuing a timestamp."""
         return int(self._read(now, wall_ms, self._middle(now, wall_ms)))
 
     def ahead_ms(self, now: float, wall_ms: int) -> dict[int, int]:
-        """By how much each clock that counts is ahead of the median; empty without a majority.
+        """Return the milliseconds by which each node's clock is ahead of the median, or {} without a majority.
 
-        Of an even number of clocks the median is taken to lie half way between the two in the middle.
+        For an even number of clocks, the median is the mean of the middle two.
         """
         middle = self._middle(now, wall_ms)
         if middle is None:
@@ -117,7 +123,7 @@ class ClusterClock:
         return max(min(max(goes_on, earliest), latest), self._stamp_ms + since_stamp_ms / 2)
 
     def _is_doubted(self, ahead_ms: float, now: float) -> bool:
-        """Whether clocks that are so far ahead of the time that has passed are not to be followed yet."""
+        """Return True if the median, which is `ahead_ms` ahead, has jumped too far and too recently to follow."""
         if self._begins or ahead_ms <= LEAP_MS:
             self._ahead_since, self.doubted_ms = None, 0.0
             return False
@@ -128,7 +134,7 @@ class ClusterClock:
         return is_doubted
 
     def _middle(self, now: float, wall_ms: int) -> tuple[float, float] | None:
-        """What the two clocks in the middle of those that count show, or the one; None without a majority."""
+        """Return the low and high median of the clocks in milliseconds, or None without a majority of samples."""
         offsets = [heard.offset_ms for _, heard in self._counted(now)]
         offsets.append(wall_ms - now * 1000)
         if len(offsets) <= len(self._members) // 2:
@@ -137,9 +143,9 @@ class ClusterClock:
         return offsets[(len(offsets) - 1) // 2] + now * 1000, offsets[len(offsets) // 2] + now * 1000
 
     def _counted(self, now: float) -> list[tuple[int, Heard]]:
-        """The other nodes that were heard lately, with what they said."""
+        """Return the ID and clock sample of each peer that sent a message recently."""
         return [
             (node, heard)
-            for node, heard in tuple(self._heard.items())  # any thread may ask what time it is
+            for node, heard in tuple(self._heard.items())  # copied, since any thread may read the clock
             if node != self._node and now - heard.last_at <= self._heard_for_s
         ]

@@ -1,7 +1,6 @@
-"""What a leader sees of its cluster, once a second: how its nodes are, and what people should see to.
+"""The leader's periodic check of the nodes' clocks, disks and versions, which produces health warnings.
 
-GetCluster and Stats show it, and the event log tells when a trouble begins and when it is over.
-Next: node_reports.py, cluster_clock.py and schedules.py, where it comes from; turn.py, which looks.
+The GetCluster and Stats RPCs return the result. The event log records when each warning starts and ends.
 """
 
 from collections.abc import Iterator, Mapping
@@ -17,28 +16,31 @@ if TYPE_CHECKING:
 LOOK_EVERY_S: Final = 1.0
 
 ASTRAY_MS: Final = 5_000
-"""A clock that is further from the median of all is worth a person's look; until then it moves nothing."""
+"""Milliseconds by which a node's clock may differ from the median before the leader reports a warning."""
 
 
 class HealthWarning(NamedTuple):
-    """Something that the cluster goes on with, and that will not mend itself: what about, and what to do."""
+    """A problem that needs an operator but does not stop the cluster: its subject and a message with a remedy."""
 
     about: str
     text: str
 
 
 class Overview:
-    """A leader's, owned by whoever drives; any thread may read `nodes` and `troubles`, which are replaced whole."""
+    """The leader's view of cluster health, updated by the Ready loop.
+
+    Any thread may read `nodes` and `warnings`, because they are replaced and never modified.
+    """
 
     def __init__(self) -> None:
         self.nodes: Mapping[str, Mapping[str, Any]] = {}
-        """By id: machine (the version that the node can apply; 0: not known), shortage, clock_ahead_ms."""
+        """Per node ID: `machine` (supported state machine version, or 0), `shortage` and `clock_ahead_ms`."""
         self.troubles: tuple[HealthWarning, ...] = ()
         self._look_at = 0.0
         self._leads_since: float | None = None
 
     def look(self, replica: "Replica", now: float) -> None:
-        """Looks again, where the last time is a second ago; what began or is over since is written down."""
+        """Run the health checks if they are due, and log each warning that has started or ended."""
         if self._leads_since is None:
             self._leads_since = now
         if now < self._look_at:
@@ -59,12 +61,12 @@ class Overview:
         self.troubles = troubles
 
     def forget(self) -> None:
-        """This node does not lead any longer: another looks now."""
+        """Discard all health information, because this node is not the leader."""
         self.nodes, self.troubles, self._look_at = {}, (), 0.0
         self._leads_since = None
 
     def leads_for_s(self, now: float) -> float:
-        """For how long this node has led; 0 where it does not, or began just now."""
+        """Return the seconds for which this node has been the leader, or 0 if it is not the leader."""
         return 0.0 if self._leads_since is None else now - self._leads_since
 
 
@@ -126,7 +128,7 @@ def _of_snapshots(replica: "Replica") -> Iterator[HealthWarning]:
     snapshots, leader = replica.snapshots, replica.server.id
     waiting = [node for node, progress in replica.server.progress.items() if progress.transfer]
     if not waiting:
-        snapshots.failure = ""  # whoever needs one later may find room
+        snapshots.failure = ""  # there may be space by the time another snapshot is needed
     elif snapshots.failure:
         for node in waiting:
             yield HealthWarning(
@@ -156,7 +158,7 @@ def _of_pause(replica: "Replica") -> Iterator[HealthWarning]:
 
 
 def no_zone(node: int, zone: str) -> str:
-    """Why a leader cannot work out a schedule's times, and what to do."""
+    """Return the warning for a leader that lacks a schedule's time zone."""
     return (
         f"the system of n{node}, which leads, knows no time zone {zone!r}: install its time zones there (tzdata), "
         "or hand the lead over"

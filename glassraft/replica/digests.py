@@ -1,9 +1,8 @@
-"""Finds two nodes whose queues differ, at once: heartbeats carry the leader's digest.
+"""Detection of diverged state machines, using the digest that each heartbeat carries.
 
-Applying is deterministic, so all nodes that applied index N have the same digest. If two have
-not, at least one would give wrong answers from now on: it must stop, and say so. Which one, the
-majority decides: a follower that differs tells its leader, and a leader from whom a majority
-differs stops. Where it does not, the follower does.
+Applying entries is deterministic, so all nodes have the same digest at the same index. If two differ, one would
+give wrong responses and must stop. The majority decides which: a follower reports a mismatch to its leader, and
+the leader stops if a majority disagrees with it. Otherwise, the follower stops.
 """
 
 from array import array
@@ -14,23 +13,23 @@ from typing import Final, NamedTuple
 from glassraft.errors import GlassraftError
 
 REMEMBERED: Final = 4_096
-"""At least so many digests, and up to twice as many."""
+"""Number of recent digests that a node retains. Up to twice as many accumulate before they are trimmed."""
 
 LENGTH: Final = 64
-"""Of a digest: SHA-256 in hex."""
+"""Length of a digest in characters: a SHA-256 hash in hexadecimal."""
 
 PATIENCE_S: Final = 1.0
-"""So long a follower that differs goes on: time for some heartbeats, by which the leader hears of all who do."""
+"""Seconds that a mismatched follower keeps running, so that the leader can collect all mismatch reports."""
 
 WHAT_TO_DO: Final = "keep its files, and replace it by a new server"
 
 
 class QueuesDiffer(GlassraftError):
-    """This node's queue is not that of the others, although all applied the same commands."""
+    """This node's state machine differs from those of the others, although they applied the same commands."""
 
 
 class Difference(NamedTuple):
-    """This node's digest after the index at which its leader had another, and since when that is known."""
+    """A follower's digest at an index where the leader's digest differs, and the time of detection."""
 
     leader: int
     applied: int
@@ -39,32 +38,32 @@ class Difference(NamedTuple):
 
 
 class Digests:
-    """The digests at the last indexes that this node applied up to, and who has others."""
+    """A node's recent state machine digests by log index, and the mismatches with its peers."""
 
     def __init__(self) -> None:
         self.difference: Difference | None = None
-        """From the leader's; it is told with every reply."""
-        # Packed: an object for each would lie scattered among what each turn makes and drops, and slow that.
+        """The current mismatch with the leader, if any. It is reported in every AppendEntries reply."""
+        # Packed arrays: one object per digest would fragment the heap and slow down each iteration.
         self._indexes = array("q")
         self._digests = bytearray()
         self._contradicting: set[int] = set()
 
     def remember(self, index: int, digest: str) -> None:
-        """This node has applied up to `index`, and this is its digest there. The indexes rise."""
+        """Record this node's digest after applying the entry at `index`. Indexes must increase."""
         self._indexes.append(index)
         self._digests += digest.encode().ljust(LENGTH)
         if len(self._indexes) >= 2 * REMEMBERED:
             del self._indexes[:REMEMBERED], self._digests[: REMEMBERED * LENGTH]
 
     def _mine(self, index: int) -> str | None:
-        """None where this node did not stop at that index, or too long ago."""
+        """Return this node's digest at `index`, or None if none was recorded there or it has been discarded."""
         place = bisect_right(self._indexes, index) - 1
         if place < 0 or self._indexes[place] != index:
             return None
         return self._digests[place * LENGTH : (place + 1) * LENGTH].decode().rstrip()
 
     def hear_leader(self, leader: int, index: int, digest: str, now: float) -> None:
-        """The leader's digest at this index. Raises QueuesDiffer once it has been another for PATIENCE_S."""
+        """Compare the leader's digest with ours. Raise `StateMachineDiverged` if a mismatch has persisted."""
         mine = self._mine(index)
         if mine is None:
             return
@@ -79,15 +78,15 @@ class Digests:
             )
 
     def hear_follower(self, follower: int, index: int, digest: str) -> Collection[int]:
-        """A follower's digest at this index, which differs from its leader's; returns all who have said so."""
+        """Record a follower's mismatch report, and return all followers that disagree with this leader."""
         if self._mine(index) not in (None, digest):
             self._contradicting.add(follower)
         return self._contradicting
 
     def agrees(self, follower: int) -> None:
-        """It answers without a digest: who differs tells it each time. It may be a new server by now."""
+        """Clear the mismatch of a follower that replied without a digest. It may have been replaced."""
         self._contradicting.discard(follower)
 
     def lead_no_longer(self) -> None:
-        """Nobody contradicts this node now."""
+        """Discard the followers' mismatch reports, because this node is not the leader."""
         self._contradicting.clear()

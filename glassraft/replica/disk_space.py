@@ -1,28 +1,28 @@
-"""Whether a node has room for more jobs: what its queue's file holds and what its disk has free are bounded.
+"""Checks of whether a node has space for more jobs.
 
-The queue is the same on all nodes, so its bound counts for the cluster. How full a disk is each machine has for itself:
-a full one stops its node, and a majority of those the cluster. Next: short_nodes.py, what is done before that.
+The size limit of the queue file applies to the whole cluster, since every node holds the same queue. Free disk
+space differs per host. A full disk stops its node, so low_disk.py intervenes before that happens.
 """
 
 from collections.abc import Callable
 from typing import Final, NamedTuple
 
 LOOK_EVERY_S: Final = 1.0
-"""A disk that fills within a second from its threshold to its end has not been saved by looking."""
+"""Seconds between disk measurements. Checking more often would not save a disk that fills up faster."""
 
 REALLY_FREE: Final = 4
-"""A part of what is to be free must be so on the disk itself: write-ahead logs and snapshots need it."""
+"""The share (1/N) of the required free space that must be outside the database files, for WALs and snapshots."""
 
 MORE_AGAIN: Final = 8
-"""Who had no room has some again with an eighth more free: else it would change its word every second."""
+"""The extra free space (1/N of the minimum) that a low-disk node needs to recover, so its status does not flap."""
 
 GIB: Final = 1024**3
 
 
 class DiskSpace(NamedTuple):
-    """What the queue's file holds, and the disk that it is on, in bytes.
+    """The used size of the queue file and the free and total size of its disk, in bytes.
 
-    `reusable`: what is free within the node's files, which never get smaller and are filled again first.
+    `reusable` is the free space inside the node's database files, which never shrink and are refilled first.
     """
 
     used: int
@@ -32,12 +32,12 @@ class DiskSpace(NamedTuple):
 
 
 def ample() -> DiskSpace:
-    """Where nobody measures, there is room."""
+    """Return a placeholder measurement with enough free space, for nodes that do not measure their disk."""
     return DiskSpace(0, 1, 1)
 
 
 class Room:
-    """One node's, looked at by whoever drives. `least_free_percent` is of the disk."""
+    """A periodic check of one node's queue size and free disk space. Only the Ready loop may call it."""
 
     def __init__(
         self,
@@ -51,10 +51,10 @@ class Room:
         self._look_at = 0.0
         self._shortage = ""
         self.space = ample()
-        """As it was measured last."""
+        """The most recent disk space measurement."""
 
     def excess(self, now: float, max_bytes: int) -> str:
-        """Why the queue may not grow, and what to do; "" while it may. `now` in seconds."""
+        """Return a message with a remedy if the queue file exceeds `max_bytes`, otherwise an empty string."""
         self._look(now)
         used = self.space.used
         if used <= max_bytes:
@@ -65,7 +65,7 @@ class Room:
         )
 
     def shortage(self, now: float) -> str:
-        """Why this node's disk has no room for more, and what to do; "" while it has. `now` in seconds."""
+        """Return a message with a remedy if the node is low on disk space, otherwise an empty string."""
         self._look(now)
         return self._shortage
 

@@ -1,9 +1,9 @@
-"""Who runs the turn, and on which thread.
+"""Scheduling of the Ready loop on the threads of a real node.
 
-Whoever brings an arrival puts it into the inbox and, if nobody drives, drives: this is flat
-combining. Under load arrivals gather while one batch is written, so batches grow by
-themselves; an idle node answers without a single hand-over between threads. So server, disk
-and queue are used by one thread at a time, and need no lock of their own.
+A thread adds its input to the inbox and then runs the loop, unless another thread is already running it. This
+technique is called flat combining. Under load, inputs accumulate while a batch is being written, so batches grow
+automatically. An idle node responds without any thread switch. Only one thread at a time uses the Raft server,
+the disk and the queue, so they need no locks of their own.
 """
 
 import threading
@@ -23,10 +23,10 @@ from glassraft.replica.ready_loop import run_once
 from glassraft.replica.replica import Replica
 
 TURNS_FOR_OTHERS = 8
-"""After so many turns a driving thread is relieved, so that its own caller is not kept waiting."""
+"""Iterations that a thread runs before it leaves the loop to the timer thread and returns to its caller."""
 
 BATCH_ARRIVALS = 2_000
-"""How many arrivals one turn steps at most, so that heartbeats are never held up for long."""
+"""Maximum number of inputs per iteration, so that heartbeats are never delayed for long."""
 
 LONGEST_SLEEP_S = 3600.0
 NEVER = float("inf")
@@ -35,7 +35,7 @@ LOOK_TIMEOUT_S = 10.0
 
 
 class Driver:
-    """Runs turns of one replica. `on_failure` is told once of an error that ends the node."""
+    """The runner of a replica's Ready loop. It calls `on_failure` once if the loop raises an error."""
 
     def __init__(self, replica: Replica, on_failure: Callable[[BaseException], None]) -> None:
         self._replica = replica
@@ -47,22 +47,24 @@ class Driver:
         self._has_more = False
         self._must_relieve = False
         self._turn_began = NEVER
-        self._deadline = NEVER  # the replica's, as of the last turn: the timer must not look at it during one
+        # Cached after each iteration, because the timer thread must not read the replica during one.
+        self._deadline = NEVER
         self._wakes_at = 0.0
         self._timer_wakes = threading.Condition()
         self._timer = threading.Thread(target=self._keep_time, name="timer", daemon=True)
 
     def start(self) -> None:
-        """Begin to keep time: elections, heartbeats, what is due. The first turn records how it starts."""
+        """Run the first iteration, which records the initial state, and start the timer thread."""
         self.enqueue(TimePassed())
         self._timer.start()
 
     def enqueue(self, item: Input) -> None:
-        """Something arrived. It is stepped by this thread, or by the one that drives now.
+        """Add an input to the inbox, and run the Ready loop unless another thread is running it.
 
-        A command that comes while others are under way waits for what comes next, most often the first answer
-        to those: so commands that come together share a turn, a sync and a message. Alone, none waits.
-        Safe from any thread, and from within a turn. After a failure nothing is stepped any more.
+        While earlier proposals are pending, a command waits for the next input, usually a follower's reply.
+        Concurrent commands therefore share one iteration, disk sync and message, and a lone command never waits.
+
+        Safe to call from any thread and from within the loop. After a failure, inputs are discarded.
         """
         self._inbox.append(item)
         if type(item) is CommandArrived and self._replica.pending:
@@ -70,9 +72,9 @@ class Driver:
         self._drive_if_nobody_does()
 
     def look(self, see: Callable[[Replica], None], timeout_s: float = LOOK_TIMEOUT_S) -> None:
-        """Let `see` look at the replica between two turns; returns when it has. TimeoutError after `timeout_s`.
+        """Call `callback` with the replica inside the Ready loop and wait for it, or raise `TimeoutError`.
 
-        Whoever looks does not drive, where another thread can: a disk that stalls would hold him up for longer.
+        The timer thread runs the loop if it can, so that a stalled disk cannot block the caller past `timeout_s`.
         """
         seen = threading.Event()
         errors: list[Exception] = []
@@ -80,7 +82,7 @@ class Driver:
         def see_and_tell(replica: Replica) -> None:
             try:
                 see(replica)
-            except Exception as error:  # it is the looker's, and no reason to end the node
+            except Exception as error:  # re-raised in the caller; it must not stop the node
                 errors.append(error)
             finally:
                 seen.set()
@@ -96,14 +98,14 @@ class Driver:
             raise errors[0]
 
     def stuck_s(self) -> float:
-        """For how long no turn was finished although one is under way, or due (seconds). Waits for nothing."""
+        """Return the seconds for which an iteration has been running or overdue. Never blocks."""
         since = min(self._turn_began, self._deadline)
         return max(0.0, self._replica.clock.monotonic() - since)
 
     def hand_over(self, timeout_s: float) -> None:
-        """Before it stops, a leader lets another one lead (diss. §3.10); returns when one does, or nobody can.
+        """If this node is the leader, transfer leadership before stopping and wait for the result (diss. §3.10).
 
-        Turns go on meanwhile, and what is asked of this node is held until it can say who leads.
+        The loop keeps running and holds client requests until it can redirect them to the new leader.
         """
         if self._replica.server.role == "leader" and not self._failed:
             completion = Completion()
@@ -111,9 +113,9 @@ class Driver:
             completion.wait(timeout_s)
 
     def shut_down(self) -> None:
-        """Finish the batch under way and tell those who wait; whoever comes after that is told at once.
+        """Finish the current batch and fail the waiting requests.
 
-        Turns go on until stop(), so that nobody's call is left without an answer.
+        The loop keeps running until `stop` is called, so that later requests are rejected instead of ignored.
         """
         self._inbox.append(ShutDown())
         with self._driving:
@@ -122,7 +124,7 @@ class Driver:
         self._drive_if_nobody_does()
 
     def stop(self) -> None:
-        """Shut down, and run no more turns."""
+        """Shut down, then stop the Ready loop and the timer thread."""
         self.shut_down()
         with self._driving:
             self._stopped = True
@@ -132,7 +134,7 @@ class Driver:
 
     def _drive_if_nobody_does(self) -> None:
         turns = TURNS_FOR_OTHERS
-        # The inbox is looked at again after the lock is given back: what came in between is not left behind.
+        # Check the inbox again after releasing the lock, so that an input added just before is not missed.
         while self._has_work() and not self._stopped and self._driving.acquire(blocking=False):
             try:
                 turns -= self._drive(turns)
@@ -146,7 +148,7 @@ class Driver:
         return bool(self._inbox) or self._has_more
 
     def _drive(self, turns: int) -> int:
-        """Run turns until the inbox is empty, or so many. The number that ran."""
+        """Run up to `max_iterations` iterations, stopping early if no work is left. Return the number run."""
         inbox = self._inbox
         done = 0
         while self._has_work() and done < turns and not self._failed:
@@ -183,18 +185,18 @@ class Driver:
             self._timer_wakes.notify()
 
     def _keep_time(self) -> None:
-        """The timer's thread: brings the time when a deadline has come, and relieves a thread that drove for long."""
+        """Run the timer thread, which reports deadlines and runs the loop when another thread delegates it."""
         monotonic = self._replica.clock.monotonic
         while not self._stopped and not self._failed:
             if self._must_relieve:
                 self._must_relieve = False
                 self._drive_if_nobody_does()
             if self._deadline <= monotonic():
-                # The turn that steps it finds the next deadline; until then there is nothing to bring.
+                # The iteration that handles this input computes the next deadline.
                 self._deadline = NEVER
                 self.enqueue(TimePassed())
             with self._timer_wakes:
-                # From here on, whoever makes an earlier deadline wakes this thread.
+                # From this point, any thread that sets an earlier deadline wakes the timer.
                 self._wakes_at = NEVER
                 if not (self._must_relieve or self._stopped or self._failed):
                     self._wakes_at = self._deadline

@@ -1,6 +1,6 @@
-"""What each arrival means to a node: nothing is done yet, but the server has stepped it.
+"""The handler for each type of input, listed in `HANDLERS`.
 
-STEPS has all of them by type. Next: turn.py, which does what comes of it.
+A handler steps the Raft server or updates the replica. ready_loop.py then persists, sends and applies the result.
 """
 
 from collections.abc import Callable
@@ -51,12 +51,12 @@ from glassraft.replica.replica import PENDING_S, Replica
 from glassraft.util import host_port
 
 ADDING = frozenset({"Submit", "RunSchedule"})
-"""Commands that a leader takes only while there is room. All else goes on: it makes room, or ends what runs."""
+"""Commands that add jobs and therefore need free space. The others finish jobs or free space."""
 
 
 def _command(replica: Replica, item: CommandArrived, now: float) -> None:
     if replica.stopping:
-        # Who does not lead has surely done nothing, and may know who does.
+        # A follower has certainly not executed the command, and may be able to redirect the client.
         item.completion.resolve(
             NotServed("shutting_down" if replica.server.role == "leader" else "not_leader")
         )
@@ -76,7 +76,7 @@ def _command(replica: Replica, item: CommandArrived, now: float) -> None:
 
 
 def _no_room_for(replica: Replica, item: CommandArrived, now: float) -> str:
-    """Why a leader does not take this command; what was answered before gets its answer in any case."""
+    """Return why a leader lacks the space for a command, or "". A retry still gets its stored response."""
     if replica.server.role != "leader":
         return ""
     why = why_no_more(replica, now)
@@ -129,7 +129,7 @@ def _lost(replica: Replica, item: MessageLost, now: float) -> None:
     if isinstance(message, AppendEntries | InstallSnapshot):
         replica.server.step(Undelivered(message.receiver, message.round), now)
     elif isinstance(message, AppendEntriesReply | InstallSnapshotReply):
-        # For the one who asked, that is the same.
+        # For the sender of a request, a lost reply is equivalent to a lost request.
         replica.server.step(Undelivered(message.sender, message.round), now)
 
 
@@ -149,7 +149,7 @@ def _snapshot_taken(replica: Replica, item: SnapshotTaken, now: float) -> None:
 
 
 def _step(replica: Replica, event: RaftInput, now: float) -> None:
-    """What came of work beside the turns is an event of the server's own."""
+    """Pass an input that is already a `RaftInput` to the Raft server unchanged."""
     replica.server.step(event, now)
 
 
@@ -160,7 +160,8 @@ def _work_failed(replica: Replica, item: WorkFailed, now: float) -> None:
 def _change(replica: Replica, item: ChangeArrived, now: float) -> None:
     if replica.stopping:
         return item.completion.resolve(NotServed("shutting_down"))
-    if item.address is not None and replica.server.role == "leader":  # others may know old members
+    # only the leader is sure to know the current members
+    if item.address is not None and replica.server.role == "leader":
         refusal = _why_not_there(replica, item.server, item.address)
         if refusal is not None:
             return item.completion.resolve(refusal)
@@ -169,7 +170,7 @@ def _change(replica: Replica, item: ChangeArrived, now: float) -> None:
 
 
 def _why_not_there(replica: Replica, server: int, address: Address) -> NotServed | None:
-    """A member stays where it is, and no other server can be there."""
+    """Return a rejection if the node is a member at another address or the address is taken, otherwise None."""
     places = {member: replica.addresses.get(member) for member in replica.server.members}
     if server in places:
         return None if places[server] == address else NotServed("already_member")

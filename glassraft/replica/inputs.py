@@ -1,7 +1,7 @@
-"""What can arrive at a node, and how whoever brought it gets its answer.
+"""The inputs of the Ready loop, and the results that it returns to clients.
 
-Anybody's thread puts arrivals into the driver's inbox; the turn steps them. A `Ticket` is
-where a client's thread waits; a simulator passes an object with the same `settle`.
+Any thread may enqueue an input with the driver. A client request carries a `Completion`, on which the calling
+thread waits until the loop resolves it. The simulator passes other objects that have the same `resolve` method.
 """
 
 from collections.abc import Callable
@@ -27,29 +27,32 @@ if TYPE_CHECKING:
 
 
 class Applied(NamedTuple):
-    """The command was committed at this index, and this came of it."""
+    """The result of a command that was committed and applied: its log index and its outcome."""
 
-    index: int  # type: ignore[assignment]  # as in LogPosition
+    index: int  # type: ignore[assignment]  # shadows tuple.index
     outcome: Outcome
 
 
 @dataclass(frozen=True, slots=True)
 class NotServed:
-    """It was not served. `why`:
+    """The result of a request that was rejected or whose outcome is unknown.
 
-    not_leader      another node leads; nothing was done
-    too_new         the nodes cannot all apply such a command yet; nothing was done
-    full            too many commands wait for a majority; nothing was done
-    address_taken   another member is where a server was to be added, as `detail` says; nothing was done
-    no_room         nodes have no room for more jobs, as `detail` says; nothing was done
-    deposed         this node lost its leadership while the command was under way: its fate is unknown
-                    (and what raft.ready.Refused lists of changes of membership)
-    no_quorum       no majority answered in time: the command's fate is unknown
-    shutting_down   the node stops; the fate of what was under way is unknown
+    These values of `reason` mean that the request had no effect:
 
-    transferring    this leader hands its place over; nothing was done
-    transfer_under_way, not_voter, no_target, target_spared, transfer_failed
-                    a transfer did not happen (raft.ready.Refused says more)
+        not_leader      this node is not the leader
+        transferring    this leader is transferring leadership
+        too_new         some nodes cannot apply this kind of command yet
+        full            too many commands are waiting for a majority
+        address_taken   a member already uses the address of the node to be added; see `detail`
+        no_room         there is not enough space for more jobs; see `detail`
+
+    These mean that a command may or may not be committed:
+
+        deposed         this node lost leadership while the command was in flight
+        no_quorum       no majority replied in time
+        shutting_down   the node is stopping
+
+    `raft.ready.Rejected` lists the reasons for failed membership changes and leadership transfers.
     """
 
     why: str
@@ -58,19 +61,19 @@ class NotServed:
 
 @dataclass(frozen=True, slots=True)
 class Confirmed:
-    """A read may be answered from what is applied now, up to this index."""
+    """The result that allows a linearizable read to be served from the state applied up to `index`."""
 
     index: int
 
 
 @dataclass(frozen=True, slots=True)
 class NothingReady:
-    """A Take waited as long as it wanted, and there was no job."""
+    """The result of a Take request whose wait ended without a job becoming available."""
 
 
 @dataclass(frozen=True, slots=True)
 class TransferCompleted:
-    """A transfer is over: who leads now, in which term."""
+    """The result of a successful leadership transfer: the new leader and its term."""
 
     leader_id: int
     term: int
@@ -80,14 +83,14 @@ Result = Applied | NotServed | Confirmed | NothingReady | TransferCompleted
 
 
 class Resolvable(Protocol):
-    """Somebody waits for a result."""
+    """An object that receives the result of a request from the Ready loop."""
 
     def resolve(self, result: Result) -> None:
-        """Called once, from within the turn; must not block."""
+        """Deliver the result. The Ready loop calls this once, and it must not block."""
 
 
 class Completion:
-    """Where one thread waits for one result."""
+    """A minimal future on which one thread waits for the result of one request."""
 
     __slots__ = ("_lock", "result")
 
@@ -97,19 +100,19 @@ class Completion:
         self._lock.acquire()
 
     def resolve(self, result: Result) -> None:
-        """Let the waiting thread go on with this result."""
+        """Store the result and wake the waiting thread. Later calls are ignored."""
         if self.result is None:
             self.result = result
             self._lock.release()
 
     def wait(self, timeout_s: float) -> Result | None:
-        """The result; None when there is none after `timeout_s` seconds."""
+        """Wait for the result and return it, or return None after `timeout_s` seconds."""
         self._lock.acquire(timeout=timeout_s)
         return self.result
 
 
 class _Nobody:
-    """Waits for nothing: the ticket of what the node asks for by itself."""
+    """A completion that discards its result, for requests that the node makes itself."""
 
     def resolve(self, result: object) -> None: ...
 
@@ -118,10 +121,10 @@ NOBODY = _Nobody()
 
 
 class MessageMetadata(NamedTuple):
-    """Where and when a message was sent: its id, the sender's Lamport and wall clock, and the sender's queue.
+    """The data that accompanies a Raft message: its ID and the sender's Lamport clock and wall clock.
 
-    `applied` and `digest` say what the sender's queue was like; 0 and "" where it said nothing. `standing` is
-    what a node tells its leader of itself, now and then.
+    `digest` is the digest of the sender's state machine at log index `applied`; they are "" and 0 if absent.
+    `status` is the report that a follower periodically attaches to its replies to the leader.
     """
 
     id: str
@@ -133,7 +136,7 @@ class MessageMetadata(NamedTuple):
 
 
 class MessageArrived(NamedTuple):
-    """A peer's message. A request has `respond`, to which the network hands the one reply."""
+    """A Raft message from a peer. For a request, the network passes the single reply to `respond`."""
 
     message: Message
     origin: MessageMetadata
@@ -141,7 +144,7 @@ class MessageArrived(NamedTuple):
 
 
 class MessageLost(NamedTuple):
-    """The network gave up on a message of this node's, and why."""
+    """A notification that the network could not deliver a message, with the reason."""
 
     message: Message
     id: str
@@ -149,7 +152,10 @@ class MessageLost(NamedTuple):
 
 
 class CommandArrived(NamedTuple):
-    """A client's command, checked: the turn stamps it and proposes it."""
+    """A validated client command, which the Ready loop timestamps and proposes.
+
+    `session` and the sequence `number` identify retries. `low` is the lowest number that still awaits a response.
+    """
 
     op: str
     arguments: str
@@ -161,7 +167,7 @@ class CommandArrived(NamedTuple):
 
 @dataclass(slots=True)
 class TakeArrived:
-    """A worker asks for jobs, and waits for them until `until` (monotonic seconds)."""
+    """A worker's request to claim up to `count` jobs, waiting until the monotonic time `deadline` at most."""
 
     command: CommandArrived
     queues: tuple[str, ...]
@@ -169,18 +175,18 @@ class TakeArrived:
     until: float
     is_alive: Callable[[], bool] = field(default=lambda: True)
     knows: Callable[[], Knows | None] = field(default=lambda: None)
-    """Which tasks the worker knows; None where it has not said, and gets any."""
+    """A function that returns the tasks that the worker can run, or None if it accepts any task."""
 
 
 class ReadArrived(NamedTuple):
-    """A client wants to read what is committed now."""
+    """A client's request to perform a linearizable read (diss. §6.4)."""
 
     completion: Resolvable
 
 
 @dataclass(frozen=True, slots=True)
 class SnapshotTaken:
-    """A snapshot of the queue was made: its last entry, its size in bytes and its SHA-256."""
+    """A notification that a snapshot was created, with its last log position, size in bytes and SHA-256."""
 
     last: LogPosition
     size: int
@@ -189,14 +195,14 @@ class SnapshotTaken:
 
 @dataclass(frozen=True, slots=True)
 class WorkFailed:
-    """What was done beside the turns could not be: the node ends with this error."""
+    """A notification that work on the background thread raised an error, which stops the node."""
 
     error: BaseException
 
 
 @dataclass(frozen=True, slots=True)
 class ChangeArrived:
-    """An operator adds a server, which is served at `address`, or removes one."""
+    """An operator's request to add a node, which listens at `address`, or to remove one."""
 
     change: Literal["add", "remove"]
     server: int
@@ -206,7 +212,7 @@ class ChangeArrived:
 
 @dataclass(frozen=True, slots=True)
 class TransferArrived:
-    """Another node should lead: the `target`, or any."""
+    """A request to transfer leadership to `target`, or to any suitable node if `target` is None."""
 
     completion: Resolvable
     target: int | None
@@ -214,19 +220,19 @@ class TransferArrived:
 
 @dataclass(frozen=True, slots=True)
 class Look:
-    """Somebody wants to see the node between two turns. `see` must be quick, and must not change it."""
+    """A request to call `callback` with the replica, inside the Ready loop. It must be fast and read-only."""
 
     see: Callable[["Replica"], Any]
 
 
 @dataclass(frozen=True, slots=True)
 class TimePassed:
-    """A deadline came."""
+    """A notification that the replica's `next_deadline` has been reached."""
 
 
 @dataclass(frozen=True, slots=True)
 class ShutDown:
-    """The node stops: whoever waits is told."""
+    """A request to stop the node and to fail every request that is still waiting."""
 
 
 Input = (

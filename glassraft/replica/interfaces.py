@@ -1,7 +1,6 @@
-"""What a turn is given: its disk, its queue, its network, its clock, and those who watch.
+"""The interfaces through which the Ready loop reaches storage, the network, clocks and waiting clients.
 
-A real node has them from storage/ and from the modules beside this one, a simulated one from
-simulation/. Only what the turn calls stands here. Next: turn.py, which calls it.
+A real node uses the implementations in `glassraft.storage` and in this package. The simulator has its own.
 """
 
 from collections.abc import Sequence
@@ -16,13 +15,13 @@ from glassraft.replica.inputs import MessageArrived, MessageMetadata
 
 
 class Disk(Protocol):
-    """What keeps term, vote and log: storage.RaftStore, or a simulated disk."""
+    """Stable storage for the term, the vote and the log: a `RaftStore` or a simulated disk."""
 
     def save(self, hard_state: HardState | None, truncate_from: int | None, entries: Sequence[Entry]) -> None:
-        """Durable when it returns."""
+        """Write the hard state, truncate the log and append the entries. All are durable on return."""
 
     def persisted(self, last_log: LogPosition) -> Persisted:
-        """What the server is told then."""
+        """Return the input that notifies the Raft server that a write has become durable."""
 
     def install(
         self,
@@ -33,83 +32,84 @@ class Disk(Protocol):
         queue_file: str,
         configuration: str,
     ) -> None:
-        """save(), and a snapshot takes the log's place: all of it is durable when it returns, or nothing."""
+        """Do the work of `save` and replace the log with a snapshot, in one atomic and durable write."""
 
     def compact(self, base: LogPosition) -> None:
-        """The entries up to `base` are gone when it returns; the queue's file holds what came of them, durably."""
+        """Delete the log entries up to `base`. Their effects must already be durable in the queue file."""
 
 
 class Queue(Protocol):
-    """What commands are applied to: storage.QueueStore, or a simulated one."""
+    """The job queue to which committed entries are applied: a `QueueStore` or a simulated one."""
 
     machine: StateMachine
 
     def apply(self, entries: Sequence[Entry]) -> list[Outcome]:
-        """Apply in order; one outcome each. Readers see it after commit()."""
+        """Apply the entries in order and return one outcome each. Readers see the changes after `commit`."""
 
     def commit(self) -> None:
-        """Let readers have what was applied. Nobody's answer waits for it to be durable: the log is."""
+        """Make the applied changes visible to readers. Responses rely on the log for durability, not on this."""
 
     def go_on_from(self, file: str) -> None:
-        """Be an installed snapshot from now on: `machine` is another."""
+        """Switch to the queue file of an installed snapshot. This replaces the `machine` object."""
 
 
 class Snapshots(Protocol):
-    """What takes its time with the queue's file, away from the turn: replica.SnapshotKeeper, or a simulated one."""
+    """Snapshot and sync operations on the queue file: a `SnapshotManager` or a simulated one.
+
+    Only `write` and `install_file` block. The other methods start background work, whose result, if there is one,
+    reaches the Ready loop as an input.
+    """
 
     failure: str
-    """Why the latest snapshot could not be made, and what to do; "" where it could."""
+    """The reason why the latest snapshot could not be created, with a remedy, or "" if it succeeded."""
 
     def sync(self, index: int) -> None:
-        """Make durable what the queue has committed, up to `index`; then StateMachineSynced arrives. Never blocks."""
+        """Start syncing the queue file, which is committed up to `index`. The result is `StateMachineSynced`."""
 
     def make(self) -> None:
-        """Make a snapshot of what the queue has committed; then SnapshotTaken or SnapshotFailed arrives.
-
-        Never blocks.
-        """
+        """Start creating a snapshot of the committed queue. The result is `SnapshotTaken` or `SnapshotFailed`."""
 
     def drop(self) -> None:
-        """The snapshot that was made is not needed any longer. Never blocks."""
+        """Start deleting the snapshot that this node created for its followers."""
 
     def write(self, chunk: SnapshotChunk) -> None:
-        """Keep a piece of a snapshot that is being received."""
+        """Store a chunk of an incoming snapshot."""
 
     def check(self, snapshot: SnapshotMeta) -> None:
-        """All of it is there; then SnapshotVerified or SnapshotDamaged arrives. Never blocks."""
+        """Start verifying a fully received snapshot. The result is `SnapshotVerified` or `SnapshotDamaged`."""
 
     def put_in_place(self, snapshot: SnapshotMeta) -> tuple[str, str]:
-        """A checked snapshot gets its name as the queue's file, durably: that name, and its configuration's text."""
+        """Durably rename a verified snapshot to a queue file. Return its name and encoded configuration."""
 
     def remove_left(self) -> None:
-        """The queue's file before the installed one is not needed any longer. Never blocks."""
+        """Start deleting the queue files that an installed snapshot has replaced."""
 
 
 class Network(Protocol):
-    """What carries messages: replica.PeerNetwork, or a simulated one."""
+    """The transport for Raft messages: a `PeerNetwork` or a simulated network."""
 
     def expect_reply(self, arrived: MessageArrived) -> None:
-        """A request is about to be stepped; its reply will be handed to send()."""
+        """Register an incoming request before it is stepped, so that `send` can route the reply to it."""
 
     def send(self, message: Message, origin: MessageMetadata) -> None:
-        """Take a message on its way. Never blocks; what cannot be delivered comes back as MessageLost."""
+        """Send a message without blocking. A failed delivery is reported as a `MessageLost` input."""
 
 
 class Clock(Protocol):
-    """The machine's clocks."""
+    """The monotonic clock and the wall clock of a real or simulated host."""
 
     def monotonic(self) -> float:
-        """Seconds, from anywhere, never back."""
+        """Return the seconds since an arbitrary origin. The value never decreases."""
 
     def wall_ms(self) -> int:
-        """UTC in whole milliseconds, as this machine believes."""
+        """Return the milliseconds since the Unix epoch, according to this host's clock."""
 
 
 class Watchers(Protocol):
-    """Those who wait for jobs to finish: replica.FinishedJobs, or nobody."""
+    """The interface for waking clients that wait for jobs to finish, implemented by `JobWaiters`."""
 
     def waiting_for(self, outcomes: Sequence[Outcome]) -> Sequence[Event]:
-        """Whom to wake, because of what was applied, once readers can see it."""
+        """Return the events of clients whose jobs finished in `outcomes`. Set them after the queue commits."""
 
     def look_again(self) -> None:
-        """Wake everybody: a snapshot was installed, and nobody tells what was applied on the way there."""
+        """Wake every waiting client, because installing a snapshot does not report which jobs finished."""

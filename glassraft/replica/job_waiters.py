@@ -1,4 +1,4 @@
-"""Those who wait for jobs to finish, on this node: told as soon as the end of one is applied here."""
+"""Notification of clients that wait for jobs to finish, as soon as this node applies the finishing entry."""
 
 import threading
 from collections.abc import Iterator, Sequence
@@ -9,7 +9,7 @@ from glassraft.jobqueue.states import FINISHED
 
 
 class FinishedJobs:
-    """Watches by jobs' numbers. `waiting_for` belongs to the driver, `watching` to any thread."""
+    """The waiting clients, by job number. The Ready loop calls `events_to_set`; any thread may call `watch`."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
@@ -18,9 +18,9 @@ class FinishedJobs:
 
     @contextmanager
     def watching(self, numbers: Sequence[int]) -> Iterator[threading.Event]:
-        """An event that is set once one of these jobs finishes, or the node stops.
+        """Yield an event that is set when one of the jobs finishes or the node stops.
 
-        Watch first, then look whether one has finished already: what ends in between is not missed.
+        To avoid missing a job, start watching first and then check whether one has already finished.
         """
         finished = threading.Event()
         with self._lock:
@@ -39,7 +39,6 @@ class FinishedJobs:
                         self._watches.pop(number, None)
 
     def waiting_for(self, outcomes: Sequence[Outcome]) -> list[threading.Event]:
-        """The events to set because of what was applied, once readers can see it."""
         if not self._watches:
             return []
         with self._lock:
@@ -52,13 +51,13 @@ class FinishedJobs:
             ]
 
     def look_again(self) -> None:
-        """Everybody looks for themselves: jobs may have finished without a word."""
+        """Wake every waiting client, so that it checks the state of its jobs again."""
         with self._lock:
             for watches in self._watches.values():
                 for finished in watches:
                     finished.set()
 
     def close(self) -> None:
-        """The node stops: nobody waits any longer."""
-        self._closed = True  # first: who comes now is told at once
+        """Wake all current and future waiting clients, because the node is stopping."""
+        self._closed = True  # set first, so that a new watcher is woken immediately
         self.look_again()

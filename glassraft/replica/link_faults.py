@@ -1,8 +1,7 @@
-"""Links that are slow, lossy or cut on purpose, so that people see what a cluster does then.
+"""Injected delays, message loss and cuts on the links between real nodes, for demonstrations and tests.
 
-A node applies what it was told of a link to the calls that it makes there, and to their answers. A cut holds even
-where one end alone knows of it: that one also refuses what comes, and keeps its answers back. A node that starts
-again has forgotten all. Next: peers.py, which carries calls and answers; peer_calls.py, which refuses.
+A node applies the faults to the calls that it makes and to their replies. A cut works even if only one end is
+configured, because that end also rejects incoming calls and withholds its replies. A restart clears all faults.
 """
 
 import random
@@ -15,32 +14,32 @@ DIRECTIONS = ("to", "from", "both")
 
 
 class Links:
-    """One node's."""
+    """The faults injected on the links between one node and its peers."""
 
     def __init__(self, *, may_be_cut: bool = False) -> None:
-        """`may_be_cut`: whether config.json allows it, and all else that is done here."""
+        """`allow_faults` is the setting in config.json that permits fault injection."""
         self.may_be_cut = may_be_cut
         self.there: Mapping[int, LinkFault] = {}
-        """By peer, what befalls messages to it. Who is absent gets them all, and at once."""
+        """The fault on messages to each peer. Peers with a healthy link are omitted."""
         self.back: Mapping[int, LinkFault] = {}
-        """The same for messages that come from it."""
+        """The fault on messages from each peer. Peers with a healthy link are omitted."""
         self._lock = threading.Lock()
 
     @property
     def cut(self) -> frozenset[int]:
-        """The peers from whom the node is cut off, both ways."""
+        """The peers from which this node is cut off in both directions."""
         there, back = ({peer for peer, way in ways.items() if way.is_cut} for ways in (self.there, self.back))
         return frozenset(there & back)
 
     def rows(self, id: int) -> list[list[int]]:
-        """All that is in force, as the events of the node `id` tell it: [from, to, delay in ms, percent lost]."""
+        """Return the faults of node `id` in the event log's format: `[from, to, delay in ms, percent lost]`."""
         there = [[id, peer, *way] for peer, way in sorted(self.there.items())]
         return there + [[peer, id, *way] for peer, way in sorted(self.back.items())]
 
     def set(
         self, peers: Collection[int], *, cut: bool, direction: str = "both", delay_ms: int = 0, loss: int = 0
     ) -> None:
-        """From now on messages "to" these peers, "from" them or "both" are lost, or so late and lossy."""
+        """Replace the fault on the links to these peers. `direction` is "to", "from" or "both"."""
         way = CUT if cut else LinkFault(delay_ms, loss)
         with self._lock:
             if direction != "from":
@@ -57,7 +56,7 @@ def _changed(
 
 
 def carry(way: LinkFault, arrive: Callable[[], None], lose: Callable[[str], None]) -> None:
-    """Let a message arrive, late where the way is slow; or lose it, and say why. Never blocks."""
+    """Call `deliver`, after the fault's delay if any, or call `drop` with a reason. Never blocks."""
     if random.random() * 100 < way.loss:
         lose("cut off" if way.is_cut else "lost on purpose")
     elif way.delay_ms:

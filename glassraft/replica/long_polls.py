@@ -1,9 +1,9 @@
-"""Workers that wait for jobs, in the leader's memory: nothing is logged until there is a job.
+"""Long polling for jobs: Take requests wait in the leader's memory and enter the log only when a job exists.
 
-The oldest waiter is served first, no more are woken than there are jobs or will be (foreseen.py), and one whose
-connection is gone is not served. One that has said what tasks it knows gets jobs of these. Nobody is told that
-there is nothing before all is applied that was in the log when he asked, however short his wait.
-Pure: time comes in from outside.
+The oldest request is served first, and no more are woken than there are ready or pending jobs (pending_jobs.py).
+Disconnected workers are skipped, and a worker that has reported its tasks is matched with jobs of those tasks. A
+request gets an empty response only after every entry that preceded it is applied, however short its timeout. The
+caller supplies the time.
 """
 
 from collections import deque
@@ -20,44 +20,44 @@ from glassraft.replica.pending_jobs import PendingJobs
 NEVER = float("inf")
 
 LOOK_AGAIN_S = 1.0
-"""What workers know changes without an entry, too: one of them is gone, say."""
+"""Seconds to cache a failed search for jobs. It can go stale without a log entry, as when a worker exits."""
 MOST_REMEMBERED = 1_000
 
 
 @dataclass(slots=True)
 class _Waiting:
-    """A Take that waits."""
+    """A Take request that is waiting for jobs."""
 
     take: TakeArrived
     known_from: int
-    """Once this entry is applied, the queue is known as it was when the Take came, and what it answered before."""
+    """The last log index when the request arrived. Once it is applied, earlier jobs and responses are visible."""
     may_be_answered: bool
-    """Whether an earlier answer is still to be looked for."""
+    """True if the request has not yet been checked for a stored response to an earlier attempt."""
 
 
 class LongPolls:
-    """The waiting workers of one leader, and how many jobs those already woken will take."""
+    """The Take requests that wait on a leader, and the jobs reserved for those that are already proposed."""
 
     def __init__(self, machine: StateMachine, now_ms: Callable[[], int]) -> None:
-        """`now_ms`: cluster time."""
+        """`now_ms` returns the cluster time."""
         self._machine = machine
         self._now_ms = now_ms
         self._waiting: deque[_Waiting] = deque()
         self.has_news = False
-        """Whether a Take or a Submit has come since wake(): what it leads to goes into the log with it."""
+        """True if a Take or Submit arrived after the last `wake`. Waking at once puts both in one batch."""
         self._promised: dict[tuple[tuple[str, ...], bool], int] = {}
-        """By queues, and whether they are chosen: jobs that the worker knows, or else any."""
+        """Number of reserved jobs, keyed by the queues and by whether specific jobs were chosen."""
         self._chosen: set[int] = set()
         self._looks_on = False
-        """Whether there are ready jobs that nobody has looked at yet, for one who waits."""
+        """True if a search on behalf of a waiting request stopped before it had examined all ready jobs."""
         self._foreseen = PendingJobs(machine)
         self._unmatched: dict[tuple[tuple[str, ...], frozenset[str]], tuple[int, float]] = {}
-        """For whom there was nothing, of which queues: the entry applied last, and until when nobody looks again."""
+        """Failed searches, keyed by queues and tasks: the applied index at the time, and the expiry time."""
 
     @property
     def next_deadline(self) -> float:
-        """When wake() tells somebody that there was nothing, if no entry is applied before (monotonic seconds)."""
-        if not self._waiting:  # asked after every turn
+        """The monotonic time at which `wake` must next be called, unless an entry is applied earlier."""
+        if not self._waiting:  # fast path: this runs after every iteration
             return NEVER
         if self._looks_on:
             return 0.0
@@ -65,20 +65,20 @@ class LongPolls:
         return min([each.take.until for each in self._waiting if each.known_from <= applied], default=NEVER)
 
     def add(self, take: TakeArrived, last_index: int) -> None:
-        """Queue up; wake() serves it at once if there is a job. `last_index` is where the log ends.
+        """Add a Take request for the next `wake` to consider.
 
-        It may be a retry: the first one's answer, if it has any, comes of an entry up to there.
+        `last_index` is the end of the log. If the request is a retry, its first attempt is at or before that index.
         """
         self._waiting.append(_Waiting(take, last_index, bool(take.command.session)))
         self.has_news = True
 
     def submitted(self, arguments: str, index: int) -> None:
-        """A Submit is in the log, at `index`: its jobs may be for somebody who waits."""
+        """Record a Submit appended at `index`, whose jobs may satisfy a waiting request."""
         self._foreseen.submitted(arguments, index)
         self.has_news = True
 
     def wake(self, now: float) -> list[CommandArrived]:
-        """The Takes to propose now, oldest first. Those whose time is up are told that there was nothing."""
+        """Return the Take commands to propose, oldest first, and resolve expired requests with `NoJobsReady`."""
         self.has_news = False
         if not self._waiting:
             return []
@@ -96,7 +96,7 @@ class LongPolls:
             chosen: Sequence[int] = ()
             goes_on = False
             knows = take.knows() if available > 0 and self._machine.version >= V3 else None
-            if knows is not None:  # of what is there already
+            if knows is not None:  # task matching considers only jobs that are already applied
                 if ready > 0:
                     chosen, goes_on = self._choose(take, knows, min(take.count, ready), now)
                 available = len(chosen)
@@ -110,9 +110,9 @@ class LongPolls:
         return woken
 
     def _choose(self, take: TakeArrived, knows: Knows, count: int, now: float) -> tuple[Sequence[int], bool]:
-        """The ready jobs for a worker that knows some tasks, and whether there are more to look at.
+        """Return ready jobs that match a worker's tasks, and whether the search must be continued later.
 
-        Many may wait that know the same: one look serves all, until something happens.
+        A failed search is cached until the next entry is applied, since many workers may have the same tasks.
         """
         asked = take.queues, knows.tasks
         index, until = self._unmatched.get(asked, (0, 0.0))
@@ -130,7 +130,10 @@ class LongPolls:
         return found, goes_on
 
     def _has_answer(self, waiting: _Waiting) -> bool:
-        """Whether the command was answered before; looked for once, since only an earlier entry can have done it."""
+        """Return True if the request is a retry with a stored response.
+
+        One check is enough, because only an entry that preceded the request can have stored the response.
+        """
         if not waiting.may_be_answered:
             return False
         waiting.may_be_answered = False
@@ -138,7 +141,7 @@ class LongPolls:
         return self._machine.was_answered(command.session, command.number)
 
     def is_awaited(self, queue: str, task: str) -> bool:
-        """Whether somebody waits now who would get a job of this queue and task."""
+        """Return True if a waiting worker would accept a job with this queue and task."""
         return any(
             queue in each.take.queues
             and ((knows := each.take.knows()) is None or task in knows.tasks)
@@ -147,7 +150,7 @@ class LongPolls:
         )
 
     def refuse_all(self, why: str) -> None:
-        """This node does not lead any longer, or stops."""
+        """Reject all waiting requests and drop all reservations, after a loss of leadership or at shutdown."""
         refused, self._waiting = self._waiting, deque()
         self._promised.clear()
         self._chosen.clear()
@@ -156,7 +159,7 @@ class LongPolls:
             waiting.take.command.completion.resolve(NotServed(why))
 
     def _promised_of(self, queues: Sequence[str], kinds: Sequence[bool] = (False, True)) -> int:
-        """What is promised to Takes that read one of these queues; never too little."""
+        """Return an upper bound on the number of jobs in these queues that proposed Takes have reserved."""
         wanted = set(queues)
         return sum(
             count
@@ -192,11 +195,14 @@ class LongPolls:
             self._look_again(take.command)
 
     def _wait_on(self, take: TakeArrived) -> None:
-        """The jobs that were foreseen did not come."""
+        """Put a request back at the front of the line, because the pending jobs that it expected did not appear."""
         self._waiting.appendleft(_Waiting(take, known_from=0, may_be_answered=False))
 
     def _look_again(self, answered: CommandArrived) -> None:
-        """A retry that waits beside the first, whose client is gone unnoticed, has its answer now."""
+        """Make any waiting retry of a finished Take check again for the stored response.
+
+        A retry can wait next to its original if the leader did not notice that the original's connection closed.
+        """
         for waiting in self._waiting:
             command = waiting.take.command
             if (command.session, command.number) == (answered.session, answered.number):
@@ -204,12 +210,12 @@ class LongPolls:
 
 
 class _Promised:
-    """A woken Take's ticket: once it is settled, what was promised to it is promised no more."""
+    """The completion of a proposed Take, which releases the Take's job reservation when it is resolved."""
 
     def __init__(
         self, takes: LongPolls, take: TakeArrived, count: int, chosen: Sequence[int], *, is_sure: bool
     ) -> None:
-        """`is_sure`: there was a job already."""
+        """`jobs_were_ready` is False if the reservation relies only on Submits that are not yet applied."""
         self._takes = takes
         self._take = take
         self._count = count
@@ -217,7 +223,6 @@ class _Promised:
         self._is_sure = is_sure
 
     def resolve(self, result: Result) -> None:
-        """Once, from within the turn."""
         self._takes._kept(self._take, self._count, self._chosen)
         if not self._is_sure and isinstance(result, Applied) and result.outcome.answer == {"jobs": []}:
             self._takes._wait_on(self._take)

@@ -1,8 +1,8 @@
-"""What a leader does about nodes whose disks are nearly full: each holds up only itself while the others have room.
+"""The leader's handling of nodes whose disks are nearly full.
 
-A majority with room is enough to commit, so the others are spared: they get heartbeats, and no entries until they have
-room again. A leader without room hands its lead over. Where too few have room, every copy is needed: entries go to all,
-and nothing more is submitted. Next: disk_space.py, when a node has no room; node_reports.py, how it says so.
+A majority with free space is enough to commit, so the leader pauses replication to the others: they receive
+heartbeats but no entries until they have space again. A leader that is low on space transfers leadership. If too
+few nodes have space, every replica is needed, so entries go to all nodes and new submissions are rejected.
 """
 
 from collections.abc import Mapping
@@ -16,11 +16,11 @@ if TYPE_CHECKING:
     from glassraft.replica.replica import Replica
 
 AGAIN_S: Final = 10.0
-"""After so long a leader that found nobody to take its lead over tries again."""
+"""Minimum seconds between two leadership transfers that a leader starts automatically."""
 
 
 def short_nodes(replica: "Replica", now: float) -> Mapping[int, str]:
-    """The nodes that have no room, with why: this one, and those that said so lately."""
+    """Return the reason for each node that is low on disk space, from the local check and recent reports."""
     own = replica.room.shortage(now)
     others = replica.standings.shortages(now)
     return {replica.server.id: own, **others} if own else others
@@ -29,9 +29,9 @@ def short_nodes(replica: "Replica", now: float) -> Mapping[int, str]:
 def enough_have_room(
     replica: "Replica", short: Mapping[int, str], now: float, *, for_sure: bool = False
 ) -> bool:
-    """Whether the voters that have room and answer are a majority.
+    """Return True if the voters that are responsive and have free disk space form a majority.
 
-    Who has not said yet how it is counts as one that has room while this leader is new, unless it must be `for_sure`.
+    A new leader assumes that a voter that has not yet reported its status has space, unless `strict` is set.
     """
     server = replica.server
     heard_since = now - server.settings.election_longest_s
@@ -48,7 +48,7 @@ def enough_have_room(
 
 
 def look_after(replica: "Replica", now: float) -> None:
-    """Before a leader's turn: where the others are enough, spare who has no room; if that is this one, hand over."""
+    """If a majority has space, pause replication to low-disk followers and move leadership off a low disk."""
     server = replica.server
     short = short_nodes(replica, now)
     if not short and not server.spared:
@@ -62,14 +62,17 @@ def look_after(replica: "Replica", now: float) -> None:
 
 
 def hand_over(replica: "Replica", now: float) -> None:
-    """Let whoever can take the lead over; tried anew now and then."""
+    """Start a leadership transfer to any suitable node, unless one is in progress or was tried recently."""
     if replica.server.transfer is None and now >= replica.hands_over_at:
         replica.hands_over_at = now + AGAIN_S
         replica.server.step(TransferLeadership(NOBODY), now)
 
 
 def why_no_more(replica: "Replica", now: float) -> str:
-    """Why a leader takes no submissions; "" while it does, or is about to hand over to one that will."""
+    """Return why the leader must reject new jobs for lack of space, or an empty string if it accepts them.
+
+    A leader that is about to transfer leadership to a node with free space still accepts them.
+    """
     id, max_bytes = replica.server.id, replica.queue.machine.cluster.max_bytes
     excess = replica.room.excess(now, max_bytes)
     if excess:
@@ -83,5 +86,4 @@ def why_no_more(replica: "Replica", now: float) -> str:
 
 
 def refused_for(node: int, shortage: str) -> str:
-    """Why nothing is submitted, in a sentence."""
     return f"no room on n{node}, so nothing more is submitted; {shortage}"

@@ -1,9 +1,9 @@
-"""Carries a node's messages to its peers: two kept-alive connections each.
+"""The transport for Raft messages, which keeps two persistent HTTP connections to each peer.
 
-HTTP/1.1 answers in order, so what is small (votes, heartbeats, small appends) has a
-connection of its own, written by the driver, which never writes more than surely fits into
-the socket's buffer; what is large has another, written and read by its own thread. Every
-connect is a thread's, so a paused or vanished peer never holds the driver up.
+HTTP/1.1 responses arrive in order, so a large message would delay heartbeats. Votes, heartbeats and small appends
+therefore use the control connection, to which the Ready loop writes only what is sure to fit in the socket
+buffer. Large messages use the bulk connection, which has its own thread. All connecting happens on background
+threads, so a paused or unreachable peer never blocks the loop.
 """
 
 import contextlib
@@ -38,24 +38,24 @@ from glassraft.rpc.raft_codec import Context, Request, from_reply, to_call
 from glassraft.util.diagnostics import RateLimitedWarning
 
 SMALL_BYTES = 32 * 1024
-"""An AppendEntries with more than this in its commands goes by the bulk connection."""
+"""Maximum total size of the commands in an AppendEntries request that is sent on the control connection."""
 
 UNANSWERED_BYTES = 80 * 1024
-"""So much may be unanswered on the small connection when a message is written to it.
+"""Maximum bytes that may await a reply on the control connection when another message is written.
 
-With the largest small message, five times as long on the wire if all of it is escaped, that is
-less than its socket buffers for sure (rpc.sockets.SEND_BUFFER_BYTES).
+This amount plus the largest control message, which XML escaping can make five times as long, still fits in the
+socket's send buffer (`rpc.sockets.SEND_BUFFER_BYTES`).
 """
 
 SILENCE_S = 10.0
-"""A connection on which nothing was answered for so long is given up: the machine behind it may be gone."""
+"""Seconds without a reply after which the control connection is closed, since the host may be gone."""
 
 BULK_TIMEOUT_S = 30.0
 RECONNECT_AFTER_S = (0.02, 0.05, 0.1, 0.2)
 CONNECT_TIMEOUT_S = 1.0
 
 ASK_AGAIN_S = 5.0
-"""So often a peer that refused this node's secret is asked whether it still does: a follower asks nothing else."""
+"""Seconds between probes of a peer that rejected this node's secret. A follower makes no other calls."""
 
 Bring = Callable[[Input], None]
 REPLY_TO: dict[type, type] = {
@@ -67,7 +67,7 @@ REPLY_TO: dict[type, type] = {
 
 
 class Peer:
-    """One peer's two connections and their threads."""
+    """The control connection and the bulk connection to one peer, each with its own thread."""
 
     def __init__(
         self,
@@ -90,10 +90,10 @@ class Peer:
         self._stopping = threading.Event()
         self._small = Connection(host, port, connect_timeout_s=CONNECT_TIMEOUT_S, access=access)
         self._small_lock = threading.Lock()
-        """What is under way, and whether the connection is up, change together."""
+        """The lock that keeps the in-flight messages consistent with the state of the control connection."""
         self._small_is_up = False
         self._reads_lengths = False
-        """Whether its program reads commands that follow their lengths: it says now and then what it can apply."""
+        """True if the peer has reported a version that accepts length-prefixed commands in AppendEntries."""
         self._on_small: deque[tuple[Request, str, float]] = deque()
         self._bulk = Connection(host, port, connect_timeout_s=CONNECT_TIMEOUT_S, access=access)
         self._for_bulk: queue.SimpleQueue[tuple[Request, MessageMetadata] | None] = queue.SimpleQueue()
@@ -103,7 +103,7 @@ class Peer:
             fault: RateLimitedWarning(f"n{id} takes this node's calls again")
             for fault in ("unauthorised", "wrong_cluster")
         }
-        """What only people can mend, by the fault's name."""
+        """Warnings for the rejections that only an operator can fix, by fault name."""
         self._refuses = False
         self._threads = [
             threading.Thread(target=self._read_small, name=f"n{id}-small", daemon=True),
@@ -111,12 +111,11 @@ class Peer:
         ]
 
     def start(self) -> None:
-        """Begin to connect."""
         for thread in self._threads:
             thread.start()
 
     def stop(self) -> None:
-        """End both connections and their threads."""
+        """Close both connections and wait for their threads to exit."""
         self._stopping.set()
         self._for_bulk.put(None)
         self._small.close()
@@ -126,17 +125,17 @@ class Peer:
                 thread.join(CONNECT_TIMEOUT_S + 0.5)
 
     def send(self, message: Request, origin: MessageMetadata) -> None:
-        """Called by the driver; never blocks. What cannot be sent comes back as MessageLost."""
+        """Send a request without blocking. A failure is reported as a `MessageLost` input."""
         why = self._send_bulk(message, origin) if is_bulk(message) else self._send_small(message, origin)
         if why:
             self.lose(message, origin, why)
 
     def lose(self, message: Request, origin: MessageMetadata, why: str) -> None:
-        """It is not sent, for that reason: its sender learns so."""
+        """Discard a request and report it to the Ready loop as lost."""
         self._lost(message, origin.id, why)
 
     def _send_bulk(self, message: Request, origin: MessageMetadata) -> str:
-        """Hand it to the bulk connection's thread, or say why not."""
+        """Pass a request to the bulk thread. Return the reason for a failure, or an empty string."""
         if self._bulk_is_busy:
             return "an earlier large message is under way"
         self._bulk_is_busy = True
@@ -144,7 +143,7 @@ class Peer:
         return ""
 
     def _send_small(self, message: Request, origin: MessageMetadata) -> str:
-        """Write it, or say why not."""
+        """Write a request to the control connection. Return the reason for a failure, or an empty string."""
         now = time.monotonic()
         with self._small_lock:
             if not self._small_is_up:
@@ -155,12 +154,12 @@ class Peer:
             if self._small.unanswered_bytes > UNANSWERED_BYTES:
                 return "buffer full"
             self._on_small.append((message, origin.id, now))
-            with contextlib.suppress(ConnectionFailed):  # its reader tells of all that was under way
+            with contextlib.suppress(ConnectionFailed):  # the reader thread reports all in-flight losses
                 self._small.send(*self._to_call(message, origin))
         return ""
 
     def _unanswered_since(self, now: float) -> float:
-        """When the oldest message without an answer went out; its reader may take it out at any moment."""
+        """Return when the oldest in-flight message was sent, or `now`. The reader may remove it concurrently."""
         try:
             return self._on_small[0][2]
         except IndexError:
@@ -181,7 +180,7 @@ class Peer:
     def _lost(self, message: Message, id: str, why: str) -> None:
         self._bring(MessageLost(message, id, why))
 
-    # The small connection's thread
+    # Control connection thread
 
     def _read_small(self) -> None:
         failures = 0
@@ -200,7 +199,7 @@ class Peer:
             self._give_up_on_small()
             if answers:
                 failures = 0
-            else:  # it was accepted and came to nothing: a full server does that, for one
+            else:  # accepted but closed without a reply, for example by an overloaded server
                 self._pause(failures)
                 failures += 1
 
@@ -208,7 +207,7 @@ class Peer:
         self._stopping.wait(RECONNECT_AFTER_S[min(failures, len(RECONNECT_AFTER_S) - 1)])
 
     def _read_replies(self) -> int:
-        """Until the connection breaks; how many came."""
+        """Read replies from the control connection until it breaks, and return how many were read."""
         answers = 0
         while not self._stopping.is_set():
             why = ""
@@ -220,7 +219,7 @@ class Peer:
             except ConnectionFailed:
                 break
             if not self._on_small:
-                break  # an answer to nothing: not a sound peer's
+                break  # a reply without a request: the peer is misbehaving
             message, id, _ = self._on_small.popleft()
             answers += 1
             if struct is None:
@@ -238,7 +237,7 @@ class Peer:
         for message, id, _ in under_way:
             self._lost(message, id, "connection broke")
 
-    # The bulk connection's thread
+    # Bulk connection thread
 
     def _carry_bulk(self) -> None:
         while not self._stopping.is_set():
@@ -251,14 +250,14 @@ class Peer:
                 return
             message, origin = work
             struct, why = self._call_bulk(*self._to_call(message, origin), timeout_s=BULK_TIMEOUT_S)
-            self._bulk_is_busy = False  # before the answer is brought: it may lead to the next large message
+            self._bulk_is_busy = False  # clear first, since the reply may trigger the next large message
             if struct is None:
                 self._lost(message, origin.id, why)
             else:
                 self._arrived(message, origin.id, struct)
 
     def _ask_again(self) -> None:
-        """Whether it refuses this node's secret still."""
+        """If the peer has rejected this node's secret, check whether it still does."""
         refusal = self._refusals["unauthorised"]
         if refusal.stands and self._call_bulk("Founders", (), timeout_s=CONNECT_TIMEOUT_S)[0] is not None:
             refusal.end()
@@ -266,10 +265,10 @@ class Peer:
     def _call_bulk(
         self, method: str, params: tuple[object, ...], *, timeout_s: float
     ) -> tuple[dict[str, object] | None, str]:
-        """The reply's struct, or why there is none."""
+        """Make a call on the bulk connection. Return `(reply, "")`, or `(None, reason)` if it fails."""
         try:
             self._bulk.connect()
-            if self._stopping.is_set():  # stop() may have looked for a connection before there was this one
+            if self._stopping.is_set():  # stop() may have run before this connection existed
                 self._bulk.close()
                 return None, "not connected"
             return self._bulk.call(method, *params, timeout_s=timeout_s), ""
@@ -278,10 +277,10 @@ class Peer:
         except Fault as fault:
             return None, self._refused(fault)
 
-    # What both have in common
+    # Shared by both threads
 
     def _refused(self, fault: Fault) -> str:
-        """The fault's name; people are told of what only they can mend."""
+        """Log a warning if the fault needs an operator's attention, and return the fault's name."""
         if fault.name in self._refusals:
             text = f"n{self.id} at {self._small.address} refuses this node: {fault.message}"
             self._refusals[fault.name].tell(text)
@@ -294,7 +293,7 @@ class Peer:
         except BadArgument as error:
             self._lost(request, id, f"unreadable reply: {error}")
             return
-        if reply.sender != self.id:  # two addresses are mixed up
+        if reply.sender != self.id:  # the configured address belongs to a different node
             self._lost(request, id, f"answered by n{reply.sender}")
             return
         if self._refuses:
@@ -310,14 +309,14 @@ class Peer:
 
 
 def is_bulk(message: Request) -> bool:
-    """Whether it is too large for the connection of votes and heartbeats."""
+    """Return True if a request is too large to share a connection with votes and heartbeats."""
     if isinstance(message, AppendEntries):
         return sum(len(entry.command) for entry in message.entries) > SMALL_BYTES
     return isinstance(message, InstallSnapshot)
 
 
 def origin_of(context: Context) -> MessageMetadata:
-    """What travelled with a message, as the turn wants it."""
+    """Convert the context struct of a Raft RPC or reply to the metadata that the Ready loop uses."""
     standing = PeerStatus(context.machine, context.shortage, context.cannot_call) if context.machine else None
     return MessageMetadata(
         context.id, context.clock, context.wall_ms, context.applied, context.digest, standing
@@ -328,17 +327,16 @@ MakePeer = Callable[[int, Address], Peer]
 
 
 class PeerNetwork:
-    """All peers of one node, as the turn's network."""
+    """The connections to all peers of a real node. This class implements the `Network` interface."""
 
     def __init__(self, make_peer: MakePeer, links: Links) -> None:
-        """`make_peer` connects to who is met."""
         self._make_peer = make_peer
         self._links = links
         self._peers: dict[int, Peer] = {}
         self._waiting: dict[tuple[type, int], deque[MessageArrived]] = {}
 
     def meet(self, addresses: Mapping[int, Address]) -> None:
-        """From now on, speak to these and to nobody else. Called by the driver; never blocks."""
+        """Connect to exactly these peers and disconnect from all others. Called by the Ready loop; never blocks."""
         known = {id: peer.address for id, peer in self._peers.items()}
         for id in [id for id, address in known.items() if addresses.get(id) != address]:
             threading.Thread(target=self._peers.pop(id).stop, name=f"n{id}-stop", daemon=True).start()
@@ -348,20 +346,19 @@ class PeerNetwork:
                 self._peers[id].start()
 
     def stop(self) -> None:
-        """End all connections."""
         for peer in self._peers.values():
             peer.stop()
 
     def expect_reply(self, arrived: MessageArrived) -> None:
-        """The server answers each request with exactly one reply, in the order in which it steps them."""
+        """Queue a request until its reply is sent. The Raft server replies once to each request, in order."""
         kind = REPLY_TO[type(arrived.message)]
         self._waiting.setdefault((kind, arrived.message.sender), deque()).append(arrived)
 
     def send(self, message: Message, origin: MessageMetadata) -> None:
-        """A request goes by its peer's connections, a reply by the call that it answers."""
+        """Send a request on the connections to its peer, or a reply as the response to the peer's call."""
         if isinstance(message, Request):
             peer = self._peers.get(message.receiver)
-            if peer is None:  # a member without an address cannot be reached, and must end nobody
+            if peer is None:  # a member without an address is unreachable, which is not fatal
                 return
             there = self._links.there
             if peer.id in there:

@@ -1,8 +1,7 @@
-"""Jobs that a leader's log brings and that can be taken as soon as it is applied up to there.
+"""Prediction of the jobs that will be ready once the Submits in a leader's log are applied.
 
-So a Take can follow their Submit into the log at once, and both are committed together. What is foreseen may yet not
-come, such as the jobs of a Submit that was answered before: then the Take finds nothing, and waits on.
-Next: takes.py, the Takes that wait.
+This lets a waiting Take follow a Submit into the log immediately, so that both commit together. A prediction can
+be wrong, for example if the Submit is a retry. The Take then finds no job and continues to wait.
 """
 
 import json
@@ -16,13 +15,13 @@ from glassraft.jobqueue.machine.machine import StateMachine
 from glassraft.jobqueue.machine.versions import V3
 
 READY_AT_ONCE: Final = PLAIN - {"at_ms"}
-"""A job with none but these options waits for nothing."""
+"""The job options that never prevent a job from being ready as soon as it is submitted."""
 MOST_BYTES: Final = 64 * 1024
-"""Of a Submit that is looked into: a longer one takes its time in any case."""
+"""Maximum size of a Submit that is parsed to predict its jobs. A larger one is slow in any case."""
 
 
 class _Submit:
-    """One in the log that is not applied."""
+    """A Submit command that is in the log but not yet applied."""
 
     def __init__(self, index: int, arguments: str) -> None:
         self.index = index
@@ -30,27 +29,27 @@ class _Submit:
 
     @cached_property
     def jobs(self) -> Counter[str]:
-        """How many of each queue will be ready; looked up only where a Take waits."""
+        """The number of immediately ready jobs per queue. It is computed only if a Take is waiting."""
         items = json.loads(self._arguments)["jobs"]
         return Counter(item.get("queue", DEFAULT_QUEUE) for item in items if item.keys() <= READY_AT_ONCE)
 
 
 class PendingJobs:
-    """One leader's."""
+    """The jobs of the Submit commands that a leader has appended but not yet applied."""
 
     def __init__(self, machine: StateMachine) -> None:
         self._machine = machine
         self._submits: deque[_Submit] = deque()
 
     def submitted(self, arguments: str, index: int) -> None:
-        """A Submit is in the log, at `index`."""
+        """Record a Submit command that was appended to the log at `index`."""
         self._forget_applied()
-        # Before the third version a Take in vain used up its number.
+        # Before version 3, a Take that found no job still used up its sequence number.
         if len(arguments) <= MOST_BYTES and self._machine.version >= V3:
             self._submits.append(_Submit(index, arguments))
 
     def count(self, queues: Iterable[str]) -> int:
-        """How many jobs of these queues are on their way; none of one that may be paused or limited."""
+        """Return the number of pending jobs in these queues, ignoring queues that may be paused or limited."""
         self._forget_applied()
         if not self._submits:
             return 0
@@ -62,5 +61,4 @@ class PendingJobs:
             self._submits.popleft()
 
     def forget(self) -> None:
-        """This node leads no longer."""
         self._submits.clear()

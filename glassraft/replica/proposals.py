@@ -1,7 +1,7 @@
-"""What a leader puts into the log: clients' commands, and what it proposes by itself.
+"""The commands that a leader appends to its log.
 
-By itself it proposes Takes that can be served now, schedules and Ticks that are due, and a newer version of the
-machine once all can apply it. Next: handlers.py, for what clients ask; turn.py, which asks after each Ready.
+In addition to client commands, the leader proposes waiting Take requests that can be served, schedules and Ticks
+that are due, and an upgrade of the state machine version once every node supports it.
 """
 
 from typing import Final
@@ -16,11 +16,14 @@ from glassraft.replica.replica import Replica
 from glassraft.replica.schedules import with_first_due
 
 SLEPT_MS: Final = 5_000
-"""A leap of time by more than this ends no lease: while machines sleep, nothing runs, and nobody can extend one."""
+"""Minimum jump in cluster time, in milliseconds, that is treated as the hosts having been suspended.
+
+Such a jump expires no job lease, because workers cannot renew leases while they are suspended.
+"""
 
 
 def propose(replica: Replica, item: CommandArrived, now: float) -> None:
-    """Stamp the command with the cluster's time and put it into the log."""
+    """Timestamp a command with the cluster time and propose it to the Raft server."""
     stamp_ms = replica.cluster_clock.stamp(now, replica.clock.wall_ms())
     slept_ms = replica.cluster_clock.leapt_ms
     if slept_ms > SLEPT_MS:
@@ -30,7 +33,7 @@ def propose(replica: Replica, item: CommandArrived, now: float) -> None:
 
 
 def entry_of(item: CommandArrived, stamp_ms: int, machine: StateMachine) -> str:
-    """What the log holds of a command."""
+    """Return the string that represents a command in a log entry."""
     op, arguments, _, session, number, low = item
     if op == "SetSchedule":
         arguments = with_first_due(arguments, stamp_ms)
@@ -38,7 +41,7 @@ def entry_of(item: CommandArrived, stamp_ms: int, machine: StateMachine) -> str:
 
 
 def wake_takes(replica: Replica, now: float) -> bool:
-    """A leader proposes the Takes that can be served now, or by what came into its log; whether there were any."""
+    """On a leader, propose the waiting Take requests that can be served. Return True if there were any."""
     if not replica.server.accepts_proposals or replica.stopping:
         return False
     woken = replica.takes.wake(now)
@@ -48,7 +51,7 @@ def wake_takes(replica: Replica, now: float) -> bool:
 
 
 def wake(replica: Replica, now: float) -> bool:
-    """A leader proposes what waits for no client: Takes that can be served now, schedules and a Tick that are due."""
+    """On a leader, propose due Takes, schedules, Ticks or a version upgrade. Return True if there were any."""
     if not replica.server.accepts_proposals or replica.stopping:
         return False
     woken = wake_takes(replica, now)
@@ -62,7 +65,7 @@ def wake(replica: Replica, now: float) -> bool:
 
 
 def _raise_version(replica: Replica, now: float) -> bool:
-    """Propose that commands of a newer version may follow, once every member has said that it can apply them."""
+    """Propose a newer state machine version if every member supports it. Return True if one was proposed."""
     machine = replica.queue.machine
     if machine.capabilities.version <= machine.version or replica.raise_index > machine.applied_index:
         return False
@@ -80,7 +83,7 @@ def _raise_version(replica: Replica, now: float) -> bool:
 
 
 def _fire_schedules(replica: Replica, now: float) -> bool:
-    """Propose what is due of the schedules, once all that was proposed before is applied; whether there was any."""
+    """Propose the due schedules once earlier firings are applied. Return True if any were proposed."""
     machine = replica.queue.machine
     if replica.firings.next_at_ms(machine) is None:
         return False

@@ -1,12 +1,10 @@
-"""The turn: step all, persist, then send, apply, release.
+"""The Ready loop: step the inputs, persist, send, apply, and respond to clients.
 
-One turn takes what has arrived, lets the server step all of it, and does what its `Ready` asks for,
-in the one order that is safe, which is numbered there (raft/ready.py). Whoever waited for a command is
-told once it is applied.
+Each iteration passes a batch of inputs to the Raft server and then performs the effects that its `Ready` lists,
+in the order that safety requires (see raft/ready.py). A client gets its response once its command is applied.
 
-It is given its disk, its queue, its network and its clock. So a simulator runs the same
-code, and cuts it between any two effects by raising from one of them. Nothing in here
-blocks or knows a thread; who runs it, and when, is driver.py.
+The disk, queue, network and clock are injected, so the simulator runs this same code and can crash it between any
+two effects by raising an exception. This module never waits for an input and uses no threads; see driver.py.
 """
 
 from collections.abc import Iterable, Sequence
@@ -32,35 +30,35 @@ from glassraft.replica.proposals import wake, wake_takes
 from glassraft.replica.replica import NEVER, PENDING_S, Pending, Replica
 
 QUEUE_COMMIT_S = 0.1
-"""Applied commands share a commit of the queue's file for so long; a read is not kept waiting for it."""
+"""Seconds for which applied commands are batched into one commit of the queue file. Reads commit at once."""
 
 LONG_TURN_S = 0.05
-"""Once a turn has taken so long, no more is applied in it: half a heartbeat, so that a node which has much to do is
-still heard, and does not take for fresh what its leader said before."""
+"""Seconds after which an iteration stops applying entries: half a heartbeat interval.
+
+This lets a busy node keep sending messages, and keeps it from treating its leader's old messages as recent.
+"""
 
 APPLIED_AT_ONCE = 4
-"""Commands between two looks at the clock: one of a thousand jobs takes up to a tenth of a second."""
+"""Entries applied between two checks of the clock. One entry with 1,000 jobs takes up to 0.1 s."""
 
 ROUNDS_A_TURN = 20
-"""A turn's Ready leads to the next, without end on a node alone whose jobs come due by the thousand."""
+"""Maximum `Ready` batches per iteration. On a busy single-node cluster, each batch can cause another."""
 
 
 def run_once(replica: Replica, inputs: Iterable[Input]) -> bool:
-    """Step everything that has arrived, and do what comes of it, until nothing is left to do.
+    """Run one iteration: step all inputs, then perform the resulting effects.
 
-    True when it stopped before that, after a large batch of entries to apply, LONG_TURN_S or ROUNDS_A_TURN:
-    a node that has much to do takes in what has arrived meanwhile. Call again then, with or without
-    arrivals.
+    Return True if work remains because the iteration applied a full batch of entries or reached
+    `APPLY_TIME_LIMIT_S` or `MAX_READY_ROUNDS`. The caller must then call again, with any new inputs.
 
-    Raises what the disk or the queue raise: then the node must stop, and what was not acknowledged
-    was not promised.
+    Errors from the disk or the queue propagate. The node must then stop; no acknowledged command is lost.
     """
     now = replica.clock.monotonic()
     if replica.server.role == "leader":
         low_disk.look_after(replica, now)
         unreachable_leader.look_after(replica, now)
     for item in inputs:
-        if type(item) is not CommandArrived:  # commands that come together are noted together
+        if type(item) is not CommandArrived:  # consecutive commands share one trace event
             _note_down(replica)
         STEPS[type(item)](replica, item, now)
     replica.server.step(TimerTick(), now)
@@ -73,7 +71,7 @@ def run_once(replica: Replica, inputs: Iterable[Input]) -> bool:
         ready = replica.server.ready()
         _note_down(replica)
         all_applied = ready.is_empty or _process_ready(replica, ready, now)
-        if replica.server.role != "leader":  # before another leader's entries are applied in place of theirs
+        if replica.server.role != "leader":  # before another leader's entries are applied at their indexes
             _tell_those_who_wait_for_a_leader(replica)
         if not all_applied or len(ready.committed) >= APPLY_BATCH_ENTRIES:
             break
@@ -86,21 +84,21 @@ def run_once(replica: Replica, inputs: Iterable[Input]) -> bool:
         _commit_queue(replica)
     if replica.server.role == "leader":
         replica.overview.look(replica, now)
-    _note_down(replica)  # what its last round proposed: the flush may write the whole state
+    _note_down(replica)  # include the last proposals, since the flush may write the full state
     replica.recorder.counters.turns += 1
-    replica.recorder.writer.flush()  # when the messages are gone: no event holds one up
+    replica.recorder.writer.flush()  # last, so that writing events never delays a message
     return has_more
 
 
 def _go_on_with_held(replica: Replica, now: float) -> None:
-    """The lead is handed over, or stays here: each is served, or told who leads."""
+    """Serve or redirect the requests that were held during a leadership transfer."""
     held, replica.held = replica.held, []
     for item in held:
         STEPS[type(item)](replica, item, now)
 
 
 def _process_ready(replica: Replica, ready: Ready, now: float) -> bool:
-    """What a Ready asks for, in its order. False where not all that is committed was applied."""
+    """Perform the effects of a `Ready` in order. Return False if committed entries remain to be applied."""
     if ready.members_changed:
         replica.meet_members(ready.entries)
     _send(replica, ready.messages_now)
@@ -110,7 +108,7 @@ def _process_ready(replica: Replica, ready: Ready, now: float) -> bool:
         replica.recorder.counters.saves.add(replica.clock.monotonic() - began)
         replica.server.step(replica.disk.persisted(replica.server.log.last), now)
         _note_down(replica)
-    for chunk in ready.chunks:  # after an installation: they are of a later snapshot, which takes its place
+    for chunk in ready.chunks:  # after the installation, since these belong to a later snapshot
         replica.snapshots.write(chunk)
     _send(replica, ready.messages_after)
     for placed in ready.appended:
@@ -133,7 +131,7 @@ def _process_ready(replica: Replica, ready: Ready, now: float) -> bool:
 def _persist(replica: Replica, ready: Ready) -> None:
     if ready.install is None:
         return replica.disk.save(ready.hard_state, ready.truncate_from, ready.entries)
-    # A kill before the disk's transaction leaves the old file in use, one after it the new.
+    # The transaction in `disk.install` switches files atomically: a crash before it leaves the old file in use.
     file, configuration = replica.snapshots.put_in_place(ready.install.snapshot)
     replica.disk.install(
         ready.hard_state, ready.truncate_from, ready.entries, ready.install, file, configuration
@@ -151,7 +149,7 @@ def _persist(replica: Replica, ready: Ready) -> None:
 
 
 def _look_after_log(replica: Replica, ready: Ready) -> None:
-    """Compaction and snapshots (§7): a stride goes from the log, and what takes its time is begun."""
+    """Compact the log and start the background syncs and snapshot work that `ready` requests (§7)."""
     if ready.compact_to is not None:
         replica.disk.compact(ready.compact_to)
     if ready.sync_wanted:
@@ -167,7 +165,7 @@ def _look_after_log(replica: Replica, ready: Ready) -> None:
 
 
 def _note_down(replica: Replica) -> None:
-    """What the server noted becomes events, before anything else does."""
+    """Move the Raft server's trace events to the event log, so that they precede any later events."""
     if replica.server.trace_events:
         replica.recorder.notes(replica.server.take_trace_events())
 
@@ -198,7 +196,7 @@ def _send(replica: Replica, messages: Sequence[Message]) -> None:
 
 
 def _apply(replica: Replica, entries: Sequence[Entry], now: float) -> bool:
-    """Apply them, and tell who waits for that. False where the turn got too long, so that some are left."""
+    """Apply committed entries and respond to their clients. Return False if time ran out before the last one."""
     outcomes = list(replica.queue.apply(entries[:APPLIED_AT_ONCE]))
     while len(outcomes) < len(entries) and replica.clock.monotonic() - now < LONG_TURN_S:
         outcomes += replica.queue.apply(entries[len(outcomes) : len(outcomes) + APPLIED_AT_ONCE])
@@ -226,16 +224,16 @@ def _commit_queue(replica: Replica) -> None:
 
 
 def _tell_those_who_wait_for_a_leader(replica: Replica) -> None:
-    """This node does not lead (any longer): the clients must go elsewhere.
+    """Fail the requests that need a leader, and reset the state that only a leader keeps.
 
-    Where it handed its lead over, they are told once the next leader is heard, so that they need not look for it.
+    During a leadership transfer, the requests are kept until the new leader is known, so they can be redirected.
     """
     if replica.server.transfer is None:
         waiting, replica.pending = replica.pending, {}
         for pending in waiting.values():
             pending.completion.resolve(NotServed("deposed"))
         replica.takes.refuse_all("not_leader")
-    replica.tick_index = 0  # a Tick of this leadership may be gone with it
+    replica.tick_index = 0  # a Tick proposed in the old term may be overwritten
     replica.raise_index = 0
     replica.firings.forget()
     replica.standings.forget()
@@ -244,8 +242,8 @@ def _tell_those_who_wait_for_a_leader(replica: Replica) -> None:
 
 
 def _tell_everybody_to_go(replica: Replica, now: float) -> None:
-    """The node stops: what could be finished is, and nobody else waits any longer."""
-    replica.server.step(Stopping(), now)  # gives up a hand-over, for which others may wait
+    """Fail every request that is still waiting, because the node is shutting down."""
+    replica.server.step(Stopping(), now)  # aborts any leadership transfer, which held requests wait for
     _go_on_with_held(replica, now)
     waiting, replica.pending = replica.pending, {}
     for pending in waiting.values():

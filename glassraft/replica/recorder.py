@@ -1,12 +1,7 @@
-"""Writes down what happened: the server's notes and the messages, as events of the structured log.
+"""Recording of a node's activity in the event log (docs/events.md) and in counters for its metrics.
 
-This is the one place that knows both the core's words and the log's (docs/events.md).
-Next: turn.py, which calls it in the order in which things happen.
-
-What a node counts about itself as it turns, for those who watch it. Owned by whoever drives.
-
-Cheap enough for every message: nothing here is written to a log or asked of a clock.
-Next: recorder.py and turn.py, which count; metrics.py, which shows it.
+This is the only module that translates Raft messages and trace events into the event log's format. The counters
+need no I/O or clock reading, so they are cheap enough to update for every message. Only the Ready loop does so.
 """
 
 from bisect import bisect_left
@@ -104,14 +99,14 @@ FIELDS: dict[type, Callable[[Any], dict[str, Any]]] = {
 }
 
 KINDS = tuple(kind.__name__ for kind in FIELDS)
-"""As the log calls the messages."""
+"""The names of the Raft message types, as they appear in events and metrics."""
 
 
 class Recorder:
-    """Turns what the core and the turn do into events.
+    """The translator from Raft messages, trace events and applied entries to entries of the event log.
 
-    `term()` gives the server's current term. `life` is told apart from this node's earlier lives, so
-    that no message id comes again, even where a kill kept the log from having all of them.
+    `term` returns the current term. `incarnation` distinguishes this process from earlier runs of the node, so
+    that message IDs are never reused, even if a crash lost the end of the event log.
     """
 
     def __init__(self, node: int, writer: EventWriter, term: Callable[[], int], life: str = "0") -> None:
@@ -122,12 +117,11 @@ class Recorder:
         self.counters = Counters()
 
     def next_message_id(self) -> str:
-        """An id that no other message of this node ever had or will have."""
+        """Return a message ID that is unique across all runs of this node."""
         self._sent += 1
         return f"{self._prefix}{self._sent}"
 
     def sent(self, message: Message, id: str) -> None:
-        """A message goes out now."""
         kind = type(message)
         self.counters.sent[kind.__name__] += 1
         fields = FIELDS[kind](message)
@@ -148,7 +142,7 @@ class Recorder:
         )
 
     def received(self, message: Message, origin: MessageMetadata) -> None:
-        """A message came in; everything recorded from now on is after its sending."""
+        """Record an incoming message, and advance the Lamport clock past that of its send event."""
         self.writer.heard(origin.clock)
         kind = type(message)
         self.counters.received[kind.__name__] += 1
@@ -166,12 +160,10 @@ class Recorder:
         )
 
     def lost(self, message: Message, id: str, why: str) -> None:
-        """The network gave up on a message."""
         self.counters.lost[type(message).__name__] += 1
         self.writer.write("lost", self._term(), why, to=message.receiver, kind=type(message).__name__, id=id)
 
     def notes(self, notes: Iterable[TraceEvent]) -> None:
-        """What the server noted since the last call."""
         for note in notes:
             fields = note.fields
             if note.event == "append":
@@ -181,7 +173,7 @@ class Recorder:
             self.writer.write(note.event, note.term, note.why, **fields)
 
     def applied(self, entries: Sequence[Entry], outcomes: Sequence[Outcome]) -> None:
-        """Entries were applied, and jobs changed their states: one event, since a line a job would cost more."""
+        """Record applied entries and their job state changes. All jobs share one event, which is cheaper."""
         self.counters.ended.update(
             state for outcome in outcomes for _, _, state in outcome.transitions if state in FINISHED
         )
@@ -197,12 +189,15 @@ class Recorder:
                 self.writer.write(event, self._term(), **fields)
 
     def trouble(self, about: str, text: str, is_over: bool) -> None:
-        """Something that people should see to has begun, or is over."""
+        """Record that a health warning has started or ended."""
         self.writer.write("trouble", self._term(), about=about, text=text, over=is_over)
 
 
 def _encoded_moves(outcomes: Sequence[Outcome]) -> list[str]:
-    """In JSON. Ids and states need no escaping, and the encoder would make four objects for each of thousands."""
+    """Return the job state changes as JSON fragments.
+
+    They are formatted directly because nothing needs escaping and the encoder would allocate four objects per job.
+    """
     moves = []
     for outcome in outcomes:
         for number, was, state in outcome.transitions:
@@ -222,32 +217,31 @@ def _what(entry: Entry) -> str:
 
 
 SAVE_BOUNDS_S = (0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0)
-"""From a fast disk's sync to one that makes elections likely."""
+"""Bucket bounds for disk write times in seconds, from a fast sync to one slow enough to cause elections."""
 
 
 class Histogram:
-    """How many values fell up to each bound, and their sum."""
+    """A histogram with inclusive upper bucket bounds, which also keeps the sum of its values."""
 
     def __init__(self, bounds: tuple[float, ...]) -> None:
         self.bounds = bounds
         self.counts = [0] * (len(bounds) + 1)
-        """The last is of those above all bounds."""
+        """The number of values in each bucket. The last bucket holds the values above all bounds."""
         self.sum = 0.0
 
     def add(self, value: float) -> None:
-        """One more."""
         self.counts[bisect_left(self.bounds, value)] += 1
         self.sum += value
 
 
 @dataclass(slots=True)
 class Counters:
-    """Since the process began: turns, messages by kind, and how long making entries durable took (seconds)."""
+    """Totals since the process started: loop iterations, messages by type, finished jobs and disk write times."""
 
     turns: int = 0
     sent: Counter[str] = field(default_factory=Counter)
     received: Counter[str] = field(default_factory=Counter)
     lost: Counter[str] = field(default_factory=Counter)
     ended: Counter[str] = field(default_factory=Counter)
-    """Jobs that came to each of the last states, as applied here."""
+    """The number of jobs that reached each final state, as applied on this node."""
     saves: Histogram = field(default_factory=lambda: Histogram(SAVE_BOUNDS_S))

@@ -1,7 +1,4 @@
-"""A node's state around its server: disk, queue, clocks, and those who wait.
-
-What is done with it, and in which order: turn.py.
-"""
+"""The state of one node. ready_loop.py, handlers.py and proposals.py contain the logic that changes it."""
 
 from collections.abc import Callable, Mapping, Sequence
 from types import MappingProxyType
@@ -25,14 +22,14 @@ from glassraft.replica.schedules import Firings
 NEVER = float("inf")
 
 PENDING_S = 5.0
-"""How long a command may wait for a majority before its client is told that there is none."""
+"""Seconds that a command or read may wait for a majority before its client gets an error."""
 
 
 class Pending(NamedTuple):
-    """Who waits for a proposal of this leader that is not applied yet, and until when (monotonic seconds).
+    """A proposal that is not yet applied: its client's completion and its deadline in monotonic seconds.
 
-    Whoever is deposed tells all of them in the turn in which its log is overwritten, if not before: another
-    leader's entry in the proposal's place is applied when that is on disk, and so after that.
+    A deposed leader fails all of its proposals, at the latest in the iteration that overwrites its log. Entries
+    that replace them are applied only afterwards, so a client never gets the outcome of a different entry.
     """
 
     completion: Resolvable
@@ -40,7 +37,7 @@ class Pending(NamedTuple):
 
 
 class Replica:
-    """One node: the server, its disk and queue, and those who wait. Owned by one thread at a time."""
+    """A Raft server with its storage, job queue, clocks and waiting clients. Used by one thread at a time."""
 
     def __init__(
         self,
@@ -74,7 +71,7 @@ class Replica:
         self.takes = LongPolls(queue.machine, self.now_ms)
         self.pending: dict[int, Pending] = {}
         self.held: list[CommandArrived | TakeArrived | ReadArrived] = []
-        """What came while the lead is handed over: whoever leads then serves it, and nobody looks for a leader."""
+        """Requests held during a leadership transfer, so that clients can be redirected to the new leader."""
         self.tick_index = 0
         self.raise_index = 0
         self.firings = Firings()
@@ -83,23 +80,25 @@ class Replica:
         self.standings = PeerStatusTable()
         self.overview = Overview()
         self.not_called = 0
-        """The leader that this node hears and cannot call, as leader_watch.py finds out."""
+        """ID of the leader that this node receives messages from but cannot connect to, or 0."""
         self.hands_over_at = 0.0
-        """When this node, as a leader without room or that nobody can call, may hand over again (monotonic seconds)."""
+        """Earliest monotonic time at which this node may start another automatic leadership transfer."""
         self.stopping = False
         self.commit_due = NEVER
         self.leader_heard_at = clock.monotonic()
         self.had_all_at = -NEVER
-        """When it last had all that its leader said was committed: never, until it has caught up after its start.
-        A node without room hears its leader, and gets nothing."""
+        """Monotonic time at which this node last had all of its leader's committed entries; initially -inf.
+
+        This differs from `leader_contact_at`: a node that is low on disk space gets heartbeats but no entries.
+        """
 
     def now_ms(self) -> int:
-        """The cluster's time, as this node reads it now."""
+        """Return this node's estimate of the cluster time, in milliseconds."""
         return self.cluster_clock.read_ms(self.clock.monotonic(), self.clock.wall_ms())
 
     @property
     def next_deadline(self) -> float:
-        """When TimePassed must arrive at the latest (monotonic seconds)."""
+        """The monotonic time by which the Ready loop must next run with a `DeadlineReached` input."""
         deadline = min(self.server.next_deadline, self.commit_due)
         if self.pending:
             deadline = min(deadline, next(iter(self.pending.values())).until)
@@ -116,16 +115,16 @@ class Replica:
         return deadline
 
     def _until_s(self, at_ms: int, now: float) -> float:
-        """Seconds until cluster time is `at_ms`; never none at all."""
+        """Return the seconds until the cluster time reaches `at_ms`, but at least one millisecond."""
         return max(at_ms - self.cluster_clock.read_ms(now, self.clock.wall_ms()), 1) / 1000
 
     def next_tick_ms(self) -> int | None:
-        """The cluster time at which a leader is to propose a Tick; None where none is wanted, or one is under way."""
+        """Return the cluster time at which to propose a Tick, or None if none is needed or one is pending."""
         machine = self.queue.machine
         return machine.next_tick_ms() if self.tick_index <= machine.applied_index else None
 
     def _opening(self, now: float) -> str:
-        """The empty entry of a new leader's term carries the time, which goes on from its log's last stamp."""
+        """Return a new leader's no-op command. Its timestamp continues from the last one in the log."""
         last = self.server.log.last_index
         if last >= self.server.log.first_index:
             [newest] = self.server.log.slice(last, max_entries=1, max_bytes=1)
@@ -138,7 +137,7 @@ class Replica:
         return encode_configuration(configuration, self.addresses, stamp_ms)
 
     def standing(self, leader: int, now: float) -> PeerStatus | None:
-        """What this leader is to be told of this node with a reply that goes out now; None where it was told lately."""
+        """Return the status to attach to a reply to `leader`, or None if one was sent recently."""
         if not self.telling.is_due(leader, now):
             return None
         self.telling.told(leader, now)
@@ -146,7 +145,7 @@ class Replica:
         return PeerStatus(machine.capabilities.version, self.room.shortage(now), leader == self.not_called)
 
     def meet_members(self, entries: Sequence[Entry] = ()) -> None:
-        """Speak to whom the server wants to speak to, where the configurations among these entries say."""
+        """Learn addresses from any configurations in `entries`, then update the peers of the network and clock."""
         for entry in entries:
             if entry.kind == "configuration":
                 self.addresses.update(parse_addresses(entry.command))

@@ -1,8 +1,8 @@
-"""Which schedules a leader fires, and with what times: the one place where a calendar is read.
+"""The leader's decisions on which periodic schedules to fire. Calendars are consulted only here.
 
-The machine applies a firing only where version and due time are still those that were seen here, so
-proposing one twice does no harm. What was due while nobody led is caught up with as the schedule says.
-Pure but for the time zones, which are the system's. Next: turn.py, which asks after each Ready.
+The state machine applies a firing only if the schedule's version and due time are unchanged, so proposing one
+twice is harmless. Times missed while there was no leader are handled according to the schedule's `catch_up`
+option. The only input from the operating system is its time zone database.
 """
 
 import json
@@ -21,23 +21,23 @@ from glassraft.jobqueue.machine.machine import StateMachine
 from glassraft.jobqueue.machine.schedules import MAX_SCHEDULES, Schedule
 
 FIRED_AT_ONCE: Final = 100
-"""How many firings are proposed before the first of them is applied."""
+"""Maximum number of schedule firings that a leader proposes before it waits for them to be applied."""
 
 CAUGHT_UP: Final = 100
-"""So many of the due times that passed are caught up with under `all`, one command each: the last ones."""
+"""Maximum number of missed due times that fire with `catch_up="all"`: the latest ones, one command each."""
 
 ON_TIME_MS: Final = 10_000
-"""What is fired within this was not missed: a change of leader takes a second or two."""
+"""Milliseconds by which a firing may be late without counting as missed. A leader change takes 1 to 2 s."""
 
 LOOK_AGAIN_S: Final = 5.0
-"""Where none of what is due can be fired, for want of a time zone, is looked at again after so long."""
+"""Seconds before the leader checks again when every due schedule needs a time zone that its host lacks."""
 
 NextAfter = Callable[[int], int | None]
-"""The first due time after an instant, milliseconds UTC; None where none comes any more."""
+"""A function that returns the first due time after a given time (Unix milliseconds), or None if none follows."""
 
 
 class Firings:
-    """One leader's: what it proposed, until that is applied."""
+    """The leader's selection of due schedules, which waits for each batch of firings to be applied."""
 
     def __init__(self) -> None:
         self._proposed_up_to = 0
@@ -45,13 +45,13 @@ class Firings:
         self._held: tuple[tuple[str, str], ...] = ()
 
     def next_at_ms(self, machine: StateMachine) -> int | None:
-        """The cluster time at which there is something to propose; None while nothing is to come."""
+        """Return the cluster time of the next firing, or None if there is none or a batch is not yet applied."""
         return None if self._proposed_up_to > machine.applied_index else machine.next_firing_ms()
 
     def due(self, machine: StateMachine, now: float, now_ms: int, refused: str = "") -> list[str]:
-        """The arguments of the FireSchedules to propose now: one for each schedule that is due, the earliest first.
+        """Return the arguments of one FireSchedule command per due schedule, earliest first.
 
-        `refused`: why no job may be submitted, which their histories tell then.
+        A non-empty `rejection` states why no job may be submitted, and is recorded in each schedule's history.
         """
         first_ms = self.next_at_ms(machine)
         if first_ms is None or first_ms > now_ms or now < self._look_again_at:
@@ -69,28 +69,28 @@ class Firings:
         return fired[:FIRED_AT_ONCE]
 
     def held(self, machine: StateMachine, now_ms: int) -> Sequence[tuple[str, str]]:
-        """Schedules that are due and cannot be fired here, each with the time zone that this node lacks."""
+        """Return the name and time zone of each due schedule whose time zone this host lacks."""
         first_ms = machine.next_firing_ms()
         return self._held if first_ms is not None and first_ms <= now_ms else ()
 
     def wait_s(self, now: float, wait_s: float) -> float:
-        """How long to wait where what is due first is due in `wait_s` seconds."""
+        """Return the seconds until the next check: `wait_s`, or longer while backing off for a missing time zone."""
         return max(wait_s, self._look_again_at - now)
 
     def proposed(self, last_index: int) -> None:
-        """They are in the log, which ends at `last_index`: nothing more is proposed before that is applied."""
+        """Record that firings were proposed up to `last_index`. No more are proposed until that is applied."""
         self._proposed_up_to = last_index
 
     def forget(self) -> None:
-        """This node does not lead any longer: what it proposed may be gone with that."""
+        """Forget the proposed firings, which may be overwritten because this node is not the leader."""
         self._proposed_up_to = 0
         self._held = ()
 
 
 def firing(schedule: Schedule, now_ms: int, refused: str = "", *, is_paused: bool = False) -> str | None:
-    """The arguments of the FireSchedule for a schedule that is due; None where this node lacks its time zone.
+    """Return the FireSchedule arguments for a due schedule, or None if this host lacks its time zone.
 
-    While the whole cluster `is_paused`, as a restored one is at first, due times are passed over.
+    Due times are skipped while the whole cluster is paused, as it is after a restore from a backup.
     """
     assert schedule.due_ms is not None
     try:
@@ -108,7 +108,7 @@ def firing(schedule: Schedule, now_ms: int, refused: str = "", *, is_paused: boo
 
 
 def last_times(next_after: NextAfter, due_ms: int, now_ms: int, most: int) -> Sequence[int]:
-    """The last `most` due times from `due_ms` up to `now_ms`: looked for in a span before it, which doubles."""
+    """Return the last `limit` due times from `due_ms` to `now_ms`, searching backwards in a doubling window."""
     span_ms = 60_000
     while True:
         start_ms = max(due_ms - 1, now_ms - span_ms)
@@ -119,7 +119,7 @@ def last_times(next_after: NextAfter, due_ms: int, now_ms: int, most: int) -> Se
 
 
 def with_first_due(arguments: str, now_ms: int) -> str:
-    """SetSchedule's arguments with the first time at which it is due, of this leader's working out."""
+    """Return the arguments of a SetSchedule command with the schedule's first due time added."""
     schedule: dict[str, Any] = json.loads(arguments)
     get = schedule.get
     due_ms = _times_of(get("every_ms"), get("cron"), get("zone"), now_ms)(now_ms)
@@ -128,7 +128,7 @@ def with_first_due(arguments: str, now_ms: int) -> str:
 
 @cache
 def time_zone(name: str) -> tzinfo:
-    """The zone of this name. Raises BadArgument where this machine knows none; UTC is known everywhere."""
+    """Return the named time zone, or raise `BadArgument` if this host lacks it. UTC is always available."""
     if name == schedule_options.UTC_ZONE:
         return UTC
     try:
@@ -150,7 +150,6 @@ def _has_time_zones() -> bool:
 
 
 def is_known(zone: str) -> bool:
-    """Whether this node can work out times in this zone."""
     try:
         time_zone(zone)
     except BadArgument:
@@ -159,7 +158,10 @@ def is_known(zone: str) -> bool:
 
 
 def _times_of(every_ms: int | None, cron: str | None, zone: str | None, from_ms: int) -> NextAfter:
-    """By a line in its zone, or each `every_ms` from `from_ms` on. Raises BadArgument where the zone is not known."""
+    """Return the function that computes due times from a cron expression, or from an interval and `from_ms`.
+
+    Raise `BadArgument` if this host lacks the time zone.
+    """
     if every_ms is not None:
         return lambda after_ms: from_ms + ((after_ms - from_ms) // every_ms + 1) * every_ms
     assert cron is not None

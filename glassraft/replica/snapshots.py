@@ -1,9 +1,8 @@
-"""Snapshots of one node, and what else takes its time with the queue's file.
+"""Creating, receiving and verifying snapshots, and syncing the queue file (§7).
 
-What is long (syncing, making, checking, removing) is done on a thread of its own, one piece after
-the other, while turns go on; whatever comes of it is brought to the driver like anything else that
-arrives. What is short (a chunk read, a chunk written, a name given) is done within the turn.
-Next: turn.py, which asks for it; storage/snapshot_file.py, which does it.
+Slow operations (sync, create, verify, delete) run one at a time on a background thread while the Ready loop
+continues, and their results reach the loop as inputs. Fast ones (reading or writing a chunk, renaming a file) run
+inside the loop. The file operations themselves are in storage/snapshot_file.py.
 """
 
 import threading
@@ -22,12 +21,12 @@ from glassraft.storage.identity import DamagedFile, DiskFailed, Identity
 from glassraft.storage.snapshot_file import SnapshotNames
 
 STOP_S = 5.0
-"""How long a stopping node waits for the work under way; what is left of it does no harm."""
+"""Seconds that a stopping node waits for background work. Unfinished work is safe to abandon."""
 
 
 @dataclass(slots=True)
 class _Incoming:
-    """A snapshot that is being received into this file; its configuration once it is checked."""
+    """A snapshot that is being received into the file at `path`. `configuration` is set once it is verified."""
 
     snapshot: SnapshotMeta
     path: Path
@@ -35,11 +34,11 @@ class _Incoming:
 
 
 Work = Callable[[], Input | None]
-"""A piece of work beside the turns; what it comes to arrives at the node."""
+"""A function to run on the background thread. Its result, unless None, becomes an input of the Ready loop."""
 
 
 class OwnThread:
-    """The thread of a node that goes through such work; from it `bring` is called with what arrives."""
+    """A thread that runs slow file operations in order and passes each result to `enqueue`."""
 
     def __init__(self, bring: Callable[[Input], None]) -> None:
         self._bring = bring
@@ -47,15 +46,14 @@ class OwnThread:
         self._thread = threading.Thread(target=self._go_through, name="snapshots", daemon=True)
 
     def later(self, work: Work) -> None:
-        """Do this after all that was asked for before. Never blocks."""
+        """Schedule `work` to run after all work that was submitted earlier. Never blocks."""
         self._work.put(work)
 
     def start(self) -> None:
-        """Begin to work."""
         self._thread.start()
 
     def stop(self) -> None:
-        """Finish what is under way and end the thread. Call it when no more turns run."""
+        """Finish the submitted work and stop the thread. Call this after the Ready loop has stopped."""
         self._work.put(None)
         if self._thread.is_alive():
             self._thread.join(STOP_S)
@@ -71,21 +69,20 @@ class OwnThread:
 
 
 class KeptQueue(Protocol):
-    """The queue's file that snapshots are made of: storage.QueueStore, or a simulated node's."""
+    """The queue file from which snapshots are created: a `QueueStore` or a simulated one."""
 
     @property
-    def path(self) -> Path:
-        """Where it is."""
+    def path(self) -> Path: ...
 
     def sync(self) -> None:
-        """Make durable what was committed."""
+        """Make the committed changes to the queue file durable."""
 
     def remove_left(self) -> None:
-        """Remove the files before it."""
+        """Delete the queue files that an installed snapshot has replaced."""
 
 
 class SnapshotKeeper:
-    """One node's, beside its driver; `later` takes work that is not for the turn: OwnThread.later, or a simulator's."""
+    """The file-based implementation of `Snapshots`. It passes slow operations to `run_in_background`."""
 
     def __init__(
         self, names: SnapshotNames, identity: Identity, queue: KeptQueue, later: Callable[[Work], None]
@@ -98,10 +95,9 @@ class SnapshotKeeper:
         self._received = 0
         self.failure = ""
 
-    # In its own time
+    # Run on the background thread
 
     def sync(self, index: int) -> None:
-        """Make durable what the queue has committed, up to `index`; brings StateMachineSynced."""
 
         def sync() -> Input:
             self._queue.sync()
@@ -110,12 +106,11 @@ class SnapshotKeeper:
         self._later(sync)
 
     def make(self) -> None:
-        """Make a snapshot of what the queue has committed; brings SnapshotTaken, or SnapshotFailed."""
 
         def make() -> Input:
             try:
                 made = snapshot_file.make(self._queue.path, self._names.made)
-            except DiskFailed as error:  # no room for a copy is no reason to end the node
+            except DiskFailed as error:  # a lack of space for the copy must not stop the node
                 self.failure = str(error)
                 return SnapshotFailed()
             self.failure = ""
@@ -124,11 +119,9 @@ class SnapshotKeeper:
         self._later(make)
 
     def drop(self) -> None:
-        """Remove the snapshot that was made."""
         self._later(lambda: snapshot_file.remove(self._names.made))
 
     def check(self, snapshot: SnapshotMeta) -> None:
-        """See whether what was received is this snapshot; brings SnapshotVerified, or SnapshotDamaged."""
         incoming = self._the_incoming(snapshot)
 
         def check() -> Input | None:
@@ -136,23 +129,22 @@ class SnapshotKeeper:
                 incoming.configuration = snapshot_file.check(incoming.path, snapshot, self._identity)
             except DamagedFile:
                 return SnapshotDamaged(snapshot)
-            # Where another was begun meanwhile, what became of this one is nothing to go by.
+            # Discard the result if another snapshot started to arrive during verification.
             return SnapshotVerified(snapshot) if self._incoming is incoming else None
 
         self._later(check)
 
     def remove_left(self) -> None:
-        """Remove the queue's files that an installed snapshot took the place of."""
         self._later(self._queue.remove_left)
 
-    # Within the turn
+    # Run inside the Ready loop
 
     def read(self, snapshot: SnapshotMeta, offset: int, size: int) -> bytes:
-        """Bytes of the snapshot that was made."""
+        """Return up to `size` bytes, starting at `offset`, of the snapshot that this node created."""
         return snapshot_file.read_chunk(self._names.made, offset, size)
 
     def write(self, chunk: SnapshotChunk) -> None:
-        """Write a piece of a snapshot that is being received. Another snapshot's first piece ends the one before."""
+        """Write a chunk of an incoming snapshot. The first chunk of a snapshot discards any earlier download."""
         if self._incoming is None or self._incoming.snapshot != chunk.snapshot or chunk.offset == 0:
             self._forget_incoming()
             self._received += 1
@@ -160,7 +152,6 @@ class SnapshotKeeper:
         snapshot_file.write_chunk(self._incoming.path, chunk.offset, chunk.data)
 
     def put_in_place(self, snapshot: SnapshotMeta) -> tuple[str, str]:
-        """Give the checked snapshot its name as the queue's file: that name, and its configuration's text."""
         incoming = self._the_incoming(snapshot)
         assert incoming.configuration, "only what was checked is installed"
         target = self._names.installed(snapshot.last.index)

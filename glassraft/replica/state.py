@@ -1,6 +1,6 @@
-"""One node's state in words: for those who ask with State, and for the event log.
+"""Descriptions of a node's state for the State RPC and for the event log.
 
-Both are taken between two turns, so they show one moment. Next: service.py, events/types.py.
+Each is built while no other thread changes the replica, so it shows a single point in time.
 """
 
 import os
@@ -12,7 +12,7 @@ from glassraft.util import host_port
 
 
 def wire_state(replica: Replica) -> dict[str, Any]:
-    """What State answers; who is absent is 0."""
+    """Return the response to the State RPC. XML-RPC has no null value, so 0 stands for "no node"."""
     server = replica.server
     machine = replica.queue.machine
     return {
@@ -49,7 +49,7 @@ def wire_state(replica: Replica) -> dict[str, Any]:
 
 
 def event_state(replica: Replica) -> dict[str, object]:
-    """The fields of a `state` event: the node's whole state, from which a fold can begin."""
+    """Return the fields of a `state` event: the node's full state, from which a replay can start."""
     server = replica.server
     return {
         "term": server.current_term,

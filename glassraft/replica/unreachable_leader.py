@@ -1,8 +1,7 @@
-"""What a leader does that the others hear and cannot call: it hands its lead over.
+"""Leadership transfer when followers receive the leader's heartbeats but cannot connect to it.
 
-A firewall that lets nobody in, or a name that leads elsewhere, keeps clients and workers from it, too, while its
-heartbeats keep the others from electing anybody. Next: service/leader_watch.py, who finds that out;
-node_reports.py, how it is told.
+A firewall or a wrong DNS entry then keeps clients and workers out too, while the heartbeats prevent an election.
+Followers detect this in service/leader_watch.py and report it in their `PeerStatus`.
 """
 
 from typing import TYPE_CHECKING
@@ -14,7 +13,7 @@ if TYPE_CHECKING:
 
 
 def look_after(replica: "Replica", now: float) -> None:
-    """Before a leader's turn: it stays where it and those who can call it, or have not said so, are a majority."""
+    """Transfer leadership unless a majority of the voters, including this leader, can still connect to it."""
     cannot = replica.standings.cannot_call(now)
     voters = replica.server.configuration.voters
     if cannot and not replica.server.rules.is_majority([id for id in voters if id not in cannot], voters):
