@@ -1,5 +1,5 @@
-"""What a node serves: the methods of its clients, tools and peers, and its pages.
+"""The XML-RPC methods and HTTP pages that a node serves to its peers, clients, workers and tools.
 
-queue_methods.py has those of the queue by name, service.py the others; each checks what it is called with, brings
-it to the turn (backend.py), and answers. Next: replica/, which does the work.
+Start with raft_methods.py (RequestVote, AppendEntries), then read service.py and queue_methods.py (the method
+tables), queue_commands.py, queue_reads.py and backend.py. `system.methodHelp` serves the methods' docstrings.
 """

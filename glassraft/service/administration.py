@@ -1,4 +1,4 @@
-"""What an operator asks of a node: who belongs to the cluster (diss. §4), who leads it (§3.10), whom it reaches."""
+"""RPC methods for operators: membership changes (diss. §4), leadership transfer (§3.10) and link faults."""
 
 from collections.abc import Mapping
 from typing import Any, Literal
@@ -41,7 +41,7 @@ _CHANGE_REFUSALS: Mapping[str, tuple[str, str]] = {
         "start those, or remove one of them first",
     ),
 }
-"""The fault and its sentence for each refusal of a change."""
+"""The fault name and message for each reason why a membership change can be rejected."""
 
 _TRANSFER_REFUSALS: Mapping[str, str] = {
     "transfer_under_way": "n{n} hands its lead over already",
@@ -49,17 +49,20 @@ _TRANSFER_REFUSALS: Mapping[str, str] = {
     "target_spared": "the disk of that node has no room, so it does not get what a leader must have",
     "transfer_failed": "nobody else led within an election timeout",
 }
-"""The sentence for each refusal of a transfer."""
+"""The message for each reason why a leadership transfer can fail."""
 
 
 class Administration:
-    """One node's."""
+    """RPC handlers that change the membership, transfer leadership and inject link faults."""
 
     def __init__(self, backend: Backend) -> None:
         self._backend = backend
 
     def add_server(self, id: int, host: str, port: int) -> dict[str, Any]:
-        """Make a server that runs at this address a member. Answers once it votes (diss. §4.2.1)."""
+        """Add the node at this address to the cluster, as a learner until it has caught up (diss. §4.2.1).
+
+        Returns `index`, `members` and `learners` once the node is a voter, or the fault `not_caught_up`.
+        """
         if id < 1 or not host or not 0 < port < 65_536:
             raise BadArgument(
                 f"a server needs an id from 1 on, a host and a port, not {id}, {host!r}, {port}"
@@ -67,7 +70,7 @@ class Administration:
         return self._change(id, "add", (host, port), LONGEST_WAIT_S)
 
     def remove_server(self, id: int) -> dict[str, Any]:
-        """Let a server be no member any more. Answers once that is committed (diss. §4.2.2)."""
+        """Remove a node from the cluster (diss. §4.2.2). Returns `index`, `members` and `learners` on commit."""
         return self._change(id, "remove", None, 2 * PENDING_S)
 
     def _change(
@@ -92,7 +95,10 @@ class Administration:
         raise self._backend.unserved(result)
 
     def transfer_leadership(self, target: int = 0) -> dict[str, Any]:
-        """The leader hands its lead over to the node `target`, or with 0 to the one that is furthest."""
+        """Transfer leadership to node `target`, or to the most up-to-date follower if it is 0 (diss. §3.10).
+
+        Returns the new `leader_id` and `term`, or the fault `transfer_failed`.
+        """
         completion = Completion()
         self._backend.enqueue(TransferArrived(completion, target or None))
         result = completion.wait(2 * PENDING_S)
@@ -108,9 +114,10 @@ class Administration:
     def set_links(
         self, peers: str, cut: bool, direction: str = "both", delay_ms: int = 0, loss: int = 0
     ) -> dict[str, Any]:
-        """Cut this node off from these others, or connect it with them again: for trying what a partition does.
+        """Cut, degrade or restore the links to `peers`, a JSON list of node IDs. Requires `allow_faults`.
 
-        One way or both; and where it is not cut, with a delay, or a loss of so many messages in a hundred.
+        `direction` is "to", "from" or "both". If `cut` is false, messages are delayed by `delay_ms` and `loss`
+        percent of them are dropped. Returns the peers that are `cut` off and all link faults (`ways`) as JSON.
         """
         links, id = self._backend.links, self._backend.id
         if not links.may_be_cut:

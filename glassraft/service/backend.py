@@ -1,7 +1,6 @@
-"""What stands behind a node's methods, and how they say that something was not served.
+"""The RPC methods' access to their node, and the conversion of rejected requests to XML-RPC faults.
 
-Made before the node has its driver, because its methods are offered first; `serve` hands over the rest.
-Next: service.py, which puts the methods together.
+The methods are registered before the driver exists, so `Backend.attach` supplies the node's components later.
 """
 
 import time
@@ -24,10 +23,10 @@ from glassraft.storage.queue_store import QueueStore
 from glassraft.util import host_port
 
 LONGEST_WAIT_S = 60.0
-"""A call that waits is answered after this at the latest; the client asks again."""
+"""Maximum seconds that a long-polling call waits before it responds. The client then calls again."""
 
 BYTES_AT_ONCE = 1024 * 1024
-"""Of what an answer lists: the caller asks again for the rest."""
+"""Approximate size limit for a list in a response. The client requests the rest in another call."""
 
 T = TypeVar("T")
 
@@ -36,7 +35,7 @@ LOOK_AGAIN_S: Final = 0.005
 
 
 class QueueBackend(Protocol):
-    """What the queue's own methods need: a node, or a queue without one (embedded/)."""
+    """The interface that the queue's RPC methods need from a node, or from an embedded queue without Raft."""
 
     id: int
     finished: FinishedJobs
@@ -44,42 +43,42 @@ class QueueBackend(Protocol):
     queue: QueueStore
 
     def enqueue(self, item: Input) -> None:
-        """Hand over what arrived; its ticket tells what comes of it."""
+        """Submit an input for processing. The result is delivered to the input's completion."""
 
     def unserved(self, result: Result | None) -> Fault:
-        """Why something was not served here, and who may serve it."""
+        """Return the fault for a request that was not served, with the leader's address if that is relevant."""
 
     def no_quorum(self, name: str, fate: str) -> Fault:
-        """No majority answered in time, and what that means for what was asked."""
+        """Return a fault that reports a missing quorum. `consequence` describes the effect on the request."""
 
     def stale_ms(self) -> int | None:
-        """How old what is read here may be, at least; None where this is who decides."""
+        """Return the milliseconds since this node was last up to date with the leader, or None on the leader."""
 
     def now_ms(self) -> int:
-        """Cluster time, as it is known here."""
+        """Return this node's estimate of the cluster time, in milliseconds. Safe to call from any thread."""
 
     def leads_in(self) -> int | None:
-        """The term in which this is who decides; None where it is not."""
+        """Return the current term if this node is the leader, otherwise None."""
 
     def leads_soon(self) -> bool:
-        """Whether this is who decides; while there is an election, its end is awaited for a moment."""
+        """Return True if this node is the leader, after waiting briefly for any election to finish."""
 
     def overview(self) -> Mapping[str, Any]:
-        """{"nodes": {id: how it is}, "troubles": sentences}, as a leader sees it; empty elsewhere."""
+        """Return `{"nodes": status by ID, "troubles": warning messages}`. Both are empty except on the leader."""
 
     def leads_for_s(self) -> float:
-        """For how long this has been who decides."""
+        """Return the seconds for which this node has been the leader."""
 
     def last_index(self) -> int:
-        """Where the log ends, applied or not. For who answers from within a turn."""
+        """Return the index of the last log entry, applied or not. Call this only from within the Ready loop."""
 
     @property
     def takes(self) -> LongPolls:
-        """The workers that wait now. For who answers from within a turn."""
+        """The Take requests that are waiting for jobs. Use this only from within the Ready loop."""
 
 
 class Backend:
-    """One node, as its methods know it."""
+    """The `QueueBackend` of a real node, which also gives the other RPC methods access to the replica."""
 
     def __init__(self, id: int, cluster_id: str, links: Links | None = None) -> None:
         self.id = id
@@ -89,7 +88,7 @@ class Backend:
         self.workers = WorkersSeen()
 
     def serve(self, replica: Replica, driver: Driver, queue: QueueStore, writer: EventWriter) -> None:
-        """Whose driver to bring calls to."""
+        """Connect the backend to the node's replica, driver, queue and event writer."""
         self.replica = replica
         self.driver = driver
         self.enqueue = driver.enqueue
@@ -97,13 +96,12 @@ class Backend:
         self.writer = writer
 
     def seen(self, see: Callable[[Replica], T], timeout_s: float = LOOK_TIMEOUT_S) -> T:
-        """What is seen between two turns. TimeoutError where there is none in time."""
+        """Call `callback` with the replica inside the Ready loop and return its result, or raise `TimeoutError`."""
         seen: list[T] = []
         self.driver.look(lambda replica: seen.append(see(replica)), timeout_s)
         return seen[0]
 
     def unserved(self, result: Result | None) -> Fault:
-        """Why something was not served here, and who may serve it."""
         why = result.why if isinstance(result, NotServed) else "no_quorum"
         if why == "no_quorum":
             return self.no_quorum("outcome_unknown", "the command may still be committed")
@@ -134,12 +132,10 @@ class Backend:
         return Fault.named(name, f"{said}; ask n{leader} at {host_port.to_text(host, port)}", detail)
 
     def members_at(self) -> list[Address]:
-        """Where the members are."""
         server, addresses = self.replica.server, self.replica.addresses
         return [addresses[id] for id in server.members if id in addresses]
 
     def no_quorum(self, name: str, fate: str) -> Fault:
-        """No majority answered in time, and what that means for what was asked."""
         voters = len(self.replica.server.configuration.voters)
         needed = voters // 2 + 1
         return Fault.named(
@@ -150,51 +146,46 @@ class Backend:
         )
 
     def stale_ms(self) -> int | None:
-        """How old what is read here may be: the time since this node had all that its leader had; None if it leads."""
         if self.replica.server.role == "leader":
             return None
         replica = self.replica
-        if replica.had_all_at == -NEVER:  # what it has is as old as its last entry
+        # never caught up since the start, so use the age of its last applied entry
+        if replica.had_all_at == -NEVER:
             return max(0, replica.now_ms() - replica.queue.machine.now_ms)
         return int((time.monotonic() - replica.had_all_at) * 1000)
 
     def now_ms(self) -> int:
-        """Cluster time, by the clocks that this node has heard; from any thread."""
         return self.replica.now_ms()
 
     def leads_in(self) -> int | None:
-        """The term in which this node leads; None where it does not."""
         server = self.replica.server
         return server.current_term if server.role == "leader" else None
 
     def leads_soon(self) -> bool:
-        """Whether this node leads. Who calls during an election would only have to ask again and again."""
+        """Wait briefly for any election to end, which saves clients retries. Return True if this node is leader."""
         until = time.monotonic() + ELECTION_AWAITED_S
         while self.replica.server.leader_id is None and time.monotonic() < until:
             time.sleep(LOOK_AGAIN_S)
         return self.leads_in() is not None
 
     def overview(self) -> Mapping[str, Any]:
-        """As a leader saw it a second ago at most; empty elsewhere."""
+        """Return the result of the leader's last health check, which runs once per second. Empty on a follower."""
         overview = self.replica.overview
         return {"nodes": overview.nodes, "troubles": [trouble.text for trouble in overview.troubles]}
 
     def leads_for_s(self) -> float:
-        """As the turns see it."""
         return self.replica.overview.leads_for_s(self.replica.clock.monotonic())
 
     def last_index(self) -> int:
-        """Of this node's log."""
         return self.replica.server.log.last_index
 
     @property
     def takes(self) -> LongPolls:
-        """Those that wait at this node."""
         return self.replica.takes
 
 
 def leading_term(backend: QueueBackend) -> int:
-    """The term in which this is who decides. Raises the Fault that says who may be instead."""
+    """Return the current term if this node is the leader, otherwise raise a `not_leader` fault."""
     term = backend.leads_in()
     if term is None:
         raise backend.unserved(NotServed("not_leader"))
@@ -202,7 +193,7 @@ def leading_term(backend: QueueBackend) -> int:
 
 
 def from_json(text: str, what: str) -> Any:
-    """A parameter that is JSON. Raises BadArgument, which names it."""
+    """Parse an RPC parameter that contains JSON, or raise a `BadArgument` that names the parameter."""
     try:
         return parse(text)
     except BadArgument as error:

@@ -1,8 +1,7 @@
-"""MakeBackup and ReadBackup: the queue at one moment, handed out in pieces while the node goes on.
+"""Online backups: the MakeBackup and ReadBackup RPCs, which client/backup.py calls.
 
-It is made as a snapshot is, on a thread of its own, of what was applied when a majority had confirmed the lead. The
-file lies beside the node's own until it was read, or nobody has asked for it for long.
-Next: storage/snapshot_file.py, how it is made; client/backup.py, who asks.
+After a majority confirms its leadership, the leader copies the queue on a separate thread, in the same way as for
+a snapshot. The copy is stored next to the queue file until the client has read it or stops reading.
 """
 
 import secrets
@@ -20,14 +19,14 @@ from glassraft.storage.node_files import backup_beside
 
 PIECE_BYTES: Final = 1024 * 1024
 MAKING_S: Final = 1.0
-"""A call waits so long for a backup that is being made; then its client asks again."""
+"""Seconds that ReadBackup waits for a backup that is still being created. The client then calls again."""
 
 KEPT_S: Final = 10.0
-"""One that nobody reads on is removed after so long, and the next can be made."""
+"""Seconds without a read after which a backup is deleted, so that another can be created."""
 
 
 class _Backup:
-    """One backup, from its making to its removal."""
+    """A temporary copy of the queue, with the thread that creates it and later deletes it."""
 
     def __init__(self, backend: Backend) -> None:
         self.id = secrets.token_hex(8)
@@ -38,12 +37,12 @@ class _Backup:
         self._failure: Fault | None = None
         self._is_wanted = True
         self.is_over = False
-        """Whether nothing is left of it."""
+        """True once the backup file has been deleted."""
         threading.Thread(target=self._live, name="backup", daemon=True).start()
 
     def _live(self) -> None:
         try:
-            with self._queue.reading():  # so that the file stays, whatever takes its place
+            with self._queue.reading():  # keeps the file from being deleted if a snapshot replaces it
                 self._made = snapshot_file.make(self._queue.path, self._path)
         except Exception as error:
             name = "full" if isinstance(error, DiskFailed) else "internal"
@@ -55,7 +54,7 @@ class _Backup:
         self.is_over = True
 
     def read(self, offset: int) -> dict[str, Any]:
-        """A piece, with the size and checksum of the whole; a size of 0 while it is being made."""
+        """Return a chunk with the size and checksum of the whole backup. The size is 0 until it is created."""
         if not self._is_made.wait(MAKING_S):
             return {"size": 0, "sha256": "", "data": b""}
         if self._failure is not None:
@@ -77,7 +76,7 @@ class _Backup:
 
 
 class Backups:
-    """One node's, one at a time."""
+    """RPC handlers that create and serve backups, one backup at a time."""
 
     def __init__(self, backend: Backend) -> None:
         self._backend = backend
@@ -85,7 +84,7 @@ class Backups:
         self._latest: _Backup | None = None
 
     def make_backup(self) -> dict[str, Any]:
-        """Begin to make a backup of all that was committed before this call; ReadBackup brings it."""
+        """Start a backup of everything committed before this call. Returns {"backup": ID} for ReadBackup."""
         confirm(self._backend, Completion())
         with self._lock:
             if self._latest is not None and not self._latest.is_over:
@@ -94,7 +93,10 @@ class Backups:
             return {"backup": self._latest.id}
 
     def read_backup(self, backup: str, offset: int) -> dict[str, Any]:
-        """The bytes of a backup from `offset` on; none at its end, where it is forgotten."""
+        """Return up to 1 MiB of a backup from `offset` as `data`, with the `size` and `sha256` of the whole.
+
+        A `size` of 0 means that the backup is not ready; call again. Reading at its end deletes the backup.
+        """
         latest = self._latest
         if latest is None or latest.id != backup or latest.is_over:
             raise Fault.named("not_found", f"n{self._backend.id} has no such backup (any more): take another")

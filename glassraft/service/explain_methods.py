@@ -1,7 +1,7 @@
-"""Why a job waits. Only the leader knows who asks for jobs, so it answers, as of a read that is confirmed.
+"""The Why RPC, which explains why a job has not started. Only the leader knows the workers, so it responds.
 
-The turn works it out between two commands, since all that Take goes by is in memory there. Next:
-jobqueue/machine/dispatch/wait_reasons.py, which does.
+The explanation is a linearizable read that is computed inside the Ready loop, between two commands, because the
+dispatch state is in memory there. The logic is in jobqueue/machine/dispatch/wait_reasons.py.
 """
 
 import time
@@ -18,7 +18,7 @@ from glassraft.service.queue_reads import confirm
 
 
 class _WhyTicket(Completion):
-    """Of a read that the turn answers itself."""
+    """The completion of a read that computes a job's explanation inside the Ready loop once it is confirmed."""
 
     __slots__ = ("_backend", "_job", "_term", "came")
 
@@ -30,12 +30,12 @@ class _WhyTicket(Completion):
         self.came: Answer | Exception | None = None
 
     def resolve(self, result: Result) -> None:
-        """Called by the turn, which nothing that is raised here may end: the caller is told."""
+        """Compute the explanation. Exceptions are passed to the client, so that they cannot stop the Ready loop."""
         if isinstance(result, Confirmed):
             try:
                 self.came = self._look()
             except Exception as error:
-                self.came = error.with_traceback(None)  # it would hold this ticket, which holds it
+                self.came = error.with_traceback(None)  # the traceback would form a reference cycle
         super().resolve(result)
 
     def _look(self) -> Answer:
@@ -53,13 +53,16 @@ class _WhyTicket(Completion):
 
 
 class WhyCalls:
-    """One node's."""
+    """The handler for the Why RPC, which explains why a job is waiting."""
 
     def __init__(self, backend: QueueBackend) -> None:
         self._backend = backend
 
     def why(self, job: str) -> dict[str, Any]:
-        """Why a job waits: what must hold, in the order in which it is asked; or that it does not wait."""
+        """Explain why a job is waiting. Returns `question`, `conditions` and `conclusion`.
+
+        Each condition for starting the job is a struct with `words`, `values` and, if known, the boolean `holds`.
+        """
         number = ids.from_text(job)
         completion = _WhyTicket(self._backend, leading_term(self._backend), number)
         confirm(self._backend, completion)
@@ -69,7 +72,7 @@ class WhyCalls:
 
 
 def _as_wire(answer: Answer) -> dict[str, Any]:
-    """`holds` is left out where it is None, which XML-RPC does not have."""
+    """Convert an explanation to a struct. `holds` is omitted if it is None, since XML-RPC has no null value."""
     return {
         "question": carriable(answer.question),
         "conditions": [

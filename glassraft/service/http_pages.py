@@ -1,7 +1,4 @@
-"""What a node shows to a plain GET: /, /metrics, /healthz, /readyz. docs/wire.md says what each promises.
-
-Next: metrics.py, what is measured; rpc/http_pages.py, how a page travels.
-"""
+"""The pages that a node serves for HTTP GET: /, /metrics, /healthz and /readyz (see docs/wire.md)."""
 
 import threading
 import time
@@ -15,20 +12,20 @@ from glassraft.service.metrics import node_metrics, queue_metrics
 from glassraft.service.prometheus import MEDIA_TYPE, exposition, metric
 
 LOOK_S = 2.0
-"""A node that does not turn within this long is reported as not well."""
+"""Seconds for which the Ready loop may stall before the node reports itself as unhealthy."""
 
 BEHIND_ENTRIES = 1_000
-"""So many committed entries may wait to be applied here: a fraction of a second's at full load."""
+"""Maximum number of committed but unapplied entries on a ready node: under a second's work at full load."""
 
 SILENCE_S = 5.0
-"""A leader that was not heard for so long is not known any more, whatever this node last believed."""
+"""Seconds without contact with the leader, or without being up to date, after which a node is not ready."""
 
 COSTS_A_TENTH = 9
-"""What takes long to make is served again for so many times as long, so that its cost is bounded."""
+"""A page is cached for this multiple of the time that it took to render, which caps its cost at 10%."""
 
 
 class Paced:
-    """A text that is made anew when it is asked for, but for a tenth of the time at most. Any thread may ask."""
+    """A thread-safe cache of a rendered string, which spends at most a tenth of the time on rendering."""
 
     def __init__(self, make: Callable[[], str], clock: Callable[[], float] = time.monotonic) -> None:
         self._make = make
@@ -38,7 +35,7 @@ class Paced:
         self._fresh_until = float("-inf")
 
     def text(self) -> str:
-        """The text, as it is now or was a while ago."""
+        """Return the cached string, rendering it again first if it has expired."""
         with self._lock:
             began = self._clock()
             if began >= self._fresh_until:
@@ -49,14 +46,14 @@ class Paced:
 
 
 class NodePages:
-    """One node's."""
+    """The handlers for a node's monitoring pages."""
 
     def __init__(self, backend: Backend, guard: Guard | None = None) -> None:
         self._backend, self._guard = backend, guard
         self._queue_part = Paced(self._queue_metrics)
 
     def pages(self) -> Pages:
-        """By path."""
+        """Return the page handlers by URL path."""
         return {
             "/": self.greeting,
             "/metrics": self.metrics,
@@ -65,7 +62,7 @@ class NodePages:
         }
 
     def greeting(self) -> Page:
-        """Where somebody is who has opened this address in a browser."""
+        """Return a short description of the node for a person who opens its address in a browser."""
         paths = "".join(f"  {path}\n" for path in self.pages() if path != "/")
         return Page(
             200,
@@ -75,7 +72,7 @@ class NodePages:
         )
 
     def metrics(self) -> Page:
-        """All there is to measure, in Prometheus's text format."""
+        """Return the node and queue metrics in the Prometheus text format."""
         try:
             node = self._backend.seen(
                 lambda replica: [*node_metrics(replica, self._backend.cluster_id)], LOOK_S
@@ -93,23 +90,23 @@ class NodePages:
         return exposition(queue_metrics(stats))
 
     def healthz(self) -> Page:
-        """200 where the process turns: to be restarted where it does not. Takes no turn itself, so it never hangs."""
+        """Return 200 if the Ready loop is making progress, or 503 if the node needs a restart. Never blocks."""
         stuck = self._stuck()
         return Page(503, f"{stuck}\n") if stuck else Page(200, "ok\n")
 
     def readyz(self) -> Page:
-        """200 where this node hears a leader, and has and applied what that has committed: to be asked."""
+        """Return 200 if the node is in contact with a leader and up to date, otherwise 503 with the reason."""
         missing = self._stuck() or not_ready_because(self._backend.replica)
         return Page(503, f"{missing}\n") if missing else Page(200, "ready\n")
 
     def _stuck(self) -> str:
-        """Why the process is not well; empty where it is."""
+        """Return a message if the Ready loop has stalled, otherwise an empty string."""
         stuck_s = self._backend.driver.stuck_s()
         return f"no turn was finished for {stuck_s:.1f} s: does its disk stall?" if stuck_s > LOOK_S else ""
 
 
 def not_ready_because(replica: Replica) -> str:
-    """Why clients should ask another node; empty where this one will do. From any thread: it reads single numbers."""
+    """Return why clients should use another node, or "". Thread-safe, since it reads only single values."""
     server = replica.server
     if replica.stopping:
         return "it is shutting down"

@@ -1,11 +1,10 @@
-"""Notices at once that the leader's process has ended: by a connection that ends with it.
+"""Fast detection of a crashed leader, by keeping a connection open that closes when its process exits.
 
-A connection that breaks proves nothing, as networks and servers end those of the living, too. So the leader is called
-again then: where nobody listens, or who answers does not lead, it is gone. A machine that vanishes closes nothing, and
-one that is cut off does not answer: there the election timeout decides, as ever. Next: raft/election.py,
-on_leader_gone.
+A closed connection alone proves nothing, so the follower then calls the leader again. If the connection is
+refused or the responding node is not the leader, the follower reports `LeaderGone` (see raft/election.py). A host
+that vanishes or is partitioned closes no connection, and is detected by the usual election timeout.
 
-A leader that is heard, and lets nobody in, is told so: replica/unreachable_leader.py.
+The same thread detects a leader that sends heartbeats but accepts no connections (replica/unreachable_leader.py).
 """
 
 import contextlib
@@ -23,21 +22,21 @@ from glassraft.rpc.client import Connection, ConnectionFailed
 from glassraft.rpc.client_credentials import OPEN, Access
 
 LOOK_EVERY_S: Final = 0.1
-"""How often it is looked whether another leads."""
+"""Seconds between checks of whether the leader has changed."""
 
 ANSWERS_WITHIN_S: Final = 1.0
 
 CALLS_EVERY_S: Final = 2.0
-"""How often it is seen whether the leader can still be called."""
+"""Seconds between checks of whether the leader accepts new connections."""
 
 UNCALLED_S: Final = 5.0
-"""A leader that could not be called for so long, and is heard all the same, is told."""
+"""Seconds for which calls to the leader must fail before the follower reports it as unreachable."""
 
 LOOKS, LOOK_AGAIN_S = 20, 0.005
 
 
 class LeaderWatch(threading.Thread):
-    """One node's."""
+    """The thread with which a follower detects that its leader has crashed or is unreachable."""
 
     def __init__(
         self, replica: Replica, bring: Callable[[LeaderGone], None], links: Links, access: Access = OPEN
@@ -46,43 +45,43 @@ class LeaderWatch(threading.Thread):
         self._replica, self._bring, self._links, self._access = replica, bring, links, access
         self._stopping = threading.Event()
         self._failing = 0, 0.0
-        """The leader that could not be called last, and since when (monotonic seconds)."""
+        """The ID of the leader whose calls are failing, and the monotonic time of the first failure."""
 
     def run(self) -> None:
-        """Watch whoever leads, until told to stop."""
         while not self._stopping.wait(LOOK_EVERY_S):
             leader = self._replica.server.leader_id
             address = self._replica.addresses.get(leader or 0)
             if leader is not None and leader != self._replica.server.id and address is not None:
                 self._watch(leader, address)
             elif leader == self._replica.server.id:
-                self._can_call()  # whoever led before may lead again, much later
+                self._can_call()  # the previous leader may be elected again much later
 
     def stop(self) -> None:
-        """Returns once nothing is brought any more."""
+        """Stop the thread and wait briefly for it to exit, so that it enqueues no more inputs."""
         self._stopping.set()
         if self.is_alive():
             self.join(ANSWERS_WITHIN_S)
 
     def _watch(self, leader: int, address: Address) -> None:
-        """Until it leads no longer, or its connection ends."""
+        """Watch one leader until the leader changes or the connection to it closes."""
         with self._connection(address) as connection:
             self._call(connection, leader)
             call_at = time.monotonic() + CALLS_EVERY_S
             while not self._stopping.is_set() and self._replica.server.leader_id == leader:
                 if time.monotonic() >= call_at:
-                    # Who is in already may stay where nobody else comes in.
+                    # Use a new connection: a firewall may block new ones and let existing ones through.
                     with self._connection(address) as another:
                         self._call(another, leader)
                     call_at = time.monotonic() + CALLS_EVERY_S
                 if connection.ends_within(LOOK_EVERY_S):
-                    is_disturbed = leader in self._links.there or leader in self._links.back  # on purpose
+                    # injected link faults
+                    is_disturbed = leader in self._links.there or leader in self._links.back
                     if not is_disturbed and self._is_gone(address):
                         self._bring(LeaderGone(leader))
                     return
 
     def _call(self, connection: Connection, leader: int) -> None:
-        """See whether the leader can be called, and have it told where that is not so for long."""
+        """Ping the leader, and mark it as unreachable if calls have failed for `UNREACHABLE_AFTER_S`."""
         try:
             connection.call("Ping", timeout_s=ANSWERS_WITHIN_S)
         except ConnectionFailed:
@@ -92,15 +91,14 @@ class LeaderWatch(threading.Thread):
             self._replica.not_called = leader if now - self._failing[1] >= UNCALLED_S else 0
             return
         except GlassraftError:
-            pass  # it answers
+            pass  # an error response still shows that the leader is reachable
         self._can_call()
 
     def _can_call(self) -> None:
-        """Nobody leads who cannot be called, as far as is known."""
         self._failing, self._replica.not_called = (0, 0.0), 0
 
     def _is_gone(self, address: Address) -> bool:
-        """Whether nobody listens there, or whoever does leads no longer."""
+        """Return True if nothing listens at the address or the node there is not the leader."""
         for _ in range(LOOKS):
             with self._connection(address) as connection:
                 try:
@@ -113,7 +111,7 @@ class LeaderWatch(threading.Thread):
                         return False
                 except GlassraftError:
                     return False
-            time.sleep(LOOK_AGAIN_S)  # taken and broken: the process is just ending
+            time.sleep(LOOK_AGAIN_S)  # accepted and then reset: the process is exiting
         return False
 
     def _connection(self, address: Address) -> contextlib.closing[Connection]:

@@ -1,4 +1,4 @@
-"""Which metrics a node has: docs/wire.md says what each means. Next: exposition.py, their format; pages.py."""
+"""The Prometheus metrics of a node. docs/wire.md describes each one, and prometheus.py formats them."""
 
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
@@ -18,7 +18,7 @@ TOTALS = {
 
 
 def node_metrics(replica: Replica, cluster_id: str) -> Iterator[Metric]:
-    """What Raft is doing here. Quick, since no turn runs meanwhile."""
+    """Yield the metrics of Raft and the node. This blocks the Ready loop, so it must be fast."""
     server, counters = replica.server, replica.recorder.counters
     machine, space = replica.queue.machine, replica.room.space
     silence_s = max(0.0, replica.clock.monotonic() - replica.leader_heard_at)
@@ -66,12 +66,12 @@ def node_metrics(replica: Replica, cluster_id: str) -> Iterator[Metric]:
 
 
 def from_zero(counted: Mapping[str, int], kinds: Iterable[str]) -> dict[str, float]:
-    """A counter that is absent until it counts would hide its first event from who asks how much it rose."""
+    """Return the count for every kind, including zeros, so that a rate query sees the first increment."""
     return {kind: float(counted.get(kind, 0)) for kind in kinds}
 
 
 def queue_metrics(stats: Mapping[str, Any]) -> Iterator[Metric]:
-    """What is in the queue, as this node has it: from QueueReader.stats()."""
+    """Yield the metrics of this node's copy of the queue, given the result of `QueueReader.stats`."""
     queues: Mapping[str, Mapping[str, int]] = stats["queues"]
     yield Metric(
         "glassraft_jobs",

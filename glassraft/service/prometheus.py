@@ -1,4 +1,4 @@
-"""Metrics as Prometheus reads them: its text format, version 0.0.4. Pure. Next: metrics.py, which metrics there are."""
+"""Formatting of metrics in the Prometheus text exposition format, version 0.0.4."""
 
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
@@ -12,7 +12,7 @@ MEDIA_TYPE = "text/plain; version=0.0.4; charset=utf-8"
 
 @dataclass(frozen=True, slots=True)
 class Metric:
-    """One metric with its samples. A histogram's have the suffixes _bucket, _sum and _count."""
+    """A metric and its samples, each a tuple of name suffix (such as `_bucket`), labels and value."""
 
     name: str
     kind: Literal["gauge", "counter", "histogram"]
@@ -21,12 +21,12 @@ class Metric:
 
 
 def metric(name: str, help: str, value: float, **labels: str) -> Metric:
-    """A metric of one sample: a counter where its name ends in _total, or else a gauge."""
+    """Return a metric with one sample: a counter if its name ends in `_total`, otherwise a gauge."""
     return Metric(name, _kind(name), help, [("", labels, value)])
 
 
 def by_label(name: str, help: str, label: str, values: Mapping[str, float]) -> Metric:
-    """The same with a sample for each value of one label."""
+    """Return a counter or gauge with one sample for each value of a label."""
     return Metric(name, _kind(name), help, [("", {label: key}, value) for key, value in values.items()])
 
 
@@ -35,7 +35,7 @@ def _kind(name: str) -> Literal["gauge", "counter"]:
 
 
 def histogram(name: str, help: str, values: Histogram) -> Metric:
-    """Buckets are cumulative, and the last one, +Inf, counts all."""
+    """Return a histogram metric with cumulative buckets, the last of which (`+Inf`) counts all values."""
     totals = list(accumulate(values.counts))
     bounds = [*(_number(bound) for bound in values.bounds), "+Inf"]
     buckets = [("_bucket", {"le": bound}, float(total)) for bound, total in zip(bounds, totals, strict=True)]
@@ -45,7 +45,7 @@ def histogram(name: str, help: str, values: Histogram) -> Metric:
 
 
 def exposition(metrics: Iterable[Metric]) -> str:
-    """The page. A metric without samples is left out."""
+    """Return the metrics in the Prometheus text format, omitting those without samples."""
     return "".join(line + "\n" for each in metrics for line in _lines(each))
 
 

@@ -1,8 +1,7 @@
-"""The queue's commands, as a node takes them from clients and workers.
+"""The RPC methods that modify the queue. The validation rules are in jobqueue/commands/.
 
-What a user wrote is checked here, before it is proposed; it is answered when it is applied.
-Next: jobqueue/commands/, the checks; answers.py, how the answer comes back; queue_reads.py, what is asked without
-changing anything.
+The parameters `session`, `number` and `low` make a call safe to retry. They are the client's session ID, the
+command's sequence number, and the lowest number that still awaits a response. See docs/wire.md.
 """
 
 import random
@@ -37,7 +36,7 @@ from glassraft.service.worker_registry import check_about
 
 
 class QueueCommands:
-    """One node's."""
+    """RPC handlers that validate their arguments, propose a command and respond once it has been applied."""
 
     def __init__(self, backend: QueueBackend) -> None:
         self._backend = backend
@@ -45,7 +44,7 @@ class QueueCommands:
     def _propose_command(
         self, op: str, arguments: str, make: MakeAnswer, session: str = "", number: int = 0, low: int = 0
     ) -> Future[dict[str, Any]]:
-        """Bring a command, whose caller is answered with what `make` makes of it when it is applied."""
+        """Enqueue a command and return a future for its response, which `build_response` creates."""
         session = commands.check_session(session, number, low)
         completion = CommandFuture(self._backend, make)
         CALLER.get().send_when_done(completion)
@@ -53,10 +52,10 @@ class QueueCommands:
         return completion
 
     def _checked(self, check: Callable[..., str], *params: Any, **options: Any) -> str:
-        """A command's arguments, as a check has them that must know how large payloads may be.
+        """Run a validator that needs the payload size limit, and return the encoded command arguments.
 
-        Only the leader knows that: elsewhere what is wrong in any case is refused, and the rest as not_leader at
-        once. Left to the turn, a node that is elected meanwhile would take what nobody measured.
+        Only the leader knows the current limit. Any other node rejects invalid arguments and otherwise raises
+        `not_leader` at once. If it enqueued the command and then won an election, the size would go unchecked.
         """
         if not self._backend.leads_soon():
             with suppress(TooLarge):
@@ -65,12 +64,15 @@ class QueueCommands:
         most = self._backend.queue.machine.cluster.payload_bytes
         return check(*params, **options, limits=Limits(max_payload_bytes=most))
 
-    # Jobs from their submission to their end
+    # The lifecycle of a job
 
     def submit(
         self, session: str, number: int, low: int, job: str, by_job: str = "", by_token: int = 0
     ) -> Future[dict[str, Any]]:
-        """Put one job, a JSON object, into its queue. Durable on a majority when this answers."""
+        """Submit one job, a JSON object. Returns {"job": ID, "index": log index} once a majority has stored it.
+
+        If `by_job` is given, the call fails with `stale_token` unless `by_token` is that job's fencing token.
+        """
         by = (by_job, by_token) if by_job else None
         arguments = self._checked(commands.check_submit, [from_json(job, "job")], by=by)
         return self._propose_command("Submit", arguments, the_one_submitted, session, number, low)
@@ -78,7 +80,7 @@ class QueueCommands:
     def submit_many(
         self, session: str, number: int, low: int, jobs: str, by_job: str = "", by_token: int = 0
     ) -> Future[dict[str, Any]]:
-        """Put up to 1,000 jobs, a JSON list of objects, into their queues: all, or none with a fault."""
+        """Submit a JSON list of up to 1,000 jobs atomically. Returns {"jobs": JSON list of IDs, "index": int}."""
         by = (by_job, by_token) if by_job else None
         arguments = self._checked(commands.check_submit, from_json(jobs, "jobs"), by=by)
         return self._propose_command("Submit", arguments, each_submitted, session, number, low)
@@ -95,10 +97,11 @@ class QueueCommands:
         wait_ms: int,
         about: str = "{}",
     ) -> dict[str, Any]:
-        """Lease up to `count` ready jobs, waiting up to `wait_ms` for the first.
+        """Lease up to `count` ready jobs to a worker for `lease_ms`, waiting up to `wait_ms` for the first.
 
-        `queues`: a JSON list, served in that order, or an object of names and weights. `about` is what the worker
-        tells of itself, a JSON object. One that is to be quiet gets no jobs, and `quiet`.
+        `queues` is a JSON list of names in priority order, or an object that maps names to weights. `about` is a
+        JSON object that describes the worker. Returns {"jobs": JSON list}, with a fencing `token` in each job. A
+        worker that was paused with QuietWorker gets no jobs and "quiet": true.
         """
         wanted = from_json(queues, "queues")
         names = in_drawn_order(wanted, random.random) if isinstance(wanted, dict) else wanted
@@ -125,7 +128,10 @@ class QueueCommands:
         return {"jobs": as_json(completion.jobs)}
 
     def extend(self, worker: str, lease_ms: int, items: str, about: str = "{}") -> Future[dict[str, Any]]:
-        """Keep leases alive: a JSON list of [id, token, fraction?, note?]. An answer for each. `about`: as Take's."""
+        """Renew job leases for `lease_ms`. Returns {"jobs": JSON list} with one result per item.
+
+        `items` is a JSON list of [id, token] or [id, token, fraction, note]. `about` is the same as for Take.
+        """
         arguments = commands.check_extend(worker, from_json(items, "items"), lease_ms)
         self._heard(worker, about)
         return self._propose_command("Extend", arguments, as_told)
@@ -137,23 +143,29 @@ class QueueCommands:
             self._backend.workers.heard(term, worker, time.monotonic(), told, queues)
 
     def complete(self, job: str, token: int, result: str, submit: str = "[]") -> Future[dict[str, Any]]:
-        """The attempt under this token succeeded with this result, any JSON; `submit`: jobs that come of it."""
+        """Report that the attempt with this fencing token succeeded. Returns {"state": "succeeded"}.
+
+        `result` is any JSON value. `submit` is a JSON list of jobs to submit atomically with the completion.
+        """
         item = [job, token, from_json(result, "result"), from_json(submit, "submit")]
         arguments = self._checked(commands.check_complete, [item])
         return self._propose_command("Complete", arguments, the_one_item)
 
     def complete_many(self, items: str) -> Future[dict[str, Any]]:
-        """Many attempts succeeded: a JSON list of [id, token, result]. An answer for each."""
+        """Complete a JSON list of [id, token, result]. Returns {"jobs": JSON list} with one result per item."""
         arguments = self._checked(commands.check_complete, from_json(items, "items"))
         return self._propose_command("Complete", arguments, as_told)
 
     def fail(self, job: str, token: int, error: str, traceback: str, retry: bool) -> Future[dict[str, Any]]:
-        """The attempt under this token failed: the job is tried again after a while, or dead."""
+        """Report that the attempt with this fencing token failed. Returns the job's new `state`.
+
+        The job is retried after its backoff, or becomes dead if `retry` is false or it has no attempts left.
+        """
         arguments = commands.check_fail([[job, token, error, traceback, retry]])
         return self._propose_command("Fail", arguments, the_one_item)
 
     def fail_many(self, items: str) -> Future[dict[str, Any]]:
-        """Many attempts failed: a JSON list of [id, token, error, traceback, retry]. An answer for each."""
+        """Report failed attempts, a JSON list of [id, token, error, traceback, retry]. Returns a result for each."""
         return self._propose_command("Fail", commands.check_fail(from_json(items, "items")), as_told)
 
     def release(
@@ -165,95 +177,122 @@ class QueueCommands:
         task_is_unknown: bool = False,
         cancels_itself: bool = False,
     ) -> Future[dict[str, Any]]:
-        """Give the job back, to be run in `delay_ms` at the earliest; the attempt does not count."""
+        """Return a leased job to its queue, to run after `delay_ms`. This does not use up an attempt.
+
+        `task_is_unknown` means that the worker cannot run the job's task. `cancels_itself` cancels the job
+        instead, with `reason` as its error. Returns the job's new `state`.
+        """
         arguments = commands.check_release([[job, token, delay_ms, reason, task_is_unknown, cancels_itself]])
         return self._propose_command("Release", arguments, the_one_item)
 
     def release_many(self, items: str) -> Future[dict[str, Any]]:
-        """Give many jobs back: a JSON list of [id, token, delay_ms, reason?, task_is_unknown?, cancels_itself?]."""
+        """Release several leased jobs. Returns {"jobs": JSON list} with one result per item.
+
+        `items` is a JSON list of [id, token, delay_ms], each optionally followed by Release's other parameters.
+        """
         return self._propose_command("Release", commands.check_release(from_json(items, "items")), as_told)
 
-    # Jobs by hand
+    # Manual operations on jobs
 
     def cancel(self, session: str, number: int, low: int, jobs: str) -> Future[dict[str, Any]]:
-        """Cancel the jobs (a JSON list of ids, or a filter): at once, or, where they run, by telling them to stop."""
+        """Cancel jobs. Running jobs are asked to stop, and the others are cancelled at once.
+
+        `jobs` is a JSON list of IDs, for which the response is {"jobs": JSON list of results}, or a filter
+        object, for which the response is {"bulk": ID}. GetBulk reports the progress of a bulk operation.
+        """
         arguments = commands.check_cancel(self._wanted(jobs))
         return self._propose_command("Cancel", arguments, as_told, session, number, low)
 
     def retry(
         self, session: str, number: int, low: int, jobs: str, attempts: int = 0, dependents: bool = True
     ) -> Future[dict[str, Any]]:
-        """Run dead or cancelled jobs again, with so many attempts; 0: as many as they were submitted with."""
+        """Run dead or cancelled jobs again. `jobs` and the response are the same as for Cancel.
+
+        `attempts` is 0 for each job's original limit. `dependents` also revives jobs cancelled because of these.
+        """
         arguments = commands.check_retry(self._wanted(jobs), attempts or None, dependents)
         return self._propose_command("Retry", arguments, as_told, session, number, low)
 
     def purge(self, session: str, number: int, low: int, jobs: str) -> Future[dict[str, Any]]:
-        """Remove finished jobs, with their results and histories."""
+        """Delete finished jobs with their results and histories. `jobs` and the response are as for Cancel."""
         arguments = commands.check_purge(self._wanted(jobs))
         return self._propose_command("Purge", arguments, as_told, session, number, low)
 
     def _wanted(self, jobs: str) -> Any:
-        """Ids of jobs, or a filter, not checked yet."""
+        """Parse a list of job IDs or a filter object, without validating its contents."""
         wanted = from_json(jobs, "jobs")
         if isinstance(wanted, dict) and "batch" in wanted:
             self._need_third()
         return wanted
 
     def update(self, session: str, number: int, low: int, changes: str) -> Future[dict[str, Any]]:
-        """Change jobs that do not run yet: a JSON list of {"job", and any of args, kwargs, priority, ...}."""
+        """Modify jobs that are not yet running. Returns {"jobs": JSON list} with one result per job.
+
+        `changes` is a JSON list of objects with `job` and any of args, kwargs, priority, delay_ms, at_ms and queue.
+        """
         arguments = self._checked(commands.check_update, from_json(changes, "changes"))
         return self._propose_command("Update", arguments, as_told, session, number, low)
 
-    # Queues, schedules, batches, and the cluster
+    # Queues, schedules, batches and cluster settings
 
     def set_queue(
         self, session: str, number: int, low: int, queue: str, settings: str
     ) -> Future[dict[str, Any]]:
-        """Pause or limit a queue or its partitions: `settings` is a JSON object of what is to be different."""
+        """Change the queue settings named in the JSON object `settings`. Returns {"settings": JSON object}."""
         arguments = commands.check_set_queue(queue, from_json(settings, "settings"))
         return self._propose_command(
             "SetQueue", arguments, lambda _, answer: {"settings": as_json(answer)}, session, number, low
         )
 
     def drop_queue(self, session: str, number: int, low: int, queue: str) -> Future[dict[str, Any]]:
-        """Remove a queue that has no jobs, with its settings and counts."""
+        """Delete an empty queue with its settings and counts. The fault is `not_empty` if it has jobs."""
         arguments = commands.check_drop_queue(queue)
         return self._propose_command("DropQueue", arguments, as_told, session, number, low)
 
     def set_schedule(
         self, session: str, number: int, low: int, name: str, schedule: str
     ) -> Future[dict[str, Any]]:
-        """Make or change a schedule: a JSON object of its times, overlap, catch_up, and the job to submit."""
+        """Create or replace a periodic schedule. Returns {"schedule": JSON object} with `version` and `due_ms`.
+
+        `schedule` is a JSON object with `job`, either `every_ms` or `cron`, and optionally zone, overlap and
+        catch_up.
+        """
         asked = from_json(schedule, "schedule")
         arguments = self._checked(schedule_options.check_set_schedule, name, asked)
         if asked.get("zone") is not None:
-            time_zone(asked["zone"])  # refused here where this node's system does not know it
+            time_zone(asked["zone"])  # raises BadArgument if this host lacks the time zone
         return self._propose_command(
             "SetSchedule", arguments, lambda _, answer: {"schedule": as_json(answer)}, session, number, low
         )
 
     def drop_schedule(self, session: str, number: int, low: int, name: str) -> Future[dict[str, Any]]:
-        """Remove a schedule and its history; the jobs that it submitted stay."""
+        """Delete a schedule and its history. The jobs that it submitted remain."""
         arguments = schedule_options.check_named(name)
         return self._propose_command("DropSchedule", arguments, as_told, session, number, low)
 
     def run_schedule(self, session: str, number: int, low: int, name: str) -> Future[dict[str, Any]]:
-        """Fire a schedule now, whenever it is due."""
+        """Fire a schedule immediately, without changing its next due time. Returns `event`, `job` and `reason`."""
         arguments = schedule_options.check_named(name)
         return self._propose_command("RunSchedule", arguments, as_told, session, number, low)
 
     def open_batch(self, session: str, number: int, low: int, name: str) -> Future[dict[str, Any]]:
-        """Open a batch, or find the open one of this name; "" for one that is named by its id."""
+        """Open a batch of jobs, or find the open batch with this name. Returns its ID as `batch`.
+
+        If `name` is empty, a new batch is named after its ID.
+        """
         arguments = commands.check_open_batch(name)
         return self._propose_command("OpenBatch", arguments, as_told, session, number, low)
 
     def close_batch(self, session: str, number: int, low: int, name: str) -> Future[dict[str, Any]]:
-        """Close a batch: no further job comes into it."""
+        """Close a batch, so that no more jobs can be added. Returns {"batch": ID, "counts": JSON object}."""
         arguments = commands.check_close_batch(name)
         return self._propose_command("CloseBatch", arguments, as_told, session, number, low)
 
     def set_cluster(self, session: str, number: int, low: int, settings: str) -> Future[dict[str, Any]]:
-        """Change what the cluster allows: `settings` is a JSON object; null brings a default back."""
+        """Change the cluster settings named in the JSON object `settings`, and return all current settings.
+
+        A null value restores the default.
+        """
         wanted = from_json(settings, "settings")
         arguments = cluster_settings.check_set_cluster(wanted)
         if "paused" in wanted:
@@ -261,6 +300,6 @@ class QueueCommands:
         return self._propose_command("SetCluster", arguments, as_told, session, number, low)
 
     def _need_third(self) -> None:
-        """Refuses what nodes of ef30842 do not know, while there may be some."""
+        """Raise a `not_yet` fault unless the whole cluster has upgraded to state machine version 3."""
         if self._backend.queue.machine.version < V3:
             raise self._backend.unserved(NotServed("too_new"))

@@ -1,8 +1,6 @@
-"""The queue's methods by their names, as docs/wire.md has them: a node serves them, and embedded/ calls them.
+"""The table of the queue's RPC methods, and the methods that manage workers.
 
-ListWorkers, QuietWorker, TellTasks and TellEnd: who takes jobs, who is to take no more, and who knows what.
-
-Only the leader knows. Next: workers_seen.py, what it knows.
+A node serves the table over XML-RPC (docs/wire.md), and an embedded queue calls it directly.
 """
 
 import time
@@ -20,7 +18,7 @@ from glassraft.service.worker_registry import check_tasks
 
 
 def queue_methods(backend: QueueBackend) -> dict[str, Callable[..., Any]]:
-    """All that can be asked of the queue behind them."""
+    """Return the queue's methods by RPC name."""
     commands, reads, workers = QueueCommands(backend), QueueReads(backend), WorkerCalls(backend)
     return {
         "Submit": commands.submit,
@@ -65,34 +63,37 @@ def queue_methods(backend: QueueBackend) -> dict[str, Callable[..., Any]]:
 
 
 class WorkerCalls:
-    """One node's."""
+    """RPC handlers that read and update the worker registry, which only the leader has."""
 
     def __init__(self, backend: QueueBackend) -> None:
         self._backend = backend
 
     def list_workers(self) -> dict[str, Any]:
-        """The workers that were heard of in the last five minutes, as JSON."""
+        """Return {"workers": JSON list}: the workers that contacted the leader in the last five minutes."""
         return {
             "workers": as_json(self._backend.workers.listed(leading_term(self._backend), time.monotonic()))
         }
 
     def quiet_worker(self, worker: str, quiet: bool) -> dict[str, Any]:
-        """Have a worker take no more jobs, or take jobs again; what it runs goes on."""
+        """Stop giving jobs to a worker, or resume if `quiet` is false. Its running jobs are not affected."""
         if not self._backend.workers.set_quiet(leading_term(self._backend), worker, quiet):
             raise Fault.named("not_found", f"no worker {worker!r} was heard of in the last five minutes")
         return {"worker": worker, "quiet": quiet}
 
     def tell_end(self, worker: str, life: str) -> dict[str, Any]:
-        """The worker ends, which said that this is its `life`: it is listed no more, and nothing waits for it."""
+        """Report that a worker is exiting, so that it is not listed and no job is kept for it.
+
+        `life` is the incarnation ID that the worker sent in the `about` parameter of Take.
+        """
         self._backend.workers.ended(leading_term(self._backend), worker, life)
         return {"worker": worker}
 
     def tell_tasks(self, worker: str, tasks: str, queue: str, task: str) -> dict[str, Any]:
-        """The worker knows these tasks, a JSON list, and no others, such as `task`, of which `queue` gave it a job.
+        """Report all `tasks` (a JSON list) that a worker can run, after `queue` gave it a job of an unknown `task`.
 
-        From now on it gets jobs of tasks that it knows, and each that nobody knows once. `others`: whether another
-        worker of the queue may know `task`. `at_once`: the job is to be given back without a delay, since it is not
-        given to this one again.
+        The worker then gets only jobs of these tasks, plus, once each, jobs that no worker can run. In the
+        response, `others` is true if another worker of the queue may know `task`. `at_once` is true if the job
+        should be released without a delay, because this worker will not receive it again.
         """
         workers = self._backend.workers
         told = check_tasks(from_json(tasks, "tasks"))

@@ -1,7 +1,8 @@
-"""What a node tells of its queue: linearizable, or at once and perhaps old.
+"""The RPC methods that read the queue.
 
-A read waits until what is applied here holds all that was committed when it came (diss. §6.4), then reads
-the queue's file on its own thread. Next: jobqueue/queries/reader.py, the queries.
+A read is linearizable by default: it waits until the leader has applied everything that was committed when the
+read arrived (diss. §6.4), then queries the queue file on its own thread. With `stale`, any node responds at once
+from its local state. The queries are in jobqueue/queries/reader.py.
 """
 
 import time
@@ -30,7 +31,10 @@ LIST_FILTERS: Final = (
 
 
 def _whole(reader: QueueReader, listed: Sequence[dict[str, Any]]) -> tuple[str, str]:
-    """All about these jobs, as JSON, up to BYTES_AT_ONCE of it; and where that ended the page, its last job."""
+    """Return the full records of the listed jobs as JSON, and the last job's ID if the page was cut short.
+
+    The page ends once it reaches `MAX_PAGE_BYTES`.
+    """
     whole: list[str] = []
     size = 0
     for job in listed:
@@ -42,7 +46,7 @@ def _whole(reader: QueueReader, listed: Sequence[dict[str, Any]]) -> tuple[str, 
 
 
 def confirm(backend: QueueBackend, completion: Completion) -> None:
-    """Returns when what is applied here holds all that was committed when the call came. Raises Fault."""
+    """Wait until this leader has applied everything committed before the call, or raise a `Fault`."""
     backend.enqueue(ReadArrived(completion))
     result = completion.wait(2 * PENDING_S)
     if result is None or result == NotServed("no_quorum"):
@@ -52,18 +56,25 @@ def confirm(backend: QueueBackend, completion: Completion) -> None:
 
 
 class QueueReads:
-    """One node's."""
+    """RPC handlers that query the queue without modifying it."""
 
     def __init__(self, backend: QueueBackend) -> None:
         self._backend = backend
 
     def get(self, job: str, stale: bool = False) -> dict[str, Any]:
-        """All about one job, as JSON."""
+        """Return {"job": JSON object}: a job's state, arguments, result and history.
+
+        Reads are linearizable. With `stale`, any node responds from local state, and a follower adds `stale_ms`.
+        """
         missing = f"there is no job {ids.to_text(ids.from_text(job))}"
         return self._one("job", lambda reader: reader.get(job), stale, missing)
 
     def list(self, filter: str = "{}", stale: bool = False) -> dict[str, Any]:
-        """Jobs, newest first, as JSON. `filter` is a JSON object of any of LIST_FILTERS; `whole`: all about each."""
+        """Return {"jobs": JSON list, "next": ID or ""}: a page of jobs, newest first.
+
+        `filter` is a JSON object with any of state, queue, task, tag, batch, partition, since_ms, before_ms,
+        limit, after (the previous page's `next`) and whole (true for full records, as from Get).
+        """
         wanted = from_json(filter, "filter")
         if not isinstance(wanted, dict) or not set(wanted) <= set(LIST_FILTERS):
             raise BadArgument(
@@ -77,14 +88,14 @@ class QueueReads:
         return {"jobs": jobs, "next": ended_at or page["next"], **self._age(stale)}
 
     def stats(self, stale: bool = False) -> dict[str, Any]:
-        """Counts by queue and state, as JSON."""
+        """Return {"stats": JSON object}: job counts by queue and state, rates and health warnings."""
         self._read(stale)
         with self._backend.queue.reading() as reader:
             stats = {**reader.stats(self._backend.now_ms()), "troubles": self._backend.overview()["troubles"]}
         return {"stats": as_json(stats), **self._age(stale)}
 
     def get_cluster(self, stale: bool = False) -> dict[str, Any]:
-        """What the cluster allows, and how its nodes are, as JSON."""
+        """Return {"cluster": JSON object}: the cluster's settings, node statuses and health warnings."""
         self._read(stale)
         machine = self._backend.queue.machine
         told = {
@@ -95,14 +106,14 @@ class QueueReads:
         return {"cluster": as_json(told), **self._age(stale)}
 
     def get_queue(self, queue: str, start: str = "", stale: bool = False) -> dict[str, Any]:
-        """One queue, as JSON: counts, settings, and its partitions that have work, those from `start` on."""
+        """Return {"queue": JSON object}: a queue's counts and settings, and its active partitions from `start` on."""
         missing = f"there is no queue {queue!r}"
         return self._one("queue", lambda reader: reader.queue(queue, start), stale, missing)
 
     def wait(self, jobs: str, timeout_ms: int) -> dict[str, Any]:
-        """Those of the jobs (a JSON list of ids) that are finished, as soon as one is, or after the timeout.
+        """Wait up to `timeout_ms` until at least one of `jobs`, a JSON list of up to 1,000 IDs, has finished.
 
-        Where their results are large, only the first of them: ask again for the rest.
+        Returns {"jobs": JSON list} with the finished jobs. The list is cut at about 1 MiB; call again for the rest.
         """
         names = from_json(jobs, "jobs")
         if not isinstance(names, list) or not 1 <= len(names) <= 1_000:
@@ -120,7 +131,7 @@ class QueueReads:
             return {"jobs": "[" + ",".join(finished) + "]"}
 
     def list_schedules(self, after: str = "", stale: bool = False) -> dict[str, Any]:
-        """Schedules by name, as JSON: up to 1,000 of those after `after`."""
+        """Return {"schedules": JSON list, "next": name or ""}: up to 1,000 schedules whose names follow `after`."""
         self._read(stale)
         with self._backend.queue.reading() as reader:
             page = reader.schedules(after)
@@ -129,23 +140,23 @@ class QueueReads:
         return {"schedules": as_json(page["schedules"]), "next": page["next"], **self._age(stale)}
 
     def get_batch(self, name: str, stale: bool = False) -> dict[str, Any]:
-        """A batch, by its name or id, with its counts, as JSON."""
+        """Return {"batch": JSON object}: the status and job counts of the batch with this name or ID."""
         return self._one("batch", lambda reader: reader.batch(name), stale, f"there is no batch {name!r}")
 
     def list_batches(self, after: str = "", stale: bool = False) -> dict[str, Any]:
-        """Batches, newest first, as JSON: up to 1,000 of those below `after`."""
+        """Return {"batches": JSON list, "next": ID or ""}: up to 1,000 batches older than `after`, newest first."""
         self._read(stale)
         with self._backend.queue.reading() as reader:
             page = reader.batches(after)
         return {"batches": as_json(page["batches"]), "next": page["next"], **self._age(stale)}
 
     def get_bulk(self, bulk: str, stale: bool = False) -> dict[str, Any]:
-        """How far an operation on many jobs has come, as JSON."""
+        """Return {"bulk": JSON object}: the progress of a Cancel, Retry or Purge that was given a filter."""
         missing = f"nothing is known of an operation {bulk!r}"
         return self._one("bulk", lambda reader: reader.bulk(bulk), stale, missing)
 
     def get_schedule(self, name: str, stale: bool = False) -> dict[str, Any]:
-        """All about one schedule, with its history, as JSON."""
+        """Return {"schedule": JSON object}: a schedule's options, job and recent history."""
 
         def find(reader: QueueReader) -> dict[str, Any] | None:
             found = reader.schedule(name)
@@ -158,7 +169,7 @@ class QueueReads:
     def _one(
         self, kind: str, find: Callable[[QueueReader], dict[str, Any] | None], stale: bool, missing: str
     ) -> dict[str, Any]:
-        """What is found, as JSON under its kind's name. Raises Fault not_found, which says what is `missing`."""
+        """Return the result of `find` as JSON under the key `kind`, or raise a `not_found` fault if it is None."""
         self._read(stale)
         with self._backend.queue.reading() as reader:
             found = find(reader)
@@ -167,7 +178,7 @@ class QueueReads:
         return {kind: as_json(found), **self._age(stale)}
 
     def _finished_of(self, names: Sequence[str]) -> Sequence[str]:
-        """Those that are finished, as JSON, up to BYTES_AT_ONCE of it."""
+        """Return the JSON-encoded outcomes of those jobs that have finished, up to about `MAX_PAGE_BYTES`."""
         finished: list[str] = []
         size = 0
         with self._backend.queue.reading() as reader, reader.one_moment():
@@ -181,16 +192,16 @@ class QueueReads:
         return finished
 
     def _tell_if_held(self, schedule: dict[str, Any]) -> None:
-        """Who fires schedules and cannot work out the times of this one says so."""
+        """On the leader, add a `held` message to a schedule whose time zone this host lacks."""
         if self._backend.stale_ms() is None and "zone" in schedule and not is_known(schedule["zone"]):
             schedule["held"] = no_zone(self._backend.id, schedule["zone"])
 
     def _read(self, stale: bool) -> None:
-        """Returns when what is applied here holds all that was committed when the call came; at once if `stale`."""
+        """Wait until a linearizable read is safe, or return at once if `stale` is set."""
         if not stale:
             confirm(self._backend, Completion())
 
     def _age(self, stale: bool) -> dict[str, int]:
-        """How old a stale read may be, at least."""
+        """Return `{"stale_ms": age}` for a stale read on a follower, otherwise an empty dictionary."""
         stale_ms = self._backend.stale_ms() if stale else None
         return {} if stale_ms is None else {"stale_ms": stale_ms}

@@ -1,6 +1,7 @@
-"""The paper's calls, as a node answers its peers: read, brought to the driver, and answered from the turn.
+"""The server side of the Raft RPCs: RequestVote, AppendEntries, InstallSnapshot and TimeoutNow.
 
-Next: peers.py, the other end; rpc/raft_codec.py, what such a call looks like.
+Each method decodes its parameters into a message, enqueues it for the Ready loop and returns a future for the
+reply. The loop completes it once the necessary state is on disk. replica/peers.py is the client side.
 """
 
 from collections.abc import Sequence
@@ -17,7 +18,7 @@ from glassraft.service.backend import Backend
 
 
 class PeerCalls:
-    """One node's."""
+    """The handlers for the Raft RPCs. They take the parameters of the paper, followed by a `context` struct."""
 
     def __init__(self, backend: Backend) -> None:
         self._backend = backend
@@ -30,7 +31,10 @@ class PeerCalls:
         lastLogTerm: int,
         context: dict[str, Any],
     ) -> Future[dict[str, Any]]:
-        """A candidate asks for this node's vote (§5.2)."""
+        """Request this node's vote for a candidate (§5.2). The reply includes `term` and `voteGranted`.
+
+        `context` identifies the message, its sender and the cluster, and can mark a pre-vote. See docs/wire.md.
+        """
         return self._from_peer("RequestVote", (term, candidateId, lastLogIndex, lastLogTerm, context))
 
     def append_entries(
@@ -43,7 +47,11 @@ class PeerCalls:
         leaderCommit: int,
         context: dict[str, Any],
     ) -> Future[dict[str, Any]]:
-        """A leader replicates entries, or says that it lives (§5.3). `entries` is JSON, docs/wire.md."""
+        """Replicate a leader's log entries, or send a heartbeat if there are none (§5.3).
+
+        `entries` is a JSON list of [index, term, kind, command]. The reply includes `term` and `success`.
+        docs/wire.md describes `context`, the other reply fields and the length-prefixed form of `entries`.
+        """
         params = (term, leaderId, prevLogIndex, prevLogTerm, entries, leaderCommit, context)
         return self._from_peer("AppendEntries", params)
 
@@ -58,12 +66,15 @@ class PeerCalls:
         done: bool,
         context: dict[str, Any],
     ) -> Future[dict[str, Any]]:
-        """A leader sends a chunk of a snapshot to a node whose next entry is gone from its log (§7)."""
+        """Send a chunk of the leader's snapshot to a follower that needs entries that were compacted (§7).
+
+        The reply includes `term`, the next `offset` that the follower needs, and `installed`.
+        """
         params = (term, leaderId, lastIncludedIndex, lastIncludedTerm, offset, data, done, context)
         return self._from_peer("InstallSnapshot", params)
 
     def timeout_now(self, term: int, leaderId: int, context: dict[str, Any]) -> Future[dict[str, Any]]:
-        """The leader wants this node to stand for election at once, in its place (diss. §3.10)."""
+        """Make this node start an election at once, to transfer leadership to it (diss. §3.10). Returns `term`."""
         return self._from_peer("TimeoutNow", (term, leaderId, context))
 
     def _from_peer(self, method: str, params: Sequence[Any]) -> Future[dict[str, Any]]:

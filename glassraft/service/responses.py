@@ -1,7 +1,6 @@
-"""How a command comes to its answer: its ticket makes one of what the turn tells it.
+"""Conversion of a command's result into its RPC response.
 
-Tickets are settled from within the turn, so what they do must be quick and must not raise.
-Next: queue_commands.py, whose commands these are; turn.py, which settles them.
+The completions in this module are resolved inside the Ready loop, so they must be fast and must not raise.
 """
 
 from collections.abc import Callable
@@ -16,21 +15,21 @@ from glassraft.service.backend import QueueBackend
 from glassraft.storage.queue_store import QueueStore
 
 MakeAnswer = Callable[[int, dict[str, Any]], dict[str, Any]]
-"""From the command's index and the machine's answer to what the caller gets; may raise a Fault."""
+"""A function that builds a response from a command's log index and result. It may raise a `Fault`."""
 
 
 class CommandFuture(Future[dict[str, Any]]):
-    """What a command's method returns: its answer, or the fault, once the turn has told what became of it."""
+    """The future returned by a command's RPC method, which the Ready loop completes with a response or fault."""
 
     def __init__(self, backend: QueueBackend, make: MakeAnswer) -> None:
         super().__init__()
         self.noted: dict[str, Any] = {}
-        """What the event of the answer says of the command."""
+        """Additional fields for the event that logs this call."""
         self._backend = backend
         self._make = make
 
     def resolve(self, result: Result) -> None:
-        """Called by the turn, which nothing that is raised here may end: the caller is told."""
+        """Complete the future. Exceptions are passed to the client, so that they cannot stop the Ready loop."""
         try:
             index, told = came_of(self._backend, result)
             self.noted["index"] = index
@@ -38,7 +37,7 @@ class CommandFuture(Future[dict[str, Any]]):
                 self.noted["jobs"] = len(told["jobs"])
             answer = self._make(index, told)
         except Fault as fault:
-            self.set_exception(fault.with_traceback(None))  # it would hold this ticket, which holds it
+            self.set_exception(fault.with_traceback(None))  # the traceback would form a reference cycle
         except Exception as error:
             self.set_exception(error)
         else:
@@ -46,9 +45,9 @@ class CommandFuture(Future[dict[str, Any]]):
 
 
 class TakeCompletion(Completion):
-    """Of a Take, whose own thread waits and answers: what it sends may be large, and the client slow to read it.
+    """The completion of a Take request, which reads the claimed jobs before any other command can change them.
 
-    The turn reads the jobs that were taken, before anybody else can see them.
+    The request's own thread sends the response, because it may be large and the client may be slow to read it.
     """
 
     __slots__ = ("_queue", "jobs")
@@ -59,7 +58,6 @@ class TakeCompletion(Completion):
         self.jobs: list[dict[str, Any]] = []
 
     def resolve(self, result: Result) -> None:
-        """Called by the turn."""
         if isinstance(result, Applied) and result.outcome.answer:
             tokens = dict(result.outcome.answer["jobs"])
             details = self._queue.own_reader().details([ids.from_text(job) for job in tokens])
@@ -68,7 +66,7 @@ class TakeCompletion(Completion):
 
 
 def came_of(backend: QueueBackend, result: Result | None) -> tuple[int, dict[str, Any]]:
-    """The index of the entry that did what was asked, and the machine's answer. Raises the Fault that fits."""
+    """Return the log index and the state machine's result of a command, or raise the matching `Fault`."""
     if not isinstance(result, Applied):
         raise backend.unserved(result)
     outcome = result.outcome
@@ -77,29 +75,29 @@ def came_of(backend: QueueBackend, result: Result | None) -> tuple[int, dict[str
     return outcome.done_at or result.index, outcome.answer or {}
 
 
-# What callers get
+# Response builders
 
 
 def as_told(index: int, answer: dict[str, Any]) -> dict[str, Any]:
-    """The machine's answer; what is nested in it travels as JSON."""
+    """Return the state machine's result, with nested lists and objects encoded as JSON strings."""
     return {
         name: as_json(value) if isinstance(value, dict | list) else value for name, value in answer.items()
     }
 
 
 def each_submitted(index: int, answer: dict[str, Any]) -> dict[str, Any]:
-    """Jobs by their ids, and the entry that submitted them."""
+    """Return the response to SubmitMany: the job IDs and the log index of the command."""
     return {**as_told(index, answer), "index": index}
 
 
 def the_one_submitted(index: int, answer: dict[str, Any]) -> dict[str, Any]:
-    """The same of one job."""
+    """Return the response to Submit: the job ID and the log index of the command."""
     how = {"how": answer["how"][0]} if "how" in answer else {}
     return {"job": answer["jobs"][0], "index": index, **how}
 
 
 def the_one_item(index: int, answer: dict[str, Any]) -> dict[str, Any]:
-    """The state of the one job that was asked for. Raises its refusal as a Fault."""
+    """Return the new state of the command's only job, or raise a `Fault` if the job was rejected."""
     item = answer["jobs"][0]
     if not item["ok"]:
         raise Fault.named(item["why"], item["message"], {"state": item.get("state", "")})

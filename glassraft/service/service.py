@@ -1,8 +1,7 @@
-"""The methods that a node serves, put together: docs/wire.md describes them for the other side.
+"""The table of a node's RPC methods, which node.py registers, and the methods for monitoring tools.
 
-Each checks its arguments and brings an arrival to the driver. It waits for what comes of that and says so, or
-returns a future, which the turn answers (rpc/call_context.py). The peers' are in peer_calls.py, the queue's in
-queue_methods.py, an operator's in administration.py; here is what the window and tools ask. node.py serves them.
+A typical method validates its arguments and enqueues an input for the Ready loop. It then waits for the result or
+returns a future that the loop completes (see rpc/call_context.py). docs/wire.md specifies the protocol.
 """
 
 import os
@@ -39,7 +38,7 @@ EVENTS_AT_ONCE = 2_000
 
 
 class Service:
-    """One node's methods."""
+    """All RPC methods and HTTP pages of one node."""
 
     def __init__(
         self,
@@ -50,10 +49,10 @@ class Service:
         guard: Guard | None = None,
         retire: Callable[[str], None] = lambda successor: None,
     ) -> None:
-        """`links` are those that the node's network goes by, too; `founders` is what Founders answers.
+        """Create the methods. They can be registered at once, but must not be called before `attach`.
 
-        `guard`: whom the node's server asks, if anybody. `retire` ends the node, whose cluster goes on without it at
-        that address.
+        `links` is shared with the node's network. `bootstrap_info` is the response to Founders. `guard`
+        authorises callers, if set. `retire` stops the node and receives the address of the successor cluster.
         """
         self._guard = guard
         self._retire = retire
@@ -63,15 +62,14 @@ class Service:
 
     @property
     def finished(self) -> FinishedJobs:
-        """Who waits for jobs to finish."""
         return self._backend.finished
 
     def serve(self, replica: Replica, driver: Driver, queue: QueueStore, writer: EventWriter) -> None:
-        """Whose driver to bring calls to."""
+        """Connect the methods to the node's replica, driver, queue and event writer."""
         self._backend.serve(replica, driver, queue, writer)
 
     def methods(self) -> dict[str, Callable[..., Any]]:
-        """What clients, workers and tools may call, by name. What peers may is in `peer_calls`."""
+        """Return the methods for clients, workers and tools by RPC name. The Raft RPCs are in `raft_methods`."""
         operator, backups = Administration(self._backend), Backups(self._backend)
         asked = queue_methods(self._backend) | {
             "AddServer": operator.add_server,
@@ -91,11 +89,14 @@ class Service:
         }
 
     def pages(self) -> Pages:
-        """What a plain GET is answered with, by path."""
+        """Return the handlers for HTTP GET requests, by path."""
         return NodePages(self._backend, self._guard).pages()
 
     def state(self, since: int = 0) -> dict[str, Any]:
-        """This node's role, term, log and progress, at one moment. `changed`: whether anything happened since."""
+        """Return a consistent view of this node's role, term, log, membership and replication progress.
+
+        `changed` in the response is true if the node has logged an event with a number greater than `since`.
+        """
         try:
             state = self._backend.seen(wire_state)
         except TimeoutError as error:
@@ -105,13 +106,16 @@ class Service:
         return state
 
     def events(self, since: int) -> dict[str, Any]:
-        """What this node recorded after its event number `since`: JSON, docs/events.md; `next` to go on with."""
+        """Return this node's events after event number `since`, as {"events": JSON list, "next": int}.
+
+        Pass `next` as `since` in the following call. docs/events.md describes the events.
+        """
         lines, following = self._backend.writer.since(since, EVENTS_AT_ONCE)
         count = min(len(lines), 1 + bisect_right(list(accumulate(map(len, lines))), BYTES_AT_ONCE))
         return {"events": f"[{','.join(lines[:count])}]", "next": following - (len(lines) - count)}
 
     def ping(self) -> dict[str, Any]:
-        """Who this is, without asking the driver: answers as long as the process does."""
+        """Return this node's ID, version, role, term, leader and member addresses, even if its disk is stalled."""
         server = self._backend.replica.server
         return {
             "id": self._backend.id,
@@ -126,18 +130,24 @@ class Service:
         }
 
     def founders(self) -> dict[str, Any]:
-        """With whom this node founded its cluster since it started: for nodes that are new."""
+        """Return the initial `members`, the `seeds` of those contacted, and the SHA-256 of any `backup`.
+
+        New nodes call this to bootstrap a cluster. The response is empty if this node started with existing files.
+        """
         return self._founders
 
     def retire(self, cluster: str, successor: str) -> dict[str, Any]:
-        """This cluster was given up, and went on as a new one at that "host:port": the node stores that, and stops."""
+        """Stop this node permanently, because a recovered cluster at `successor` ("host:port") replaces its own.
+
+        `cluster` must be the ID of this node's cluster; otherwise the fault is `wrong_cluster`.
+        """
         if cluster != self._backend.cluster_id:
             raise Fault.named("wrong_cluster", f"n{self._backend.id} belongs to another cluster")
         self._retire(successor)
         return {}
 
     def _recorded(self, name: str, function: Callable[..., Any]) -> Callable[..., Any]:
-        """Each answered call becomes an event with its time and outcome."""
+        """Wrap an RPC method so that each call is logged as an event with its duration and outcome."""
 
         @wraps(function)
         def answer(*params: Any) -> Any:
@@ -156,7 +166,7 @@ class Service:
         return answer
 
     def _record(self, name: str, began: float, came: Future[Any] | Exception | None = None) -> None:
-        """`began` as perf_counter seconds. `came`: a ticket that is settled, or what was raised."""
+        """Log a finished call. `started_at` is a `perf_counter` value; `result` is its future or exception."""
         ms = round((time.perf_counter() - began) * 1000, 3)
         error = came.exception() if isinstance(came, Future) else came
         outcome = as_fault(name, error).name if isinstance(error, Exception) else "ok"

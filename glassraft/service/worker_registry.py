@@ -1,8 +1,7 @@
-"""The workers of a cluster, in the leader's memory: what they tell of themselves with each Take and Extend.
+"""The leader's in-memory record of the workers, built from their Take and Extend calls.
 
-One that was given a job of a task that it does not know tells its tasks, too. Nothing of it is logged. After a change
-of leader the new one knows nobody, and hears from all within seconds; a worker that was quiet says so, and stays
-quiet. Next: worker_calls.py, which lists them.
+A worker also reports its tasks after it receives a job that it cannot run. Nothing here is replicated. A new
+leader starts with no workers and learns of them all within seconds, including which of them are quiet (paused).
 """
 
 import threading
@@ -17,15 +16,15 @@ from glassraft.jobqueue.machine.dispatch.matching import Knows
 from glassraft.jobqueue.machine.dispatch.wait_reasons import Takers
 
 FORGET_S: Final = 300.0
-"""A worker that was not heard of for so long is listed no more."""
+"""Seconds without contact after which a worker is removed from the registry."""
 MOST: Final = 10_000
 
 SILENT_S: Final = 60.0
-"""A worker that asks is heard this often at least, since no Take waits for longer."""
+"""Seconds without contact after which a worker counts as silent. No Take request waits longer than this."""
 MOST_QUEUES_NAMED: Final = 20
-"""Of those that workers look at before another."""
+"""Maximum number of higher-priority queues to name when explaining why a job is waiting."""
 HEARD_FROM_ALL_S: Final = 10.0
-"""Whoever leads for so long has heard of all workers."""
+"""Seconds after which a new leader assumes that every worker has contacted it."""
 
 _ABOUT: Final[Mapping[str, type]] = {
     "host": str,
@@ -36,17 +35,17 @@ _ABOUT: Final[Mapping[str, type]] = {
     "quiet": bool,
     "life": str,
 }
-"""What a worker may tell of itself. `life` is another for each: a new one may have the name of an earlier one."""
+"""The fields with which a worker may describe itself. `life` distinguishes incarnations that share a name."""
 _LONGEST: Final = 200
 
 MOST_TASKS: Final = 10_000
-"""That one worker may name."""
+"""Maximum number of task names that one worker may report."""
 TASKS_HOLD_S: Final = 1.0
-"""What the workers of a queue know all together is worked out so often, at most."""
+"""Seconds for which the combined set of tasks that a queue's workers can run is cached."""
 
 
 def check_about(about: Any) -> Mapping[str, Any]:
-    """What a worker tells of itself, or a BadArgument."""
+    """Validate and return a worker's description of itself, or raise `BadArgument`."""
     if not isinstance(about, Mapping):
         raise BadArgument(f"about must be an object, not {shown(about)}")
     refuse_unknown(about, _ABOUT, "a worker has no")
@@ -57,7 +56,7 @@ def check_about(about: Any) -> Mapping[str, Any]:
 
 
 def check_tasks(tasks: Any) -> frozenset[str]:
-    """The names of the tasks that a worker knows, or a BadArgument."""
+    """Validate a worker's list of task names and return it as a set, or raise `BadArgument`."""
     if not isinstance(tasks, list) or len(tasks) > MOST_TASKS:
         raise BadArgument(f"tasks must be a list of at most {MOST_TASKS:,} names, not {shown(tasks)}")
     return frozenset(check_name(task, "task") for task in tasks)
@@ -70,31 +69,31 @@ class _Seen:
     about: Mapping[str, Any]
     is_quiet: bool
     lives: Sequence[str]
-    """The last ones that had its name."""
+    """The IDs of the most recent incarnations that used this worker's name."""
     tasks: frozenset[str] | None = None
-    """None where it has not said: it may know any."""
+    """The tasks that the worker can run, or None if it has not reported them and may run any."""
 
 
 def _known_together(workers: Iterable[_Seen]) -> frozenset[str] | None:
-    """The tasks that at least one of them knows; None where one has not said."""
+    """Return the tasks that at least one of the workers can run, or None if any has not reported its tasks."""
     told = {seen.tasks for seen in workers}
     return None if None in told else frozenset().union(*(tasks for tasks in told if tasks))
 
 
 class WorkersSeen:
-    """One node's, in the term in which it leads. Any thread may call; `now` is monotonic seconds."""
+    """The workers that have contacted the leader in its current term. Thread-safe; times are monotonic seconds."""
 
     def __init__(self) -> None:
         self._lock = threading.Lock()
         self._term = 0
         self._seen: dict[str, _Seen] = {}
         self._known: dict[str, tuple[float, frozenset[str] | None]] = {}
-        """Of each queue that was asked for: until when that holds, and what its workers know."""
+        """Per queue, the expiry time of the cache entry and the tasks that the queue's workers can run."""
 
     def heard(
         self, term: int, worker: str, now: float, about: Mapping[str, Any], queues: Sequence[str] | None
     ) -> None:
-        """A call of a worker came; `queues` where it is a Take."""
+        """Record a call from a worker. `queues` is given for a Take and is None for an Extend."""
         with self._lock:
             self._in_term(term)
             seen = self._seen.get(worker)
@@ -106,7 +105,7 @@ class WorkersSeen:
                     self._seen[worker] = _Seen(now, queues or (), about, about.get("quiet", False), lives)
                 return
             life = about.get("life", "")
-            if about and life not in seen.lives:  # else one of several that have a name in common
+            if about and life not in seen.lives:  # a restart, not one of several that share a name
                 seen.lives = (*seen.lives[-3:], life)
                 seen.is_quiet = about.get("quiet", False)
                 seen.tasks = None
@@ -115,23 +114,23 @@ class WorkersSeen:
             seen.about = about or seen.about
 
     def tells_tasks(self, term: int, worker: str, tasks: frozenset[str]) -> bool:
-        """The worker knows these tasks alone. False where no call of it came yet."""
+        """Record all tasks that a worker can run. Return False if the worker is not registered."""
         with self._lock:
             self._in_term(term)
             seen = self._seen.get(worker)
             if seen is not None:
                 alike = (each.tasks for each in self._seen.values() if each.tasks == tasks)
-                seen.tasks = next(alike, tasks)  # of a thousand workers with one program, one set is kept
+                seen.tasks = next(alike, tasks)  # workers with the same tasks share one set, to save memory
                 self._known.clear()
             return seen is not None
 
     def knows(self, worker: str) -> Knows | None:
-        """What the worker has said that it knows, and what others do; None where it has not."""
+        """Return a worker's tasks and a lookup for those of other workers, or None if it has not reported any."""
         seen = self._seen.get(worker)
         return None if seen is None or seen.tasks is None else Knows(seen.tasks, self.known_in)
 
     def known_in(self, queue: str) -> frozenset[str] | None:
-        """The tasks that workers of the queue know; None where one of them has not said."""
+        """Return the tasks that a queue's workers can run, or None if any worker has not reported its tasks."""
         now = time.monotonic()
         with self._lock:
             until, known = self._known.get(queue, (0.0, None))
@@ -144,7 +143,7 @@ class WorkersSeen:
             return known
 
     def takers_of(self, term: int, queue: str, now: float, leads_for_s: float) -> Takers:
-        """Who takes jobs of this queue, as far as this node knows that has led for so long."""
+        """Return a summary of the workers that serve a queue, for explaining why a job is waiting."""
         with self._lock:
             self._in_term(term)
             self._forget(now)
@@ -160,12 +159,12 @@ class WorkersSeen:
                 first_from=sorted(
                     {name for _, seen in asking for name in seen.queues[: seen.queues.index(queue)]}
                 )[:MOST_QUEUES_NAMED],
-                # One that was heard with Extend alone has not said yet what it asks for.
+                # The queues of a worker that has only called Extend are not known yet.
                 are_all=leads_for_s >= HEARD_FROM_ALL_S and all(seen.queues for seen in self._seen.values()),
             )
 
     def ended(self, term: int, worker: str, life: str) -> None:
-        """The worker is no more, unless another has its name by now."""
+        """Remove a worker that has exited, unless another incarnation has taken its name."""
         with self._lock:
             self._in_term(term)
             seen = self._seen.get(worker)
@@ -174,13 +173,13 @@ class WorkersSeen:
                 self._known.clear()
 
     def is_quiet(self, worker: str) -> bool:
-        """Whether the worker is to take no more."""
+        """Return True if the worker is paused and must not be given new jobs."""
         with self._lock:
             seen = self._seen.get(worker)
             return seen is not None and seen.is_quiet
 
     def set_quiet(self, term: int, worker: str, is_quiet: bool) -> bool:
-        """The worker takes no more from now on, or again. False where there is no such worker."""
+        """Pause or resume giving jobs to a worker. Return False if the worker is not registered."""
         with self._lock:
             self._in_term(term)
             seen = self._seen.get(worker)
@@ -189,7 +188,7 @@ class WorkersSeen:
             return seen is not None
 
     def listed(self, term: int, now: float) -> Sequence[Mapping[str, Any]]:
-        """By name: worker, queues, seen_ms (how long ago), quiet, and what it tells of itself."""
+        """Return the workers sorted by name, each with its description, queues, quiet flag and `seen_ms` age."""
         with self._lock:
             self._in_term(term)
             self._forget(now)
@@ -205,7 +204,7 @@ class WorkersSeen:
             ]
 
     def _in_term(self, term: int) -> None:
-        if term != self._term:  # what was known in an earlier term may be long out of date
+        if term != self._term:  # records from an earlier term may be long out of date
             self._term = term
             self._seen.clear()
             self._known.clear()
