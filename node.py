@@ -1,23 +1,22 @@
-"""One server of the cluster: a process that keeps its part of the log and answers calls.
+"""Run one node of a Glassraft cluster: an XML-RPC server that takes part in Raft and serves the job queue.
 
-    python node.py --id 1                  start the node that config.json lists as 1
-    python node.py --id 1 --new            the same, for the first time: makes its files
+    python node.py --id 1                  start the node that has ID 1 in config.json
+    python node.py --id 1 --new            start the node for the first time and create its files
     python node.py --id 1 --new --from FILE
-                                           the same with the queue of a backup, which all nodes must be given
-    python node.py --id 2 --recover 1,3    n1 and n3 are lost for good: go on with what n2 has, as a new cluster
+                                           as --new, but restore a backup; give every node the same file
+    python node.py --id 2 --recover 1,3    n1 and n3 are permanently lost: form a new cluster from n2's data
     python node.py --id 6 --join 127.0.0.1:7401 --port 7406
-                                           a new server for the cluster of which a node serves there
+                                           add a new node to the cluster that has a member at that address
 
-`python cluster.py` starts all of them. Here one process is put together: its files, its
-server with the driver around it, its peers, the methods it serves, its signals and its end.
-The methods are in glassraft/service/service.py, the algorithm in glassraft/raft/.
+`python cluster.py` starts all nodes. This file assembles one of them. `Node._create_rpc_server` creates the
+XML-RPC server and registers RequestVote, AppendEntries and the other methods. The RPC handlers are in
+glassraft/service/, the Ready loop is in glassraft/replica/ and the Raft algorithm is in glassraft/raft/.
 
-Exit status: 0 stopped as asked; 2 refused (arguments, config.json, or files that are not this
-node's); 3 the port is in use, or the address not there (yet); 4 the disk failed; 70 a bug: what
-must hold did not.
+Exit status: 0 clean stop; 2 invalid arguments or config.json, or data files that this node must not use; 3 the
+port is in use or the address is not available (yet); 4 disk failure; 70 a bug, such as a violated invariant.
 """
 
-import glassraft.loading  # noqa: F401 - first: it says where this cannot run
+import glassraft.loading  # noqa: F401  # must be first: it checks the Python version
 
 # isort: split
 import argparse
@@ -81,34 +80,37 @@ EXIT_DISK_FAILED = 4
 EXIT_BUG = 70
 
 EVENTS_IN_MEMORY = 16_384
-"""How many of its latest events a node can tell a watcher without reading its file."""
+"""Number of recent events that a node keeps in memory to serve the Events RPC."""
 
 CONTACT_TIMEOUT_S = 10.0
-"""How long a new server tries to reach the node that it was told of."""
+"""Seconds for which a joining node tries to reach the member named by `--join`."""
 
 CLOCKS_HEARD_FOR_HEARTBEATS = 5
 HAND_OVER_S = 2.0
-"""How long a leader that stops may wait for another one, whatever config.json's timings are."""
+"""Maximum seconds that a stopping leader waits for a successor, regardless of the configured timings."""
 STOP_GRACE_S = 1.0
 REST_EVERY_S = 0.03
-"""With `raft.fewer_messages`: many commits long, and little beside the time that an election takes."""
+"""With `raft.fewer_messages`, seconds between batches for followers that the majority does not need.
+
+The interval spans many commits but is short compared with an election.
+"""
 SWITCH_INTERVAL_S = 0.001
-"""A hand-over between two busy threads costs up to this; Python's default of 5 ms is five commits."""
+"""Python's thread switch interval. With the default of 5 ms, one switch can take as long as five commits."""
 
 
 class SystemClock:
-    """The clocks of this machine."""
+    """The host's real clocks. The simulator substitutes virtual ones."""
 
     monotonic = staticmethod(time.monotonic)
 
     @staticmethod
     def wall_ms() -> int:
-        """UTC in whole milliseconds."""
+        """Return the milliseconds since the Unix epoch."""
         return time.time_ns() // 1_000_000
 
 
 class Node:
-    """Everything of one node, put together but not yet started. Opening its files locks them."""
+    """One node: its data files, Raft replica, peer connections and XML-RPC server."""
 
     def __init__(
         self,
@@ -118,9 +120,10 @@ class Node:
         address: NodeAddress | None = None,
         founders: Mapping[str, Any] | None = None,
     ) -> None:
-        """`address` is where it serves, where neither its files nor config.json say so.
+        """Open and lock the data files and create the components. Nothing runs until `start` is called.
 
-        `founders`: with whom it has just founded its cluster, for those who are about to.
+        `address` overrides the address in the data files and in config.json. `bootstrap_info` is the response to
+        the Founders RPC, which other initial members need while they are still bootstrapping.
         """
         self.config = config
         self.id = id
@@ -143,7 +146,7 @@ class Node:
         links, guard = Links(may_be_cut=self.config.allow_faults), guard_of(self.config)
         self.network = self._make_network(links)
         self.service = Service(self.id, self.cluster_id, links, self.founders, guard, self._retire)
-        # Bound before anything else that another start of the same node would fight over.
+        # Bind the port before using anything else that a second process for this node would compete for.
         self.rpc = self._make_rpc(guard)
         self.writer = self._make_writer(links)
         self.own_thread = OwnThread(lambda arrival: self.driver.enqueue(arrival))
@@ -173,7 +176,10 @@ class Node:
         )
 
     def _make_rpc(self, guard: Guard | None) -> RpcServer:
-        """What answers calls: the paper's four, and the service's."""
+        """Create the XML-RPC server and register RequestVote, AppendEntries and all other methods.
+
+        `RpcServer` is a threaded subclass of the standard library's `SimpleXMLRPCServer`.
+        """
         limits = self.config.limits
         rpc = RpcServer(
             self.address.host,
@@ -190,7 +196,7 @@ class Node:
         rpc.register_function(paper.append_entries, "AppendEntries")
         rpc.register_function(paper.install_snapshot, "InstallSnapshot")
         rpc.register_function(paper.timeout_now, "TimeoutNow")
-        for name, function in self.service.methods().items():  # Submit, Take, Get, State and all the others
+        for name, function in self.service.methods().items():  # Submit, Take, Get, State and so on
             rpc.register_function(function, name)
         return rpc
 
@@ -209,7 +215,7 @@ class Node:
         )
 
     def _make_replica(self) -> Replica:
-        """The server that decides, with all that it acts by."""
+        """Create the Raft server and connect it to the disk, the job queue, the network and the clocks."""
         clock = SystemClock()
         return Replica(
             make_server=partial(
@@ -249,7 +255,7 @@ class Node:
         return DiskSpace(files.queue.used_bytes(), disk.free, disk.total, reusable)
 
     def _failed(self, error: BaseException) -> None:
-        """A turn could not be finished: nothing may be promised any more, so the process ends."""
+        """Exit after an error in the Ready loop, since the node can no longer keep Raft's guarantees."""
         if isinstance(error, StorageError | sqlite3.Error):
             self.ending.tell(EXIT_DISK_FAILED, str(error))
         else:
@@ -260,12 +266,12 @@ class Node:
                 sys.excepthook(type(error), error, error.__traceback__)
 
     def _retire(self, successor: str) -> None:
-        """The cluster goes on without this node: that is stored, and then the process ends."""
+        """Record on disk that a recovered cluster at the address `successor` has replaced this one, then exit."""
         self.driver.look(lambda replica: self.files.raft.retire(successor))
         self.ending.tell(EXIT_REFUSED, f"retired: {what_to_do_when_retired(self.id, successor)}")
 
     def start(self) -> None:
-        """Serve, and take part."""
+        """Log the start event, connect to the peers, and start the RPC server and the Raft timers."""
         members = self.replica.server.members
         addresses = {
             str(id): host_port.to_text(*address) for id, address in self.addresses.items() if id in members
@@ -292,7 +298,7 @@ class Node:
         tell_left_behind(self.left_behind, str(self.address), self._access)
 
     def stop(self, reason: str) -> None:
-        """Hand the lead over, finish the batch under way, answer those who wait, close the files; a last event."""
+        """Transfer leadership, finish the current batch, respond to waiting clients and close the files."""
         self.leader_watch.stop()
         self.driver.hand_over(HAND_OVER_S)
         self.driver.shut_down()
@@ -307,7 +313,7 @@ class Node:
 
 
 def settings_of(config: Config) -> Settings:
-    """What the algorithm may know of config.json."""
+    """Return the Raft settings that correspond to the cluster configuration."""
     shortest_s, longest_s = config.timings.election_timeout_s
     return Settings(
         heartbeat_s=config.timings.heartbeat_s,
@@ -325,7 +331,6 @@ def settings_of(config: Config) -> Settings:
 
 
 def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
-    """See the head of this file."""
     parser = argparse.ArgumentParser(description="One node of a Glassraft cluster.")
     parser.add_argument("--id", type=int, required=True, help="which of config.json's nodes this is")
     parser.add_argument("--config", type=Path, default=Path(__file__).parent / "config.json", metavar="FILE")
@@ -362,9 +367,9 @@ def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
 
 
 def run(options: argparse.Namespace, ending: Ending) -> int:
-    """From the files to the end; the exit status."""
+    """Prepare the data files, run the node until it is asked to stop, and return the exit status."""
     config = load(options.config)
-    for warning in () if options.supervised else config.warnings:  # else cluster.py has told them
+    for warning in () if options.supervised else config.warnings:  # cluster.py has already logged them
         log_warning(f"n{options.id}: {warning}")
     if options.new_once and not config.raft_file(options.id).exists():
         options.new = options.new or ""
@@ -390,21 +395,21 @@ def run(options: argparse.Namespace, ending: Ending) -> int:
     try:
         node = Node(config, options.id, ending, address, founding.founders() if founding else None)
     except GlassraftError:
-        # So that its next start is a new node's, too, for which the others wait.
+        # Undo the bootstrap, so that the node can start as a new one again. The others wait for it.
         if founding is not None and not founding.is_counted_on():
             config.raft_file(options.id).unlink()
         raise
     node.start()
     if address is not None:
         ask_to_be_added(node.address, node.cluster_id, contact, access)
-    while not ending.told.wait(1.0):  # on Windows, a wait without an end would not see signals
+    while not ending.told.wait(1.0):  # on Windows, a wait without a timeout would block signals
         pass
     node.stop(ending.reason)
     return ending.status
 
 
 def status_of(error: GlassraftError) -> int:
-    """The exit status of a node that could not start."""
+    """Return the exit status for an error that prevented the node from starting."""
     if isinstance(error, AddressInUse | AddressMissing):
         return EXIT_NO_ADDRESS
     is_the_disks = isinstance(error, DiskFailed) and not isinstance(error, FileInUse)
@@ -412,10 +417,10 @@ def status_of(error: GlassraftError) -> int:
 
 
 def main() -> int:
-    """Run one node until it is told to stop."""
+    """Parse the command line, install the signal handlers, run the node and return the exit status."""
     options = parse_arguments()
     ending = Ending()
-    if options.quiet and not options.supervised:  # who supervises waits for a line
+    if options.quiet and not options.supervised:  # the supervisor waits for the startup message
         be_quiet()
     if options.supervised:
         end_with_parent(ending)
