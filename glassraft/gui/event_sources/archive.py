@@ -1,6 +1,6 @@
-"""A finished run as one file that opens elsewhere: a ZIP archive of its event files, and of the program that shows it.
+"""Packed runs: ZIP archives that contain the event files of a finished run and the visualizer's source.
 
-`python run.pyz` opens it by itself, and `visualizer.py --logs run.pyz` only reads it. Next: source.py.
+`python run.pyz` runs the bundled visualizer. `visualizer.py --logs run.pyz` reads only the event files.
 """
 
 import tempfile
@@ -22,11 +22,11 @@ if not {"--logs", "--play", "--playground", "--config"} & set(sys.argv):
     sys.argv[1:1] = ["--logs", sys.argv[0]]
 sys.exit(visualizer.main())
 """
-"""visualizer.py, which shows the run that it lies beside unless something else is asked for."""
+"""Source of the archive's `__main__.py`, which shows the packed run unless the arguments select something else."""
 
 
 def pack(folder: Path, file: Path, checkout: Path) -> None:
-    """Write the run in this folder, and the checkout's program, into one file. Raises GlassraftError."""
+    """Pack the event files in `directory` and the visualizer in `checkout` into `file`. Raises `GlassraftError`."""
     sources = [checkout / "visualizer.py", checkout / "LICENSE", *sorted(checkout.glob("glassraft/**/*.py"))]
     if not all(path.is_file() for path in sources):
         raise GlassraftError("a run is packed with the program that shows it: do that from a checkout")
@@ -43,7 +43,7 @@ def pack(folder: Path, file: Path, checkout: Path) -> None:
 
 
 def unpack(file: Path) -> "tempfile.TemporaryDirectory[str]":
-    """The event files of a packed run, in a folder of their own. Raises GlassraftError where it is none, or damaged."""
+    """Extract the event files of a packed run into a temporary directory. Raises `GlassraftError` if it is invalid."""
     if is_event_file(file.name):
         raise GlassraftError(f"{file} is one node's event file: name the folder that it is in")
     folder = tempfile.TemporaryDirectory(prefix="glassraft-run-")

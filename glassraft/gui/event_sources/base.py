@@ -1,7 +1,6 @@
-"""What a window is fed with: the items that a source hands over, and the source of recorded files.
+"""The `EventSource` protocol, the items that a source delivers, and the source for recorded runs.
 
-A source runs beside the window and never holds it up: `take` returns at once. The live source
-is poller.py. Next: model.py, which makes a picture's facts of the items.
+A source never blocks the window: `drain` returns immediately.
 """
 
 import time
@@ -20,17 +19,22 @@ from glassraft.gui.event_sources.simulated import by_one_clock
 from glassraft.util.diagnostics import log_warning
 
 State = Literal["running", "closed", "refusing", "silent", "unreachable"]
-"""How a node meets a call: answers; refuses its events; nobody listens; accepts and says nothing; cannot be got at."""
+"""The outcome of polling a node.
+
+"running": it responded. "closed": it responded, but denied access to its events or sent unreadable ones.
+"refusing": nothing listens on its port. "silent": it accepted the request but did not respond. "unreachable": the
+network failed.
+"""
 
 NOT_ALL = ", not all of it"
-"""What a run's label ends in where something of its files was passed over."""
+"""Suffix for the label of a recorded run whose event files were partly unreadable."""
 
 
 @dataclass(frozen=True, slots=True)
 class Batch:
-    """Events of one node, in its own order, and when they got here (wall clock, seconds).
+    """Consecutive events of one node, and the wall-clock time in seconds at which the window received them.
 
-    `caught_up`: the node had no more, so the last of them is of this very moment.
+    `caught_up` is True if the node had no further events, so that the last event is current.
     """
 
     node: int
@@ -41,7 +45,7 @@ class Batch:
 
 @dataclass(frozen=True, slots=True)
 class Standing:
-    """How a node met the last call, since when (wall clock, seconds), and the error's words if any."""
+    """A node's connection state, the wall-clock time in seconds at which it began, and any error message."""
 
     node: int
     state: State
@@ -51,7 +55,7 @@ class Standing:
 
 @dataclass(frozen=True, slots=True)
 class Overview:
-    """The queue as a node told it: jobs by state, and the newest jobs as {"id", "task", "state", ...}."""
+    """A node's report of the job counts by state and of the newest jobs, as {"id", "task", "state", ...}."""
 
     counts: dict[str, int]
     jobs: list[dict[str, Any]] = field(default_factory=list)
@@ -63,34 +67,35 @@ _BEGAN: Final = time.time() - time.monotonic()
 
 
 def wall_clock() -> float:
-    """This machine's clock as it was when the program began, and steady since: whoever sets it back stops no picture.
+    """Return the wall-clock time at process start plus the monotonic time since then.
 
-    By it a node's clock that was set is a wrong one, which arrivals.py sets right.
+    Setting the system clock back therefore cannot freeze the display. If a node's clock is adjusted,
+    `ReorderBuffer` corrects the difference as clock skew.
     """
     return _BEGAN + time.monotonic()
 
 
 class Source(Protocol):
-    """Where items come from."""
+    """A supplier of cluster events and node statuses for a window."""
 
     @property
     def live(self) -> bool:
-        """Whether time goes on; a recorded run stands still at its end."""
+        """Whether the source shows a running cluster. In a recorded run, time stops at the last event."""
 
     def start(self) -> None:
-        """Begin; called once, before the first `take`."""
+        """Start the source. Called once, before the first `drain`."""
 
     def take(self) -> list[Item]:
-        """What has come in since the last call. Never waits."""
+        """Return the items received since the previous call, without blocking."""
 
     def stop(self) -> None:
-        """End every thread; returns within a second or so."""
+        """Stop the source's threads. Returns within about a second."""
 
 
 class RecordedSource:
-    """A finished run: the event files in a folder, or in a file that packed.py made, merged, handed over at once.
+    """A source that merges the event files of a finished run, from a directory or a packed archive.
 
-    Raises GlassraftError where there are no event files or they cannot be read.
+    Raises `GlassraftError` if the event files are missing or unreadable.
     """
 
     live = False
@@ -99,13 +104,13 @@ class RecordedSource:
         self._unpacked = unpack(folder) if folder.is_file() else None
         self.folder = folder if self._unpacked is None else Path(self._unpacked.name)
         self.unread: list[str] = []
-        """What of the files was passed over, in words, once all events were taken."""
+        """Descriptions of the unreadable parts of the event files, complete once `events` is exhausted."""
         try:
             files = log_files(self.folder) if self.folder.is_dir() else {}
             self.ids = tuple(files)
             if any(next(read(path), None) for kept in files.values() for _age, path in kept):
                 return
-            for _ in self.events():  # there are none: `unread` says why
+            for _ in self.events():  # Yields nothing, but records the reasons in `read_problems`.
                 pass
         except OSError as error:
             raise GlassraftError(f"cannot read {folder}: {error.strerror or error}") from error
@@ -117,18 +122,17 @@ class RecordedSource:
             f"{folder} has no events that can be read: {'; '.join(self.unread) or 'empty files'}"
         )
 
-    def start(self) -> None:
-        """Nothing runs beside the window."""
+    def start(self) -> None: ...
 
     def events(self) -> Iterator[Event]:
-        """All events of the run, as they happened."""
+        """Return an iterator over all events of the run in chronological order."""
         self.unread = []
         return by_one_clock(read_beside(self.folder, by_time, self.unread))
 
     def tell_unread(self) -> str:
-        """Say on the error output what was passed over, once all events were taken.
+        """Log a warning about the unreadable parts of the event files. Call this after `events` is exhausted.
 
-        Returns the words for a picture, which may lack the room for all of them; "" where everything was read.
+        Returns the warning for display in the window, which may truncate it, or "" if everything was read.
         """
         if not self.unread:
             return ""
@@ -137,10 +141,9 @@ class RecordedSource:
         return words
 
     def take(self) -> list[Item]:
-        """Nothing more comes in."""
         return []
 
     def stop(self) -> None:
-        """Nothing to end; what was unpacked is removed."""
+        """Delete the temporary files of an unpacked archive."""
         if self._unpacked is not None:
             self._unpacked.cleanup()

@@ -1,7 +1,4 @@
-"""Who was gone when a recorded run ended: who is killed, or paused to the end, never says that it stops.
-
-Next: model.py, which shows them so.
-"""
+"""Detection of the nodes that were killed or paused at the end of a recorded run, which write no `stop` event."""
 
 from typing import Final
 
@@ -9,29 +6,28 @@ from glassraft.events import Event
 from glassraft.gui.event_sources.simulated import is_simulated
 
 SILENT_S: Final = 2.0
-"""A node that wrote so long nothing while others did was gone; a running one writes at every heartbeat."""
+"""Seconds without events after which a node counts as down. A running node writes events at every heartbeat."""
 
 
 class Endings:
-    """Told of a run's events, in order."""
+    """Receives the events of a recorded run in order, and determines which nodes were down at its end."""
 
     def __init__(self) -> None:
         self._is_simulated = False
         self._last: dict[int, tuple[str, str]] = {}
-        """Of each node the last two events."""
+        """The kinds of the last two events of each node."""
 
     def take(self, event: Event) -> None:
-        """The next event."""
         id, name = event["node"], event["event"]
         self._last[id] = self._last.get(id, ("", ""))[1], name
         if name == "start":
             self._is_simulated = is_simulated(event)
 
     def was_gone(self, id: int, silent_s: float) -> bool:
-        """Whether the node, which was heard last so long before the end, did not run any more.
+        """Return whether a node was down at the end of the run, given that its last event was `silent_s` earlier.
 
-        A simulated one writes its whole state at the end, where it runs: time stands still there, and silence says
-        nothing. After its start it writes one, too.
+        Silence proves nothing in a simulation, where time is frozen. There, each running node writes a final
+        `state` event, which must be distinguished from the one that follows `start`.
         """
         if not self._is_simulated:
             return silent_s > SILENT_S

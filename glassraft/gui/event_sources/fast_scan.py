@@ -1,9 +1,11 @@
-"""A node's routine, taken in at a glance: of thousands of events a few are read, and the rest is kept as text.
+"""Fast scanning of routine events: parse a few out of thousands, and keep the rest as a JSON string.
 
-While one leader commits entry after entry, each event only moves a mark on: where the log ends, what is committed,
-what is applied, what a follower has. So the last of each kind folds to the same state as all of them. What the window
-counts is counted in the text, as writer.py spells it; whatever is spelt otherwise is no routine, and is read whole.
-Pure. Next: attention.py, when this is done; tape.py, which reads the rest for who goes back in time.
+While one leader commits entries, each event only advances an index: the last log index, the commit index, the
+last applied index or a follower's match index. Replaying the last event of each kind therefore gives the same
+state as replaying all of them. Counts are taken from the string, which depends on the exact format of the event
+writer. An event in any other format is not routine, and its batch is parsed in full.
+
+`poll_policy.py` decides when to scan. The event history parses the remaining events if the user goes back in time.
 """
 
 import json
@@ -15,35 +17,37 @@ from typing import Final
 from glassraft.events import Event, NodeFold
 
 _ROUTINE: Final = re.compile(
-    r'"event":"(?:send","term":\d+,"to":\d+,"kind":"AppendEntries'  # a refusal has its "why" in between
+    # A rejection does not match, because it has a "why" field in between.
+    r'"event":"(?:send","term":\d+,"to":\d+,"kind":"AppendEntries'
     r'|receive","term":\d+,"kind":"AppendEntries'
     r'|append","term":\d+,"entries":\[(?:\[\d+,\d+,"command","\w*"\],?)++\]'
     r'|answer","term":\d+,"method":"\w+","ms":[\d.]+,"outcome":"(?!no_quorum|outcome_unknown|timeout|busy|shutting_down)'
     r'|(?:commit|apply|progress|state|batch|bulk|schedule)"'
     r'|(compact|lost|timer)")'
 )
-"""Its group has what is rare, and would be looked for in vain."""
+"""Pattern for one routine event. Its group captures the rare kinds, so that they are searched for only if present."""
 
 _LINE: Final = '{"ts":'
 _APPLIED_FROM: Final = re.compile(r'"event":"apply",[^{]*?"first":(\d+)')
 _JOBS: Final = re.compile(r'jobs":\[[^}]*')
-"""Without its first quote: a search is quick where it begins with a character that is rare."""
+"""Pattern for an event's job list. It omits the opening quote, because a search for a rare first character is faster.
+"""
 
 _MOVE: Final = re.compile(r'","([a-z]*)","([a-z]*)"\]')
 _SERVED_MS: Final = re.compile(r'"ms":([\d.]+),"outcome":"ok","index"')
 
 TIMED: Final = 3
-"""So many of a leader's last appends and commits are read: they tell how long a commit takes."""
+"""Number of a leader's last `append` and `commit` events to parse in order to measure commit latency."""
 
 JOBS_READ: Final = 20
-"""Of the jobs that moved last; the others are counted."""
+"""Number of most recent job transitions to parse. Earlier transitions are only counted."""
 
 _decode: Final = json.JSONDecoder().raw_decode
 
 
 @dataclass(frozen=True, slots=True)
 class Skimmed:
-    """`count` events of one node up to number `seq`, from `begins` to `ends` (wall clock, seconds), as a JSON list."""
+    """An unparsed JSON list of `count` routine events of one node, up to number `seq`. Times are in seconds."""
 
     node: int
     text: str
@@ -52,17 +56,17 @@ class Skimmed:
     begins: float
     ends: float
     rare: frozenset[str]
-    """The kinds of rare events that may be among them."""
+    """The rare event kinds (`compact`, `lost`, `timer`) that the batch may contain."""
 
 
 def rare_in_routine(text: str, count: int) -> frozenset[str] | None:
-    """The rare kinds in a JSON list of so many events; None where it has an election, a refusal, or any other turn."""
+    """Return the rare kinds in a JSON list of `count` events, or None if one is not routine, such as a vote."""
     found = _ROUTINE.findall(text)
     return frozenset(found) - {""} if len(found) == count else None
 
 
 def skim(text: str, rare: frozenset[str], until: float) -> Skimmed | None:
-    """A list of routine up to a moment, so that all nodes are seen at the same one. None where it has nothing."""
+    """Return a batch of the routine events up to time `until`, a cutoff common to all nodes, or None if empty."""
     end = len(text)
     while (start := text.rfind(_LINE, 0, end)) >= 0:
         last = _head(text, start)
@@ -75,7 +79,7 @@ def skim(text: str, rare: frozenset[str], until: float) -> Skimmed | None:
 
 
 def gist(skimmed: Skimmed, node: NodeFold) -> list[Event]:
-    """The events that stand for all, in the order in which they can be folded, and all with the last one's number."""
+    """Return a few events whose replay has the effect of the whole batch. All carry the batch's last `seq`."""
     text, leads = skimmed.text, node.role == "leader"
     most = TIMED if leads else 1
 
@@ -93,12 +97,13 @@ def gist(skimmed: Skimmed, node: NodeFold) -> list[Event]:
         read += _last(text, '"event":"receive"')
     elif served_ms := _SERVED_MS.findall(text):
         read += _last(text, f'"ms":{max(served_ms, key=float)},"outcome":"ok","index"')
-    read.append({"event": "skimmed", "node": node.id, "ts": skimmed.ends})  # it lives, whatever it has done
+    # Shows that the node is alive, even if no other event was selected.
+    read.append({"event": "skimmed", "node": node.id, "ts": skimmed.ends})
     return [{**event, "seq": skimmed.seq} for event in read]
 
 
 def _commits(text: str, most: int) -> list[Event]:
-    """The last ones, of which the first begins where all did."""
+    """Return the last `limit` commit events, with the first extended back to cover all earlier commits in `text`."""
     commits = _last(text, '"event":"commit"', most)
     if commits:
         commits[0]["was"] = _first(text, '"event":"commit"')[0]["was"]
@@ -106,9 +111,10 @@ def _commits(text: str, most: int) -> list[Event]:
 
 
 def _applied(text: str, leads: bool) -> list[Event]:
-    """One `apply` for all. What became of jobs is the same on every node, so only a leader's tells it.
+    """Merge all `apply` events in `text` into one.
 
-    The last of that is in its `jobs`, and the rest is `counted`, by the two states.
+    Job transitions are the same on every node, so only a leader's are included. The latest are listed in `jobs`,
+    and the others are counted in `counted` by old and new state.
     """
     first = _APPLIED_FROM.search(text)
     if first is None:
@@ -122,7 +128,7 @@ def _applied(text: str, leads: bool) -> list[Event]:
 
 
 def _moves(text: str) -> Counter[tuple[str, str]]:
-    """How many jobs went from which state to which. There are few such ways, and thousands of jobs."""
+    """Count the job transitions by (old state, new state), in one pass per pair, because pairs are few."""
     moves: Counter[tuple[str, str]] = Counter()
     text = "".join(_JOBS.findall(text))
     while move := _MOVE.search(text):
@@ -132,13 +138,13 @@ def _moves(text: str) -> Counter[tuple[str, str]]:
 
 
 def _first(text: str, mark: str) -> list[Event]:
-    """The first event that has this in it, if any has."""
+    """Return a list of the first event whose JSON contains `substring`, or an empty list."""
     at = text.find(mark)
     return [] if at < 0 else [_decode(text, text.rfind(_LINE, 0, at))[0]]
 
 
 def _last(text: str, mark: str, most: int = 1) -> list[Event]:
-    """The last events that have this in them."""
+    """Return the last `limit` events whose JSON contains `substring`, oldest first."""
     found: list[Event] = []
     start = len(text)
     while len(found) < most and (at := text.rfind(mark, 0, start)) >= 0:
@@ -148,6 +154,6 @@ def _last(text: str, mark: str, most: int = 1) -> list[Event]:
 
 
 def _head(text: str, start: int, before: str = ',"event":') -> Event:
-    """The first fields of the event that begins there."""
+    """Parse the leading fields of the event at offset `start`, up to the substring `before`."""
     event: Event = json.loads(text[start : text.index(before, start)] + "}")
     return event

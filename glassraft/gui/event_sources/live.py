@@ -1,9 +1,8 @@
-"""The live source: asks every node for its events, a thread a node, so that none holds up another.
+"""The event source for a running cluster. It polls each node on its own thread, so that no node delays another.
 
-A node that is killed refuses, one that is paused accepts and says nothing, one behind a broken
-network is not to be reached: each becomes a Standing. Whoever the nodes say has joined is asked
-from then on, too. Nothing here touches the window; `take` returns at once. Next: source.py, what
-is handed over.
+A killed node refuses connections, a paused node accepts them but does not respond, and a network failure makes a
+node unreachable. Each of these changes is delivered as a `NodeStatus`. Members that join later are polled too.
+The polling threads never touch the window.
 """
 
 import json
@@ -33,34 +32,34 @@ RETRY_S = 0.3
 CONNECT_TIMEOUT_S = 0.5
 SILENT_AFTER_S = 0.6
 STILL_SILENT_S = 1.5
-"""How long a node that was silent is listened to before it is asked again."""
+"""Response timeout for polling a node that did not respond to the previous poll."""
 
 STOOD_STILL_S = 0.3
-"""Where a wait ends so much too late, it was this program that stood still, as after Ctrl-Z, and not the node."""
+"""If a timeout is noticed this many seconds late, this process was suspended (Ctrl-Z), and the node is not at fault."""
 
 STOPS_WITHIN_S = 3.0
-"""So long after it has ceased to listen a node that stops may still write that it does."""
+"""Seconds after a stopping node closes its port during which it may still write its `stop` event."""
 
 LOOKS_EVERY_S = 0.02
-"""How often its file is looked at meanwhile."""
+"""Seconds between reads of a stopping node's event file."""
 
 OVERVIEW_S = 1.0
 NEWEST_JOBS = 60
 MANY_EVENTS = 500
-"""An answer with so many may not be all that the node has: it is asked again at once."""
+"""Number of events in a response at which the node may have more, and is polled again immediately."""
 
 MAX_WAITING = 400
-"""Batches that the window has not taken yet; beyond it polling waits, and the node keeps its events."""
+"""Maximum number of items queued for the window. Above it, polling pauses and the nodes retain their events."""
 
 
 ANSWERS: Final[Collection[State]] = ("running", "closed")
-"""Who tells no events may still tell of the queue."""
+"""Connection states in which a node responds. A node that denies access to events may still report on the queue."""
 
 PASSING: Final = frozenset(("busy", "shutting_down", "timeout"))
-"""Faults that are over before anybody has read them."""
+"""RPC faults that pass too quickly to be worth showing to the user."""
 
 UNREADABLE: Final = (LookupError, TypeError, ValueError)
-"""What comes of an answer that is not what was asked for, as a node of another version may give."""
+"""Exceptions caused by a response in an unexpected format, such as one from another Glassraft version."""
 
 UNTOLD: Final = (ConnectionFailed, Fault, *UNREADABLE)
 
@@ -68,11 +67,11 @@ LogFile = Callable[[int], Path | None]
 
 
 def _elsewhere(id: int) -> Path | None:
-    """The nodes' event files are elsewhere."""
+    """Return None, for nodes whose event files are not on this host."""
 
 
 class LiveSource:
-    """Polls Events(since) on every node, these and whoever joins. Starting it needs no node to be up."""
+    """A source that polls the `Events` RPC of the given nodes and of later members. It can start while all are down."""
 
     live = True
 
@@ -84,7 +83,7 @@ class LiveSource:
         *,
         may_glance: bool = True,
     ) -> None:
-        """`log_file` says where a node's event file is, if it is on this machine. `may_glance`: see attention.py."""
+        """Create the pollers. `log_file` locates local event files, and `allow_low_rate` permits low-rate polling."""
         self._items: queue.SimpleQueue[Item] = queue.SimpleQueue()
         self._stopping = threading.Event()
         self._nodes, self._log_file, self._access = tuple(nodes), log_file, access
@@ -95,7 +94,6 @@ class LiveSource:
         )
 
     def start(self) -> None:
-        """Begin to poll."""
         for poller in self._pollers.values():
             poller.start()
         self._overview.start()
@@ -105,7 +103,7 @@ class LiveSource:
         return _Poller(node, self._items, self._stopping, log, self._access, self.attention)
 
     def _meet(self, members: Iterable[NodeAddress]) -> None:
-        """These belong to the cluster; called by the overview's thread, the only one that adds pollers."""
+        """Start a poller for each new member. Only the overview thread calls this, so no lock is needed."""
         for member in members:
             if member.id not in self._pollers:
                 self.attention.may_glance &= is_here(member.host)
@@ -115,26 +113,25 @@ class LiveSource:
                 poller.start()
 
     def successor(self) -> "LiveSource | None":
-        """Where another cluster runs at the nodes' addresses by now: what tells of it. This source has ended then."""
+        """If a different cluster has taken over the nodes' addresses, stop polling and return a new source for it."""
         if not any(poller.is_of_another for poller in self._pollers.values()):
             return None
         self._stopping.set()
         return LiveSource(self._nodes, self._log_file, self._access, may_glance=self.attention.may_glance)
 
     def take(self) -> list[Item]:
-        """What has come in since the last call. Never waits."""
         return [self._items.get() for _ in range(self._items.qsize())]
 
     def stop(self) -> None:
-        """End the threads; each is a daemon, and one that waits for an answer is not waited for long."""
+        """Stop the polling threads. They are daemons, so one that is blocked in a request is abandoned after 0.2 s."""
         self._stopping.set()
-        self.attention.attend()  # wakes those that doze
+        self.attention.attend()  # Wakes the sleeping pollers.
         for poller in self._pollers.values():
             poller.join(0.2)
 
 
 class _Poller(threading.Thread):
-    """One node's thread."""
+    """A thread that polls one node for its events."""
 
     def __init__(
         self,
@@ -149,19 +146,18 @@ class _Poller(threading.Thread):
         self.node = node
         self.state: State | None = None
         self.is_of_another = False
-        """Whether the node belongs to another cluster than it did before."""
+        """Whether the node has reported a different cluster ID than before."""
         self._items, self._stopping, self._log = items, stopping, log
         self._connection = Connection(
             node.host, node.port, connect_timeout_s=CONNECT_TIMEOUT_S, access=access
         )
         self._attention = attention
         self._glanced = 0.0
-        """The moment up to which the node was skimmed."""
+        """The time up to which the node's events have been fast-scanned."""
         self._since = self._pid = 0
         self._cluster_id = ""
 
     def run(self) -> None:
-        """Poll until told to stop."""
         while not self._stopping.is_set():
             pause_s = self._poll()
             if pause_s:
@@ -169,7 +165,7 @@ class _Poller(threading.Thread):
         self._connection.close()
 
     def _poll(self) -> float:
-        """One call; returns how long to wait before the next."""
+        """Poll the node once, and return the seconds to wait before the next poll."""
         if self._items.qsize() > MAX_WAITING:
             return POLL_S
         if self._attention.glance(now := wall_clock(), SKIM_S) == self._glanced:
@@ -196,7 +192,7 @@ class _Poller(threading.Thread):
         return 0.0 if more else POLL_S
 
     def _events(self, asked_at: float, timeout_s: float) -> bool:
-        """Hand over what is new; whether there may be more."""
+        """Fetch the node's new events and queue them for the window. Return True if the node may have more."""
         attention = self._attention
         answer = self._connection.call("Events", self._since, timeout_s=timeout_s)
         text, following = answer["events"], int(answer["next"])
@@ -213,7 +209,7 @@ class _Poller(threading.Thread):
         return more
 
     def _hand_over_skimmed(self, skimmed: Skimmed | None, following: int, until: float) -> bool:
-        """Whether there may be more up to that moment. What happened after it is asked for again at the next."""
+        """Queue a scanned batch. Return True if more events may precede `until`; the next scan fetches later ones."""
         if skimmed is not None:
             self._since = skimmed.seq
             self._items.put(skimmed)
@@ -224,7 +220,7 @@ class _Poller(threading.Thread):
 
     def _hand_over(self, events: list[Event], *, caught_up: bool) -> None:
         for event in events:
-            if event["event"] == "state":  # there is one after each start
+            if event["event"] == "state":  # A node writes one after each start.
                 before, self._cluster_id = self._cluster_id, event.get("cluster_id", "")
                 self.is_of_another |= before not in ("", self._cluster_id)
                 self._pid = event.get("pid", 0)
@@ -232,9 +228,9 @@ class _Poller(threading.Thread):
             self._items.put(Batch(self.node.id, events, wall_clock(), caught_up))
 
     def _read_its_last(self, log: Path) -> None:
-        """What a node wrote at its end nobody can ask it for; its file has it.
+        """Read the final events of a node that has stopped serving from its event file.
 
-        Also whether it was killed: one that stops says so last, and its process is there until then.
+        Wait for the process to exit, because only a final `stop` event distinguishes a clean shutdown from a kill.
         """
         deadline, is_over = time.monotonic() + STOPS_WITHIN_S, False
         while not is_over:
@@ -257,7 +253,7 @@ class _Poller(threading.Thread):
 
 
 def _runs(pid: int) -> bool:
-    """Whether there is such a process on this machine. On Windows that is not asked: there the question may end it."""
+    """Return whether a local process exists. Always False on Windows, where `os.kill` could terminate it."""
     if sys.platform == "win32" or not pid:
         return False
     try:
@@ -270,14 +266,14 @@ def _runs(pid: int) -> bool:
 
 
 def _state_of(error: ConnectionFailed) -> State:
-    """Refused, or broken off as by a process that ends: nobody listens. No answer: it is paused. Else the network."""
+    """Map a connection error to a state: "refusing" if refused or reset, "silent" if unanswered, else "unreachable"."""
     if isinstance(error.__cause__, ConnectionError):
         return "refusing"
     return "silent" if error.sent else "unreachable"
 
 
 class _OverviewPoller(threading.Thread):
-    """Asks one node that runs for the queue's counts and the newest jobs, and the next one who is a member."""
+    """A thread that polls running nodes for the job counts, the newest jobs and the cluster's members."""
 
     def __init__(
         self,
@@ -295,20 +291,20 @@ class _OverviewPoller(threading.Thread):
         self._turns = count()
 
     def run(self) -> None:
-        """Ask until told to stop."""
         while not self._stopping.wait(self._pause_s()):
             running = [each.node for each in self.pollers.values() if each.state in ANSWERS]
             if not running:
                 continue
             with suppress(*UNTOLD):
                 self._items.put(self._ask(running[0]))
-            with suppress(*UNTOLD):  # each in turn: some may not know yet, or no longer learn
+            # Ask the nodes round-robin, because a lagging or removed node has a stale member list.
+            with suppress(*UNTOLD):
                 self._meet(self._members(running[next(self._turns) % len(running)]))
         for connection in self._connections.values():
             connection.close()
 
     def _pause_s(self) -> float:
-        """No answer is fetched that would not be shown."""
+        """Return the seconds between polls. The interval is longer during low-rate polling, which draws less often."""
         return OVERVIEW_S if self._attention.glance(wall_clock()) is None else GLANCE_S
 
     def _connection(self, node: NodeAddress) -> Connection:
@@ -317,7 +313,7 @@ class _OverviewPoller(threading.Thread):
         return self._connections[node.id]
 
     def _members(self, node: NodeAddress) -> Iterable[NodeAddress]:
-        """Where the members are, as this node has it."""
+        """Yield the addresses of the cluster's members, as reported by `node`."""
         addresses = self._connection(node).call("State", timeout_s=2.0)["addresses"]
         for id, address in addresses.items():
             yield NodeAddress(int(id), *host_port.from_text(address))

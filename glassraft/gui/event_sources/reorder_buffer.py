@@ -1,7 +1,4 @@
-"""What has come in of several nodes and waits for its time, in one order: by this machine's clock, causes first.
-
-Next: model.py, which takes it out again.
-"""
+"""A buffer that merges the events of all nodes in order of local time, with causes before their effects."""
 
 import math
 from collections import deque
@@ -14,38 +11,37 @@ from glassraft.gui.event_sources.fast_scan import Skimmed
 
 CLOCKS_DIFFER_S = 1.0
 LATE_S = 10.0
-"""What comes in later than that is not late: its node's clock is behind."""
+"""Maximum plausible delivery delay. If events seem older on arrival, the node's clock is assumed to be behind."""
 
 SURE_AFTER = 3
-"""So many answers in a row must seem late before it is the clock."""
+"""Number of consecutive responses that must seem late before the delay is attributed to clock skew."""
 
 
 class Arrival(NamedTuple):
-    """What a node did, or how it was met, and when (wall clock, seconds)."""
+    """A buffered event, scanned batch or node status, with its wall-clock time in seconds."""
 
     at: float
     what: Event | Skimmed | Standing
 
 
 class Arrivals:
-    """Each node's own order is kept. Events that wait have their times by this machine's clock."""
+    """Holds items until they are due. Preserves each node's order and converts timestamps to the local clock."""
 
     def __init__(self) -> None:
         self._waiting: dict[int, deque[Arrival]] = {}
         self._next: list[tuple[float, int, int]] = []
-        """A heap: of each node for which something waits, the time and the clock of the first."""
+        """A heap of (time, Lamport clock, node ID) for the first buffered item of each node."""
         self._last: dict[int, float] = {}
-        """The time of each node's last event that came in."""
+        """The time assigned to the latest event of each node."""
         self._offsets: dict[int, float] = {}
         self._skews: dict[int, deque[float]] = {}
 
     @property
     def oldest(self) -> float | None:
-        """The time of what waits longest."""
+        """The time of the oldest buffered item, or None if the buffer is empty."""
         return self._next[0][0] if self._next else None
 
     def put(self, item: Batch | Skimmed | Standing) -> None:
-        """This came in."""
         rows = self._waiting.setdefault(item.node, deque())
         was_waiting = bool(rows)
         if isinstance(item, Standing):
@@ -61,7 +57,7 @@ class Arrivals:
             heappush(self._next, _first(rows, item.node))
 
     def next(self, now: float) -> tuple[Arrival, int] | None:
-        """What comes next, if its time has come, and how much of the same node waits behind it."""
+        """Remove the oldest item if it is due. Return it with the number of items still buffered for its node."""
         if not self._next or self._next[0][0] > now:
             return None
         id = self._next[0][2]
@@ -74,13 +70,14 @@ class Arrivals:
         return arrival, len(rows)
 
     def clock_offset(self, id: int) -> float:
-        """What is added to the node's wall clock to get this machine's."""
+        """Return the seconds to add to a node's wall clock to get the local time."""
         return self._offsets.get(id, 0.0)
 
     def time_of(self, event: Event, latest: float = math.inf) -> float:
-        """When a node's next event happened: not before what it follows from, whatever the clocks say.
+        """Assign a time to a node's next event that does not precede its causes, even if the clocks disagree.
 
-        Nor after `latest`, since it is here already; its clock, or that of a sender, may not have been compared yet.
+        `latest` caps the time of an event that has already arrived, since the skew of its node or its sender may
+        not have been measured yet.
         """
         id = event["node"]
         at = float(event["ts"])
@@ -90,7 +87,7 @@ class Arrivals:
         return at
 
     def _set_right(self, event: Event) -> Event:
-        """The same event, as if its node, and who sent it something, had this machine's clock."""
+        """Return the event with its timestamp and any send timestamp converted to the local clock."""
         is_receipt = event["event"] == "receive"
         own = self.clock_offset(event["node"])
         sender = self.clock_offset(event["from"]) if is_receipt else 0.0
@@ -100,10 +97,12 @@ class Arrivals:
         return {**event, "ts": event["ts"] + own, **sent}
 
     def _compare_clocks(self, batch: Batch) -> None:
-        """A busy machine takes events late; that alone moves none of them."""
+        """Update a node's clock offset from a batch. A brief delivery delay on a busy host does not change the
+        offset.
+        """
         skew = batch.arrived - batch.events[-1]["ts"]
         if not batch.caught_up and skew >= self.clock_offset(batch.node):
-            return  # there is more, and that is later
+            return  # The node has newer events, so this batch says nothing about its clock.
         skews = self._skews.setdefault(batch.node, deque(maxlen=SURE_AFTER))
         skews.append(skew)
         if 0 <= skew < LATE_S:
@@ -113,6 +112,6 @@ class Arrivals:
 
 
 def _first(rows: deque[Arrival], id: int) -> tuple[float, int, int]:
-    """What decides when a node's next arrival comes: at one time, Lamport's clock."""
+    """Return the heap key of a node's first buffered item: its time, with the Lamport clock to break ties."""
     at, what = rows[0]
     return at, what["clock"] if isinstance(what, dict) else 0, id

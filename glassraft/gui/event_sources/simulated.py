@@ -1,7 +1,4 @@
-"""What is different in the event files of simulated nodes, whose clocks stand still while a scenario goes on.
-
-Next: source.py, which reads recorded runs.
-"""
+"""Timestamp corrections for the event files of simulated nodes, whose clocks are frozen during a scenario."""
 
 from collections.abc import Iterable, Iterator
 from typing import Final
@@ -9,19 +6,18 @@ from typing import Final
 from glassraft.events import Event
 
 HOST: Final = "sim"
-"""Of every simulated node."""
 
 
 def is_simulated(start: Event) -> bool:
-    """Whether it is a simulated node that writes that it starts."""
+    """Return whether a `start` event was written by a simulated node."""
     return start.get("host") == HOST
 
 
 def by_one_clock(events: Iterable[Event]) -> Iterator[Event]:
-    """The same events, in which simulated messages were sent when that was written.
+    """Yield the events, setting the `sent_ts` of each simulated `receive` to the timestamp of its `send`.
 
-    Events are stamped one after another there, so that they can be seen; what a message says of its time is by a clock
-    that stands still, and may be later than all that came of it.
+    Simulated events get increasing timestamps so that they can be displayed one by one. A message's own timestamp
+    comes from the frozen simulation clock, and may be later than its effects.
     """
     sent: dict[str, float] = {}
     simulated = False
