@@ -1,7 +1,4 @@
-"""Messages as arrows from when they were sent to when they arrived; and what led to an event, by Lamport's order.
-
-Pure, from a piece of the merged stream. Next: scene/spacetime.py draws it.
-"""
+"""Message arrows for the space-time diagram, and the causal past of an event (Lamport's happened-before)."""
 
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
@@ -12,27 +9,27 @@ from glassraft.gui.state.event_history import Thing
 
 @dataclass(slots=True)
 class Arrow:
-    """One message. Moments are the window's, seconds; clocks are Lamport's."""
+    """One message in the space-time diagram. Times are in seconds, and clocks are Lamport clocks."""
 
     event: Event
-    """Of its sending or its receipt: both have its kind and what it says."""
+    """The message's `send` or `receive` event. Both contain its kind and its fields."""
     src: int
     dst: int
     sent: float
     sent_clock: int
     ended: float | None = None
-    """When it arrived or was given up; None while it is under way."""
+    """The time at which the message was received or lost, or None while it is in flight."""
     received_clock: int | None = None
-    """None unless it arrived."""
+    """The receiver's Lamport clock on receipt, or None if the message was not received."""
 
     @property
     def is_lost(self) -> bool:
-        """Whether the sender gave it up."""
+        """Whether the sender reported the message as lost."""
         return self.ended is not None and self.received_clock is None
 
 
 def arrows(things: Iterable[Thing]) -> Mapping[str, Arrow]:
-    """The messages that were sent, received or lost in that time, by their ids."""
+    """Return an arrow for each message that is sent or received in `items`, by message ID."""
     found: dict[str, Arrow] = {}
     for at, event in things:
         if not isinstance(event, dict) or event["event"] not in ("send", "receive", "lost"):
@@ -41,7 +38,7 @@ def arrows(things: Iterable[Thing]) -> Mapping[str, Arrow]:
         if event["event"] == "send":
             found[id] = Arrow(event, node, event["to"], at, clock)
         elif event["event"] == "receive":
-            known = found.get(id)  # its sender may have been killed before it wrote
+            known = found.get(id)  # The sender may have been killed before it wrote the `send` event.
             sent = min(at, event["sent_ts"]) if known is None else known.sent
             found[id] = Arrow(event, event["from"], node, sent, event["sent"], at, clock)
         elif id in found and found[id].ended is None:
@@ -50,10 +47,10 @@ def arrows(things: Iterable[Thing]) -> Mapping[str, Arrow]:
 
 
 def led_to(node: int, clock: int, messages: Iterable[Arrow]) -> Mapping[int, int]:
-    """By node, the Lamport clock of the last thing it did that led to what this node did then.
+    """Return, for each node, the Lamport clock of its last event that happened before the given event.
 
-    That is all that it had done itself, what the senders of all messages that had reached it had done before they sent
-    them, and so on.
+    The causal past consists of the node's own earlier events and, transitively, of everything that the senders of
+    its received messages did before sending them.
     """
     last = {node: clock}
     received = [each for each in messages if each.received_clock is not None]

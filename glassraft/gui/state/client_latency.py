@@ -1,7 +1,6 @@
-"""What clients saw of the cluster over time: how long their commands took, and when they were not served.
+"""The latency and the outages that clients experienced over time, for the bottom row of the timeline.
 
-Only commands count, which go through the log: a stale read is answered by any node, also while nobody leads.
-Next: scene/strip.py draws them under the nodes' lanes.
+Only commands that go through the log count as served, because any node can answer a stale read without a leader.
 """
 
 import math
@@ -13,22 +12,22 @@ from glassraft.events import Event
 
 SLOT_S: Final = 0.1
 SLOTS_KEPT: Final = 36_000
-"""Those of the last hour."""
+"""Number of latency buckets to retain, which covers one hour."""
 
 OUTAGES_KEPT: Final = 1000
 
 ASKS_AGAIN_S: Final = 2.0
-"""A client that is refused asks again sooner; after so long nobody is waiting any more."""
+"""Upper bound on a rejected client's retry delay. After a longer gap, no client is assumed to be waiting."""
 
 NOT_SERVED: Final = frozenset(
     ("not_leader", "no_quorum", "outcome_unknown", "timeout", "busy", "shutting_down")
 )
-"""Faults that say nothing of the call, and that another node or a later moment may serve it."""
+"""RPC faults that reflect the cluster's state rather than the request, so that a retry may succeed."""
 
 
 @dataclass(slots=True)
 class Outage:
-    """From the first refusal until a command was answered again (wall clock, seconds), or to the last refusal."""
+    """A period from the first rejection to the next served command or the last rejection, in wall-clock seconds."""
 
     start: float
     end: float
@@ -36,18 +35,17 @@ class Outage:
 
 
 class Calls:
-    """Told of every `answer`, in order of time."""
+    """Command latencies and outages, computed from `answer` events in chronological order."""
 
     def __init__(self) -> None:
         self.outages: list[Outage] = []
         self._slots: list[tuple[int, float]] = []
-        """By SLOT_S of time: its number, and the slowest answer, milliseconds."""
+        """The pairs (bucket number, maximum latency in milliseconds), one for each `BUCKET_S` with a served command."""
 
     def __bool__(self) -> bool:
         return bool(self._slots or self.outages)
 
     def take(self, event: Event, at: float) -> None:
-        """A call was answered at that moment."""
         ms, outcome = event["ms"], event["outcome"]
         if outcome == "ok" and "index" in event:
             self._served(at, ms)
@@ -64,7 +62,7 @@ class Calls:
                 del self._slots[:-SLOTS_KEPT]
         last = self.outages[-1] if self.outages else None
         if last is not None and not last.is_over:
-            # Who was only sent to another node may wait there for a job, and is served.
+            # Do not extend a brief outage: a client that was only redirected may be long-polling the leader.
             if at - last.end < ASKS_AGAIN_S and last.end - last.start > SLOT_S:
                 last.end = at
             last.is_over = True
@@ -78,7 +76,7 @@ class Calls:
             del self.outages[:-OUTAGES_KEPT]
 
     def slowest(self, start: float, end: float, most: int) -> list[tuple[float, float]]:
-        """The slowest answers between two moments: (when, milliseconds), one for each of `most` parts at most."""
+        """Return the peak latencies from `start` to `end` as about `limit` or fewer (time, milliseconds) pairs."""
         together = max(1, math.ceil((end - start) / SLOT_S / most))
         found: dict[int, float] = {}
         for at in range(bisect_left(self._slots, (int(start / SLOT_S), 0.0)), len(self._slots)):

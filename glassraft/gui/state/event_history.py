@@ -1,8 +1,7 @@
-"""All that the window has seen happen, so that any moment of it can be seen again.
+"""The history of all items that a window has received, from which any past state can be rebuilt.
 
-It is kept in pieces, packed, each with the model as it was when the piece began: a moment is found
-by folding what came after that, in the order in which it happened, though some of it came in late.
-Next: playback.py, which goes to and fro on it.
+Items are stored in compressed chunks, each with a checkpoint of the model at its start. A past state is rebuilt
+by replaying the items after a checkpoint in chronological order, even if some of them arrived late.
 """
 
 import json
@@ -23,28 +22,29 @@ if TYPE_CHECKING:
     from glassraft.gui.state.model import Model
 
 PIECE = 1024
-"""Things in a piece: folding them again takes a few hundredths of a second."""
+"""Number of items per chunk. Replaying one chunk takes a few tens of milliseconds."""
 
 PIECES_KEPT = 1000
-"""A million things take some 40 MB: more than an hour of an idle cluster, minutes of a busy one."""
+"""Maximum number of chunks retained: about 40 MB, which covers over an hour when idle or minutes under load."""
 
 PIECES_AT_HAND = 5
-"""So many are kept unpacked: what a panel shows of them, it shows again with the next frame."""
+"""Number of chunks to cache uncompressed, because a panel reads the same ones again in the next frame."""
 
 LEAD_S = 2.0
-"""So long before a moment the folding begins at least: what is on its way then had set out."""
+"""Minimum seconds to replay before a target time, so that messages in flight at that time are included."""
 
 ENTRIES_KEPT = 64
-"""Of so many entries at a log's end a past moment knows what they did."""
+"""Number of entries at the end of each log whose details a checkpoint retains."""
 
 FREQUENT: Final = "AppendEntries"
-"""A busy cluster has thousands of them in two seconds: of those that have come in, later ones tell as much."""
+"""Message kind that checkpoints omit unless in flight. A busy cluster sends thousands, and later ones supersede them.
+"""
 
 What = Event | Standing | Overview
 
 
 class Place(NamedTuple):
-    """A place on the tape, right after something: when it happened (wall clock, seconds), and its number of all."""
+    """A position just after a history item: the item's wall-clock time in seconds and its arrival number."""
 
     at: float
     number: int
@@ -54,28 +54,28 @@ BEGINNING: Final = Place(-math.inf, 0)
 
 
 def end_of(moment: float) -> Place:
-    """Right after all that had happened by then."""
+    """Return the history position after all items up to and including `timestamp`."""
     return Place(moment, sys.maxsize)
 
 
 class Thing(NamedTuple):
-    """Something that happened, and when (wall clock, seconds)."""
+    """A history item with its wall-clock time in seconds."""
 
     at: float
     what: What
 
 
 Row = tuple[float, int, What]
-"""A place, and what happened there."""
+"""A history item as (time, arrival number, item)."""
 
 Kept = tuple[float, int, What | Skimmed]
-"""The same, or the first place of what was skimmed: that is read when somebody wants to see it."""
+"""A stored row. It may hold a whole `ScannedBatch` at its first position, which is parsed only on demand."""
 
 
 class Piece(NamedTuple):
-    """Things that came in one after the other, packed once there are PIECE of them, and the model before them.
+    """A sequence of consecutively received items, compressed once full, with a checkpoint of the preceding model.
 
-    All that came in before is of `began` or earlier.
+    No item in an earlier chunk is later than `start_time`.
     """
 
     began: float
@@ -85,30 +85,30 @@ class Piece(NamedTuple):
 
 
 class EventHistory:
-    """Things in the order of their time, whenever they came in."""
+    """A bounded store of events, node statuses and queue overviews, ordered by time rather than by arrival."""
 
     def __init__(self, lead_s: float = LEAD_S) -> None:
-        """`lead_s`: so long before a moment the folding begins at least."""
+        """Create an empty history. A replay starts at least `lead_in_s` seconds before its target time."""
         self.lead_s = lead_s
         self.first = self.last = BEGINNING
-        """The earliest place that can be seen again, and the one after all of them."""
+        """The earliest position that can be replayed, and the position after the last item."""
         self._length = 0
         self._has_forgotten = False
-        """Whether what came first is gone: then nothing before it can be seen, though it comes in late."""
+        """Whether a chunk has been discarded. If so, an item that arrives late cannot move `first` back."""
         self._pieces: list[Piece] = []
         self._newest: list[Kept] = []
         self._newest_from = 0
-        """How many things came in before those."""
+        """Number of items received before the current chunk."""
         self._unpacked: dict[int, list[Row]] = {}
-        """Pieces that were looked at last, by the numbers of their first things."""
+        """Recently read chunks, keyed by the arrival number of their earliest item."""
 
     @property
     def begins(self) -> float | None:
-        """The earliest moment that can be seen again; None before anything has happened."""
+        """The earliest time that can be replayed, or None if the history is empty."""
         return self.first.at if self._pieces else None
 
     def add(self, at: float, what: What | Skimmed, model: "Model") -> Place:
-        """This happens to the model as it is; where it stands, or ends."""
+        """Add an item that is about to be applied to `model`, and return the position after it."""
         if not self._newest or self._length - self._newest_from >= PIECE:
             self._begin_piece(max(at, self.last.at), model)
         place = end = Place(at, self._length + 1)
@@ -119,7 +119,7 @@ class EventHistory:
             self.first = place
         if place > self.last:
             self._newest.append((*place, what))
-        else:  # it came in late
+        else:  # The item arrived out of order.
             insort(self._newest, (*place, what))
         self.last = max(self.last, end)
         return end
@@ -136,17 +136,19 @@ class EventHistory:
             self.first = Place(self._pieces[0].began, 0)
 
     def again(self, end: Place) -> "tuple[Model, list[Thing]]":
-        """A model of `lead_s` before that place, or earlier, and what happened from there on."""
+        """Return a checkpoint from at least `lead_in_s` before `end` if possible, and the items to replay up to
+        `end`.
+        """
         number = max(0, bisect_right(self._pieces, end.at - self.lead_s, key=_began) - 1)
         model: Model = pickle.loads(zlib.decompress(self._pieces[number].model))
         return model, self._found(number, BEGINNING, end)
 
     def between(self, start: Place, end: Place, most: int = sys.maxsize) -> list[Thing]:
-        """What happened from one place to another; the last of it if it is too much."""
+        """Return the last `limit` items after position `start`, up to and including position `end`."""
         return self._found(0, start, end, most)
 
     def _found(self, first: int, start: Place, end: Place, most: int = sys.maxsize) -> list[Thing]:
-        """Of the pieces from the first on, what lies in between."""
+        """Return the last `limit` items in (`start`, `end`], searching the chunks from index `first` onwards."""
         after, behind = (start.at, start.number + 1), (end.at, end.number + 1)
         found: list[Row] = []
         for number in range(len(self._pieces) - 1, first - 1, -1):
@@ -198,7 +200,7 @@ def _packed(what: Any) -> bytes:
 
 
 def _lean(model: "Model") -> "Model":
-    """The model without what no later moment needs: a picture of it takes a few kilobytes."""
+    """Return a copy of the model with only the state needed to replay later events. It takes a few kilobytes."""
     lean = copy(model)
     lean.forget_past()
     fold = lean.fold = Fold()

@@ -1,7 +1,6 @@
-"""The numbers: jobs a second, how long a commit takes, jobs by state, the newest jobs.
+"""The window's metrics: job throughput, commit latency, job counts by state and the most recent jobs.
 
-All from the events; where a node told the queue's own counts, those are shown instead. Next:
-scene/header.py and scene/jobs.py.
+All are derived from events. If a node has reported the queue's actual job counts, those take precedence.
 """
 
 from collections import Counter, deque
@@ -19,7 +18,7 @@ FINISHED = frozenset(("succeeded", "dead", "cancelled"))
 
 @dataclass(slots=True)
 class RecentJob:
-    """One of the newest jobs, as far as it is known. Times by the wall clock, seconds."""
+    """The known state of a recently changed job. Times are wall-clock seconds."""
 
     id: str
     state: str
@@ -31,7 +30,7 @@ class RecentJob:
 
 @dataclass(slots=True)
 class Measures:
-    """Told of every event before it is folded."""
+    """Job and commit statistics. Each event must be recorded here before it is applied to the `Fold`."""
 
     submitted: int = 0
     finished: int = 0
@@ -45,7 +44,6 @@ class Measures:
     _commits: deque[float] = field(default_factory=lambda: deque(maxlen=RECENT_COMMITS))
 
     def take(self, event: Event, fold: Fold) -> None:
-        """The next event."""
         match event["event"]:
             case "append":
                 self._append(event, fold)
@@ -55,7 +53,7 @@ class Measures:
                 self._apply(event)
 
     def overview(self, overview: Overview) -> None:
-        """The queue's own counts, and tasks of the newest jobs."""
+        """Store the job counts reported by a node, and fill in the task names of the recent jobs."""
         self._overview = overview
         for row in overview.jobs:
             job = self.jobs.get(str(row.get("id")))
@@ -63,13 +61,13 @@ class Measures:
                 job.task = str(row.get("task", ""))
 
     def by_state(self) -> dict[str, int]:
-        """How many jobs are in each state; of a node's own telling where there is one."""
+        """Return the number of jobs in each state, preferring the counts reported by a node."""
         return (
             dict(self._overview.counts) if self._overview else {k: n for k, n in self.counts.items() if n > 0}
         )
 
     def rates(self, now: float) -> tuple[float, float]:
-        """Jobs submitted and jobs finished a second, over the last RATE_S."""
+        """Return the jobs submitted per second and finished per second over the last `RATE_WINDOW_S` seconds."""
         while self._moves and self._moves[0][0] < now - RATE_S:
             self._moves.popleft()
         submitted = sum(row[1] for row in self._moves)
@@ -77,11 +75,11 @@ class Measures:
         return submitted / RATE_S, finished / RATE_S
 
     def commit_p50_ms(self) -> float | None:
-        """Half of the recent entries were committed within this after the leader appended them."""
+        """Return the median time from the leader's append to the commit of recent entries, or None without samples."""
         return sorted(self._commits)[len(self._commits) // 2] * 1000 if self._commits else None
 
     def newest(self) -> list[RecentJob]:
-        """The newest jobs, the latest changed first."""
+        """Return the recent jobs, most recently changed first."""
         return sorted(self.jobs.values(), key=lambda job: (job.changed, job.id), reverse=True)
 
     def _append(self, event: Event, fold: Fold) -> None:
@@ -105,7 +103,7 @@ class Measures:
                 self._commits.append(event["mono"] - appended)
 
     def _apply(self, event: Event) -> None:
-        """Every node applies every entry: only what goes beyond the last index seen is new."""
+        """Count the job transitions of an `apply` event. Every node applies every entry, so only new indexes count."""
         if event["last"] <= self._applied or "jobs" not in event:
             return
         known_before = event["first"] <= self._applied
@@ -140,7 +138,7 @@ class Measures:
 
 
 def duration(seconds: float) -> str:
-    """A length of time for people: "3.2 ms", "0.42 s", "12 s", "4 min"."""
+    """Format a duration for display, for example "3.2 ms", "0.42 s", "12 s" or "4 min"."""
     if seconds < 0.1:
         return f"{max(seconds, 0) * 1000:.1f} ms"
     if seconds < 10:

@@ -1,10 +1,12 @@
-"""All that the window knows: items from a source, folded in order of time, a moment behind the present.
+"""The window's model of the cluster, built by replaying a source's items in chronological order.
 
-Events of several nodes come in batches; drawn as they came they would jump. So the model's
-`now` runs DELAY_S behind, and an event counts when its time has come: effects follow causes,
-and everything moves evenly. Where events come faster than they can be shown, messages are
-passed over and the rest is folded. No thread, no display. What happens is also put on a tape, from
-which models of past moments are made. Next: playback.py, view.py and scene/.
+Events arrive from several nodes in batches, so drawing them on arrival would be jerky. The model's `now`
+therefore lags `DISPLAY_DELAY_S` behind real time, and each event is applied when `now` reaches it. Effects then
+follow their causes, and motion is smooth. If events arrive faster than they can be shown, messages are not
+animated but all other events are still applied.
+
+Every item is also added to an `EventHistory`, from which past models are rebuilt. The model uses no threads and
+no display.
 """
 
 import time
@@ -31,40 +33,40 @@ if TYPE_CHECKING:
 
 DELAY_S = 0.18
 SETTLE_S = 0.4
-"""At first, until every node that answers has been heard: so that what is past is told in order."""
+"""Seconds to wait at startup for all responsive nodes, so that their earlier events are applied in order."""
 
 MAX_SENTENCES = 2000
 HURRY_ABOVE = 4000
-"""More events waiting than this, and messages are no longer followed one by one."""
+"""Number of buffered events of a node above which its messages are not animated."""
 
 FOLLOWED_S = 1.0
-"""Messages longer ago than this are history, and not shown on their way."""
+"""Maximum age of a message that is still animated."""
 
 BUDGET_S = 0.008
-"""How long events are folded at a time."""
+"""Default CPU time that one call of `Model.advance` spends on replaying events."""
 
 CATCH_UP_S = 0.05
-"""A picture that is behind goes on by so much at a time, and shows everything as it was then."""
+"""Seconds by which a lagging model advances per step, so that each frame shows a consistent past state."""
 
 _MESSAGES = frozenset(("send", "receive", "lost"))
 _LOOK_EVERY = 64
 
 
 class Model:
-    """What is known of a cluster. `now` is the moment that is drawn (wall clock, seconds)."""
+    """The cluster's state as known from its events. `now` is the displayed wall-clock time in seconds."""
 
     def __init__(self, members: Sequence[int], history: "EventHistory | None" = None) -> None:
         self._history = history
         self._position = BEGINNING
-        """Where on the tape that stands which happens now."""
+        """The position in the event history of the item that is being applied."""
         self._members = self.voters = tuple(members)
         self._members_term = 0
-        """The term of the leader who told of them; 0 until one did."""
+        """The term of the leader that reported the current members, or 0 if no leader has."""
         self.fold = Fold()
         self.invariants: Invariants | None = Invariants()
-        """None in a model of the past: the present has seen all that it sees."""
+        """The invariant checker. None in a past model, whose events the present model has already checked."""
         self.alarms: list[Sentence] = []
-        """What was told of invariants that were broken; never forgotten."""
+        """The sentences that report invariant violations. They are never discarded."""
         self.lanes: dict[int, Lane] = {id: Lane() for id in members}
         self.calls = Calls()
         self.traffic = Traffic()
@@ -74,33 +76,33 @@ class Model:
         self.now = self._due = self._advanced_at = 0.0
         self.zero: float | None = None
         self.version = 0
-        """Rises whenever something other than the time has changed."""
+        """A counter that increases whenever anything but the time changes."""
         self._narrator = Narrator()
         self._arrivals = Arrivals()
         self._endings = Endings()
         self._reached: dict[int, float] = {}
-        """When each node last did something that itself or another tells of."""
+        """The time of each node's last known activity, from its own events or from messages that others received."""
         self._begun: float | None = None
         self._longest_timer = 0.0
 
     @property
     def ids(self) -> tuple[int, ...]:
-        """Every node that is a member or was heard of, in order."""
+        """The sorted IDs of all members and of all other nodes that have written events."""
         return tuple(sorted({*self._members, *self.fold.nodes}))
 
     @property
     def leader(self) -> NodeFold | None:
-        """The leader of the highest term among the nodes that run."""
+        """The running leader with the highest term, or None."""
         leaders = [node for node in self.fold.nodes.values() if node.role == "leader" and self.runs(node.id)]
         return max(leaders, key=lambda node: node.term, default=None)
 
     @property
     def commit_index(self) -> int:
-        """Up to where entries are committed: what any node knows of holds for all."""
+        """The highest commit index on any node. An entry that one node knows to be committed is committed for all."""
         return max((node.commit_index for node in self.fold.nodes.values()), default=0)
 
     def is_cut_short(self, id: int) -> bool:
-        """Whether a node that is gone had more entries than it could tell of: others have them of its own term."""
+        """Return whether a leader that is down appended entries that its events omit but other nodes hold."""
         node = self.node(id)
         if self.runs(id) or node.role != "leader":
             return False
@@ -108,21 +110,21 @@ class Model:
 
     @property
     def longest_timer_s(self) -> float:
-        """The longest election timeout seen: one scale for every node's arc."""
+        """The longest election timeout seen so far, used as the common scale of all timer arcs."""
         return self._longest_timer or 1.0
 
     @property
     def behind_s(self) -> float:
-        """How far the picture lags behind what has come in, beyond the usual moment."""
+        """Seconds by which the model lags behind the received events, in addition to `DISPLAY_DELAY_S`."""
         oldest = self._arrivals.oldest
         return 0.0 if oldest is None else max(0.0, self._due - oldest)
 
     def node(self, id: int) -> NodeFold:
-        """What the node's events tell; an empty fold where none came yet."""
+        """Return a node's replayed state, which is empty if the node has no events yet."""
         return self.fold.nodes.get(id) or NodeFold(id)
 
     def state(self, id: int) -> str:
-        """ "running", "killed", "stopped", "paused" (silent), "unreachable", "down", "outside" or "unknown"."""
+        """Return a node's state: running, killed, stopped, paused, unreachable, down, unknown or outside (removed)."""
         if self._members_term and id not in self._members:
             return "outside"
         node, standing = self.node(id), self.standings.get(id)
@@ -138,36 +140,35 @@ class Model:
         return "running" if node.alive else "unknown"
 
     def runs(self, id: int) -> bool:
-        """Whether the node is up, as far as is known."""
         return self.state(id) == "running"
 
     def is_cut(self, one: int, other: int) -> bool:
-        """Whether the link between the two nodes is cut on purpose, both ways."""
+        """Return whether fault injection has cut the link between two nodes in both directions."""
         return self.way(one, other).is_cut and self.way(other, one).is_cut
 
     def is_disturbed(self, one: int, other: int) -> bool:
-        """Whether anything is in force on the link between the two nodes, one way at least."""
+        """Return whether a fault is injected on the link between two nodes in either direction."""
         return self.way(one, other) != WHOLE or self.way(other, one) != WHOLE
 
     def way(self, src: int, dst: int) -> LinkFault:
-        """What befalls messages from the one node to the other on purpose: the worst that either end has in force."""
+        """Return the fault injected on messages from `src` to `dst`, combining the worst settings of both nodes."""
         ends = [id for id in (src, dst) if (src, dst) in self.node(id).ways]
         ways = [self.node(id).ways[src, dst] for id in ends if self.state(id) in ("running", "paused")]
         return LinkFault(*map(max, zip(*ways, strict=True))) if ways else WHOLE
 
     def links_of(self, id: int) -> list[tuple[int, int]]:
-        """The node's links to all other members, but for those between two that do not run: nobody could be told."""
+        """Return a node's links to other members, except links with both ends down, which cannot be configured."""
         there = [other for other in self.ids if other != id and self.state(other) != "outside"]
         runs = self.state(id) in ("running", "paused")
         return [(id, other) for other in there if runs or self.state(other) in ("running", "paused")]
 
     def last_heard_s(self, id: int) -> float | None:
-        """How long ago the node last told anything, seconds."""
+        """Return the seconds since a node's last known activity, or None if it has had none."""
         heard = self._reached.get(id)
         return None if heard is None else max(0.0, self.now - heard)
 
     def put(self, items: Iterable[Item]) -> None:
-        """Take what a source handed over; events count when their time has come."""
+        """Accept items from a source. Queue overviews apply immediately; other items are buffered until due."""
         for item in items:
             if isinstance(item, Overview):
                 self.happens(self.now, item, following=False)
@@ -175,9 +176,10 @@ class Model:
                 self._arrivals.put(item)
 
     def advance(self, wall: float, budget_s: float = BUDGET_S) -> None:
-        """Bring the picture to `wall` less the delay, working no longer than the budget allows.
+        """Apply the buffered items up to `wall_time` minus the display delay, using at most `budget_s` of CPU time.
 
-        What other programs take of the processor meanwhile does not count, or a busy machine would never catch up.
+        The budget counts only this thread's CPU time, because otherwise the model would never catch up on a busy
+        host.
         """
         if self._begun is None:
             self._begun = wall
@@ -197,17 +199,17 @@ class Model:
 
     @property
     def has_more(self) -> bool:
-        """Whether something has come in that is due and was not taken in yet."""
+        """Whether any buffered item is due but has not been applied."""
         oldest = self._arrivals.oldest
         return oldest is not None and oldest <= self._due
 
     def _take_what_is_due(self, deadline: float) -> bool:
-        """Whether there was the time for all of it."""
+        """Apply the buffered items up to `now`. Return False if the deadline passed first."""
         done = 0
         while (arrived := self._arrivals.next(self.now)) is not None:
             (at, what), behind = arrived
             if isinstance(what, Standing) and self._has_gone(what) and not self._is_paused(what.node):
-                at = self._reached.get(what.node, at)  # a kill is found out later
+                at = self._reached.get(what.node, at)  # A kill is detected late, so backdate it.
                 what = replace(what, since=at)
             self.happens(at, what, following=at > self._due - FOLLOWED_S and behind < HURRY_ABOVE)
             done += 1
@@ -216,7 +218,7 @@ class Model:
         return True
 
     def load(self, events: Iterator[Event], budget_s: float = 0.04) -> bool:
-        """Fold a finished run's next events within the budget. True at its end, which is then `now`."""
+        """Replay a recorded run's events for up to `budget_s`. Return True once `now` is the end of the run."""
         deadline = time.perf_counter() + budget_s
         for count, event in enumerate(events, start=1):
             at = self._arrivals.time_of(event)
@@ -232,7 +234,7 @@ class Model:
         return True
 
     def go_on(self, events: Iterable[Event], standings: Iterable[Standing]) -> None:
-        """This came next, in a run that stands still after it: what is told of it stays as it is."""
+        """Apply the events and node statuses of one playground step, and finalise the sentences that describe them."""
         for event in events:
             self.now = max(self.now, event["ts"])
             self.happens(event["ts"], event, following=True)
@@ -242,8 +244,9 @@ class Model:
         self.end_sentences()
 
     def happens(self, at: float, what: "What | Skimmed", *, following: bool) -> None:
-        """Take in the next thing, of the moment `at`; messages are shown on their way where they are `following`."""
-        if self._history is not None and self.now:  # before the first moment there is nothing to go back to
+        """Record and apply one item that occurred at time `at`. Messages are animated only if `animate` is True."""
+        # There is no state to return to before the first timestamp.
+        if self._history is not None and self.now:
             self._position = self._history.add(at, what, self)
         if isinstance(what, Standing):
             self._stands(what)
@@ -256,19 +259,19 @@ class Model:
             self._apply(what, at, following=following)
 
     def _glance_at(self, skimmed: Skimmed) -> None:
-        self.traffic.glides.clear()  # what became of them is not read
+        self.traffic.glides.clear()  # The scan does not reveal whether these messages arrived.
         if self.invariants is not None:
             self.invariants.go_on_at(skimmed.node, skimmed.seq)
         for event in gist(skimmed, self.node(skimmed.node)):
             self._apply(event, skimmed.ends, following=True)
 
     def stand_at(self, moment: float) -> None:
-        """Be the picture of that moment, once everything has happened that had by then."""
+        """Set the displayed time. All items up to `timestamp` must already have been applied."""
         self.now = moment
         self.traffic.advance(moment)
 
     def forget_past(self) -> None:
-        """Keep only what the next moments follow from."""
+        """Discard the history, timelines, narration and animations, which replaying later events does not need."""
         self._history = self.invariants = None
         self.lanes, self.sentences, self.alarms = {}, deque(maxlen=0), []
         self.calls = Calls()
@@ -277,23 +280,24 @@ class Model:
 
     def _apply(self, event: Event, at: float, *, following: bool) -> None:
         id, name = event["node"], event["event"]
-        if self.zero is None or at < self.zero:  # a node that is met later may tell of earlier things
+        if self.zero is None or at < self.zero:  # A node that is contacted later may report earlier events.
             self.zero = at
         if "pid" in event:
             self._lives(id, event, at)
         elif (standing := self.standings.get(id)) and standing.state == "silent" and at > standing.since:
-            self._stands(Standing(id, "running", at))  # a call finds that out later
+            self._stands(Standing(id, "running", at))  # Polling would detect this only later.
         self._reached[id] = at
-        if name == "receive" and event["from"] in self._reached:  # whose own file may have ended before
+        # The sender's own event file may end before it sent this message.
+        if name == "receive" and event["from"] in self._reached:
             self._reached[event["from"]] = max(self._reached[event["from"]], event["sent_ts"])
         if name in _MESSAGES and not following:
             if name != "send" or "why" in event or event["kind"] == "RequestVote":
-                self._narrate(event, at)  # the others say nothing
+                self._narrate(event, at)  # Other messages produce no sentences.
             self._check(event, at)
-            return  # it says nothing else of the node
+            return  # A message event does not change the node's state.
         if (
             name == "answer" and event["outcome"] == "ok"
-        ):  # a busy cluster writes more of them than of all else
+        ):  # The most frequent event in a busy cluster, so it takes a shortcut.
             self.calls.take(event, at)
             self._check(event, at)
             return
@@ -333,11 +337,11 @@ class Model:
             insert(self.sentences, sentence)
 
     def end_sentences(self) -> None:
-        """What has been told stays as it is, though more of the same may come."""
+        """Finalise the existing sentences, so that similar later events are not merged into them."""
         self._narrator.end_sentences()
 
     def _check(self, event: Event, at: float) -> None:
-        """Whether Raft's invariants still hold."""
+        """Check Raft's invariants after an event, and add a sentence for each violation."""
         node = self.fold.nodes.get(event["node"])
         if self.invariants is not None and node is not None:
             for violation in self.invariants.take(event, node):
@@ -346,18 +350,18 @@ class Model:
                 self.alarms.append(said)
 
     def _learn_members(self, node: NodeFold) -> None:
-        """Who belongs to the cluster is what its newest leader says; until one is heard, what any node says."""
+        """Adopt a node's member list if it is the newest leader, or if no leader has reported one yet."""
         term = node.term if node.role == "leader" else 0
         if node.members and term >= self._members_term:
             self._members, self._members_term = (*node.members, *node.learners), term
             self.voters = tuple(node.members)
 
     def _was_before_pause(self, id: int, lane: Lane, at: float) -> bool:
-        """What a node wrote before it was paused comes in only when it goes on."""
+        """Return whether an event predates a node's current pause. Such events arrive only after the node resumes."""
         return lane.open is not None and lane.open.paused and at <= self.standings[id].since
 
     def _lives(self, id: int, event: Event, at: float) -> None:
-        """A node that is another process than before, and did not stop, was killed in between."""
+        """Record a kill if an event comes from a new process and the node's previous process did not stop cleanly."""
         node, lane, pid = self.fold.nodes.get(id), self.lanes.get(id), event["pid"]
         if node is None or lane is None or node.pid in (0, pid):
             return
@@ -366,7 +370,7 @@ class Model:
             lane.ends(killed_at, "killed")
             text = "was killed; its log stays on disk"
             self._tell_late(self._narrator.say(killed_at, id, node.term, text, is_turn=True))
-        if event["event"] == "state":  # its start was no longer to be had
+        if event["event"] == "state":  # The `start` event was no longer available.
             text = f"comes up again as process {pid}"
             self._tell([self._narrator.say(at, id, event["term"], text, position=self._position)])
 
@@ -403,7 +407,7 @@ class Model:
         insert(self.sentences, said)
 
     def _has_gone(self, standing: Standing) -> bool:
-        """Whether this says that a node which ran was killed."""
+        """Return whether `status` shows that a running node has been killed."""
         lane = self.lanes.get(standing.node)
         runs = self.node(standing.node).alive and lane is not None and lane.open is not None
         return standing.state == "refusing" and runs
@@ -413,7 +417,7 @@ class Model:
         return span is not None and span.paused
 
     def _tell_late(self, sentence: Sentence) -> None:
-        """What turns out long after it happened counts as told when it did."""
+        """Insert a sentence about an event that was discovered late, at the history position of that event."""
         insert(self.sentences, replace(sentence, position=end_of(sentence.ts)))
 
     def _tell(self, sentences: Iterable[Sentence]) -> None:

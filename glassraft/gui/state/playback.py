@@ -1,6 +1,6 @@
-"""Which moment is shown: the present, or one of the past, where time stands still or goes on.
+"""Playback control: a window shows either the present or a past time, which is paused or playing.
 
-The present goes on meanwhile and is never lost. Next: tape.py, which finds a moment again.
+The present model continues to receive events while the past is shown.
 """
 
 from collections.abc import Collection, Iterable, Mapping, Sequence
@@ -13,19 +13,19 @@ from glassraft.gui.state.model import Model
 from glassraft.gui.state.traffic import NOT_KNOWN, Traffic
 
 SPEEDS: Final = (1.0, 1 / 3, 0.1, 1 / 30, 0.01)
-"""How fast the past is played, as parts of real time: messages take less than a thousandth of a second."""
+"""Playback speeds as fractions of real time. Slow motion is needed because messages take under a millisecond."""
 
 READING_S: Final = 0.2
-"""So long a word of a scenario's remark takes to be read; meanwhile nothing moves."""
+"""Seconds for which playback pauses per word of a scenario's remark, so that the user can read it."""
 
 
 class Playback:
-    """The person's place in time. `model` is what is to be drawn."""
+    """The playback position and speed of a window. `model` is the model to draw."""
 
     def __init__(
         self, present: Model, history: EventHistory, *, live: bool, arrivals: Mapping[str, float] = NOT_KNOWN
     ) -> None:
-        """`arrivals` as Traffic has them."""
+        """Start at the present. For a recorded scenario, `arrival_times` maps message IDs to their receive times."""
         self.present = present
         self.model = present
         self.plays = False
@@ -34,49 +34,48 @@ class Playback:
         self._arrivals = arrivals
         self._position = BEGINNING
         self._reading_s = 0.0
-        """What is left of the time that the last remark takes."""
+        """Seconds left in the pause for reading the latest remark."""
 
     @property
     def is_present(self) -> bool:
-        """Whether the newest moment is shown, whatever it will be."""
+        """Whether the window follows the newest state rather than showing the past."""
         return self.model is self.present
 
     @property
     def is_scenario(self) -> bool:
-        """Whether a script is played: there timers run out when it says so."""
+        """Whether a recorded scenario is shown. Its timers are fired by script commands, not by the clock."""
         return self._arrivals is not NOT_KNOWN
 
     def sentences(self) -> Sequence[Sentence]:
-        """What had happened by the moment that is shown, as far as it is remembered."""
+        """Return the retained event descriptions up to the displayed time."""
         if self.is_present:
             return self.present.sentences
         return [each for each in self.present.sentences if each.position <= self._position]
 
     def broken(self) -> Sequence[str]:
-        """The invariants that had been broken by the moment that is shown."""
+        """Return the names of the invariants that were violated up to the displayed time."""
         alarms = self.present.alarms
         return [each.broken for each in alarms if self.is_present or each.position <= self._position]
 
     def happened(self, start: float, end: float, most: int) -> list[Thing]:
-        """What happened between two moments, up to the one that is shown or later; the last of it if it is too much."""
+        """Return the last `limit` history items between two times. The range may extend past the displayed time."""
         return self._history.between(end_of(start), end_of(end), most)
 
     def then(self, position: Place) -> Model:
-        """The cluster as it was there, to be asked about; what is shown stays."""
+        """Return a model of the cluster at a history position, without changing what is displayed."""
         if self._history.begins is None:
             return self.model
         model, things = self._history.again(position)
         self._go_on(model, things, position.at)
         return model
 
-    # Ways through time
+    # Navigation
 
     def to_present(self) -> None:
-        """Show what is, and go on with it."""
         self.model, self.plays = self.present, False
 
     def hold(self) -> None:
-        """Let time stand still, or go on from where it stands; a finished run is played from its beginning."""
+        """Pause or resume playback. At the end of a recorded run, play it from the beginning."""
         self._reading_s = 0.0
         if not self.is_present:
             self.plays = not self.plays
@@ -87,7 +86,7 @@ class Playback:
             self.plays = True
 
     def go_to(self, moment: float) -> None:
-        """Show that moment (wall clock, seconds), or the nearest that is remembered. Time stands still there."""
+        """Pause at a wall-clock time in seconds, or at the nearest time that the history covers."""
         earliest = self._history.begins
         if earliest is None:
             return
@@ -96,7 +95,7 @@ class Playback:
         self._show(end_of(moment))
 
     def step(self, by: int, *, turns: bool = False) -> None:
-        """To the next sentence (`by` 1) or the one before (-1); or only to those with which things took a turn."""
+        """Move to the next (`by=1`) or previous (`by=-1`) sentence. With `major_only`, skip all but major events."""
         if self._history.begins is None:
             return
         here, first = self._history.last if self.is_present else self._position, self._history.first
@@ -111,18 +110,18 @@ class Playback:
             self.to_present()
 
     def _stand_after(self, position: Place, told: Collection[Place]) -> None:
-        """Stand still where something has just happened, and what was `told` before is past."""
+        """Pause at `position`, showing only the messages since the preceding position in `stops`."""
         self.plays = False
         self._show(position)
         before = max((each for each in told if each < position), default=self._history.first)
         self.model.traffic.stand_between(before.at, position.at)
 
     def slower(self) -> None:
-        """Play at the next lower speed; after the lowest, in real time again."""
+        """Switch to the next lower speed, wrapping from the lowest speed to real time."""
         self.speed = SPEEDS[(SPEEDS.index(self.speed) + 1) % len(SPEEDS)]
 
     def advance(self, passed_s: float) -> None:
-        """So much real time has passed."""
+        """Advance playback by `elapsed_s` seconds of real time, unless it is paused."""
         if not self.plays:
             return
         if self._reading_s > 0:
@@ -137,16 +136,16 @@ class Playback:
             self._reading_s = READING_S * self._words_of_remarks(before)
 
     def _words_of_remarks(self, before: Place) -> int:
-        """How many there are in what a scenario's author has said since that position: sentences of no node."""
+        """Count the words in the scenario remarks between `before` and the displayed position."""
         new = (each for each in self.present.sentences if before < each.position <= self._position)
         return sum(len(each.text.split()) for each in new if not each.node)
 
     def _show(self, position: Place) -> None:
-        """The moment of that place."""
+        """Display the state at a history position, replaying from a checkpoint if it is earlier or far ahead."""
         self._reading_s = 0.0
         model = self.model
         if self.is_present:
-            model.end_sentences()  # what is seen in the list stays as it is
+            model.end_sentences()  # Keeps the sentences that are already listed from changing.
         if self.is_present or position < self._position or position.at > model.now + self._history.lead_s:
             model, things = self._history.again(position)
             model.traffic = Traffic(self._arrivals)
@@ -156,7 +155,7 @@ class Playback:
         self.model, self._position = model, position
 
     def _go_on(self, model: Model, things: Iterable[Thing], moment: float) -> None:
-        """This happened next to a model of the past, up to that moment."""
+        """Apply `items` to a past model, and set its time to `timestamp`."""
         for at, what in things:
             follows = at > moment - self._history.lead_s
             if follows:
@@ -167,7 +166,9 @@ class Playback:
             self._mark_the_killed(model, moment)
 
     def _mark_the_killed(self, model: Model, moment: float) -> None:
-        """Event files tell of a kill only where the next process starts; by now it is known."""
+        """Set the node statuses of a past model from the full run, since event files reveal a kill only at the
+        restart.
+        """
         for id, lane in self.present.lanes.items():
             state: State = "running" if lane.covers(moment) or not model.node(id).last_seq else "refusing"
             model.standings[id] = Standing(id, state, moment)

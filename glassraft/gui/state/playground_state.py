@@ -1,4 +1,4 @@
-"""A playground as a window sees it: the picture of the step where one stands, and how one came there."""
+"""The model and the playback for the current step of a playground."""
 
 import math
 from typing import Final
@@ -12,14 +12,14 @@ from glassraft.playground.history_tree import Step
 from glassraft.playground.playground import Playground
 
 SPEED: Final = 0.2
-"""How fast a step is seen to happen: each event of a simulated cluster has a fiftieth of a second."""
+"""Playback speed for replaying a step, at which each simulated event takes 20 ms."""
 
 LONGEST_S: Final = 12.0
-"""A step in which much happens is seen faster, and over by then."""
+"""Maximum duration of a step's replay. A step with many events is played faster to fit."""
 
 
 class Watching:
-    """One playground, watched. `model` and `playback` are those of `here`, the step that was looked at last."""
+    """The displayed state of a playground. `model` and `playback` show `step`, which `refresh` keeps current."""
 
     def __init__(self, playground: Playground) -> None:
         self.playground = playground
@@ -30,11 +30,11 @@ class Watching:
     playback: Playback
 
     def look(self) -> None:
-        """See the step that one stands at: what it added, or all that leads to it."""
+        """Update the model to the playground's current step, incrementally if it directly follows the shown step."""
         here = self.playground.here
         goes_on = here.before is not None and here.before is self.here
         if not goes_on:
-            self._history = EventHistory(lead_s=math.inf)  # a message may have waited for as long as anything
+            self._history = EventHistory(lead_s=math.inf)  # A held message can be arbitrarily old.
             self.model = Model(tuple(here.path[0].states), self._history)
         for step in (here,) if goes_on else here.path:
             at = step.events[-1]["ts"] if step.events else self.model.now
@@ -46,10 +46,11 @@ class Watching:
             ]
             self.model.go_on(step.events, changed)
         self.here = here
-        self.playback = Playback(self.model, self._history, live=True)  # who runs is known
+        # Node statuses are known, so kills need not be inferred.
+        self.playback = Playback(self.model, self._history, live=True)
 
     def replay(self, since: float) -> None:
-        """Let it be seen how one came here from that moment on."""
+        """Start an animated replay from time `since` to the current step."""
         arrivals = arrivals_in(self.playground.events)
         self.playback = Playback(self.model, self._history, live=True, arrivals=arrivals)
         self.playback.go_to(since)

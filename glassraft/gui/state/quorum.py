@@ -1,7 +1,4 @@
-"""Whether enough voters can reach each other to elect a leader and to commit, and if not, why.
-
-Next: scene/header.py, which says so.
-"""
+"""A check of whether enough voters can reach each other to elect a leader and commit entries."""
 
 from collections.abc import Collection
 from typing import NamedTuple
@@ -11,21 +8,21 @@ from glassraft.gui.state.model import Model
 
 
 class Quorum(NamedTuple):
-    """The voters, and the most of them of which one can reach all the others, itself among them."""
+    """The voters, and the largest group of them that one running voter can reach, including itself."""
 
     voters: Collection[int]
     together: Collection[int]
     unknown: int
-    """How many were not heard yet: they may be there."""
+    """Number of voters that have not reported yet and may be running."""
 
     @property
     def is_lost(self) -> bool:
-        """Whether there is no majority, whoever is elected."""
+        """Whether no voter can reach a majority, even if all unknown voters are running."""
         return bool(self.voters) and len(self.together) + self.unknown <= len(self.voters) // 2
 
 
 def quorum(model: Model) -> Quorum:
-    """As far as is known at the model's moment."""
+    """Return the quorum status at the model's current time."""
     running = [id for id in model.voters if model.runs(id)]
     reach = [[other for other in running if _answers(model, id, other)] for id in running]
     unknown = sum(model.state(id) == "unknown" for id in model.voters)
@@ -33,12 +30,12 @@ def quorum(model: Model) -> Quorum:
 
 
 def _answers(model: Model, id: int, other: int) -> bool:
-    """Whether the one can ask the other something and hear what it says."""
+    """Return whether the link between two nodes is uncut in both directions, so that an RPC can complete."""
     return not (model.way(id, other).is_cut or model.way(other, id).is_cut)
 
 
 def reason(model: Model, lost: Quorum) -> str:
-    """Why the others are missing: "n1 and n2 killed, n4 cut off"."""
+    """Describe why voters are missing from the quorum, for example "n1 and n2 killed, n4 cut off"."""
     missing: dict[str, list[int]] = {}
     for id in sorted(set(lost.voters) - set(lost.together)):
         state = model.state(id)

@@ -1,7 +1,7 @@
-"""What each node was over time: the lanes of the time strip.
+"""The role and term of each node over time, as drawn in the timeline panel.
 
-A lane is a list of spans in which term, role and standing did not change, and a list of
-marks. Only the last MAX_SPANS are kept. Next: scene/strip.py draws them.
+A node's timeline consists of spans with a constant term, role and paused flag, and of markers for single events.
+Only the last `MAX_SPANS` spans are retained.
 """
 
 from dataclasses import dataclass
@@ -14,7 +14,7 @@ MarkKind = Literal["candidate", "killed", "stopped"]
 
 @dataclass(slots=True)
 class Span:
-    """From `start` to `end` (wall clock, seconds; None while it lasts) a node was this."""
+    """A period with a constant term and role. Times are wall-clock seconds, and `end` is None while it lasts."""
 
     serial: int
     start: float
@@ -26,7 +26,7 @@ class Span:
 
 @dataclass(frozen=True, slots=True)
 class Mark:
-    """Something that happened to a node at one moment."""
+    """A marker on a node's timeline for the start of an election, a kill or a clean stop."""
 
     serial: int
     ts: float
@@ -35,7 +35,7 @@ class Mark:
 
 
 class Lane:
-    """One node's past. Times only rise."""
+    """The spans and markers of one node. Updates must arrive in chronological order."""
 
     def __init__(self) -> None:
         self.spans: list[Span] = []
@@ -44,15 +44,14 @@ class Lane:
 
     @property
     def open(self) -> Span | None:
-        """The span that lasts, if the node is there."""
+        """The span that has not ended yet, or None if the node is down."""
         return self.spans[-1] if self.spans and self.spans[-1].end is None else None
 
     def covers(self, ts: float) -> bool:
-        """Whether the node was there at that moment."""
         return any(span.start <= ts and (span.end is None or ts < span.end) for span in self.spans)
 
     def is_now(self, ts: float, term: int, role: str, *, paused: bool = False) -> None:
-        """From here on the node is this; nothing changes where it was already."""
+        """Start a new span at time `ts`, unless the term, role and paused flag are unchanged."""
         span = self.open
         if span is not None:
             if (span.term, span.role, span.paused) == (term, role, paused):
@@ -63,14 +62,13 @@ class Lane:
             del self.spans[0], self.marks[:-MAX_SPANS]
 
     def ends(self, ts: float, kind: MarkKind) -> None:
-        """The node is gone since `ts`."""
+        """End the current span at time `ts`, and add a marker of the given kind."""
         span = self.open
         if span is not None:
             span.end = max(ts, span.start)
             self.mark(span.end, kind, span.term)
 
     def mark(self, ts: float, kind: MarkKind, term: int) -> None:
-        """Remember a moment."""
         self.marks.append(Mark(self._next(), ts, kind, term))
 
     def _next(self) -> int:

@@ -1,10 +1,9 @@
-"""Which recorded messages are shown on their way, and when: real ones take less than a millisecond.
+"""The selection and timing of message animations. Real messages take under a millisecond, too little to see.
 
-A message that is shown glides along its lane for GLIDE_S after it was recorded; a reply sets
-out when its request has come to the end of its glide. Nothing is invented: where there are too
-many to see, some are shown, whole rounds with their replies, and the share is told. Votes are
-always shown. In a recorded scenario messages take long enough to be seen,
-and are shown as long as they took. Next: scene/messages.py draws them.
+An animated message travels along its link for `TRAVEL_TIME_S`, and a reply departs when its request's animation
+has arrived. Only recorded messages are shown. If there are too many, whole rounds are sampled with their replies,
+and the window shows the sampling ratio. Votes are exempt from sampling. In a recorded scenario, messages are slow
+enough to be animated with their actual durations.
 """
 
 from collections import deque
@@ -18,16 +17,16 @@ BURST_AT = 0.82
 HALF_WAY, ARRIVED = 0.5, 0.97
 BURST_S = 0.7
 PATIENCE_S = 3.0
-"""How long a message that is neither received nor known to be lost waits before its receiver."""
+"""Seconds for which a message that is neither received nor known to be lost stays in front of its receiver."""
 
 GAP_S = 0.14
-"""Two messages on one lane set out so far apart at least, or one would cover the other."""
+"""Minimum seconds between two departures in one link direction, so that the messages do not overlap."""
 
 LATEST_S = GLIDE_S + 0.5
-"""What would set out later than so long after it was recorded is not shown."""
+"""Maximum seconds between a message's event and the start of its animation. Later messages are not shown."""
 
 LOST_AFTER_S = 0.3
-"""Where it is known when messages arrive, what is lost is on its way for so long."""
+"""Seconds for which a lost message travels in a recorded scenario, where arrival times are known."""
 
 NOT_KNOWN: Mapping[str, float] = {}
 
@@ -38,22 +37,21 @@ _MAX_GLIDES = 120
 
 @dataclass(slots=True)
 class Glide:
-    """One message on its way in the picture: `flight` tells what became of it."""
+    """The animation of one message. `flight` records whether the message was received or lost."""
 
     flight: Flight
     start: float
     entries: int = 0
-    """How many entries it carries; for a reply, how many it answers."""
+    """Number of log entries in the message or, for a reply, in its request."""
     burst: float | None = None
     takes_s: float = GLIDE_S
     waits_s: float = PATIENCE_S
 
     def share(self, now: float) -> float:
-        """How much of its way is behind it, 0 to 1; below 0 before it sets out."""
+        """Return the fraction of the link that the message has travelled: at most 1, and negative before departure."""
         return min(1.0, (now - self.start) / self.takes_s)
 
     def is_over(self, now: float) -> bool:
-        """Whether nothing of it is to be seen any more."""
         if self.burst is not None:
             return now >= self.burst + BURST_S
         end = self.start + self.takes_s
@@ -61,10 +59,10 @@ class Glide:
 
 
 class Traffic:
-    """The messages that are shown. Told of every message, in order of time."""
+    """The set of animated messages. It must be notified of every message in chronological order."""
 
     def __init__(self, arrivals: Mapping[str, float] = NOT_KNOWN) -> None:
-        """`arrivals`: when messages will be received, by their ids, where that is known and late enough to be seen."""
+        """Create an empty set. For a recorded scenario, `arrival_times` maps message IDs to their receive times."""
         self._known = arrivals
         self.glides: dict[str, Glide] = {}
         self._slots: dict[tuple[str, int, int], int] = {}
@@ -73,7 +71,7 @@ class Traffic:
         self._seconds: deque[list[int]] = deque(maxlen=int(_COUNTED_S))
 
     def sent(self, flight: Flight, now: float) -> None:
-        """A message was sent; perhaps it is one of those that are shown."""
+        """Record a sent message, and animate it if it is sampled."""
         if self._known:
             arrives = self._known.get(flight.id, now + LOST_AFTER_S)
             entries = flight.fields.get("count", 0)
@@ -86,12 +84,12 @@ class Traffic:
             self._arrivals[_round(flight)] = glide.start + GLIDE_S, glide.entries
 
     def lost(self, flight: Flight, now: float) -> None:
-        """A message was lost: that is shown even where its sending was not, now and then."""
+        """Record a lost message. Losses are sampled separately, so one may be shown although its send was not."""
         if flight.id not in self.glides and self._is_turn("lost", flight, now):
             self._sets_out(Glide(flight, now, flight.fields.get("count", 0)), now)
 
     def advance(self, now: float) -> None:
-        """Let time pass: what was lost bursts where it was, what is over is forgotten."""
+        """Advance to time `now`: start the burst effect of lost messages, and remove finished animations."""
         for glide in self.glides.values():
             if glide.burst is None and glide.flight.lost is not None and glide.share(now) >= BURST_AT:
                 glide.burst = now
@@ -101,10 +99,12 @@ class Traffic:
             self._arrivals = {key: row for key, row in self._arrivals.items() if row[0] > now - 1}
 
     def stand_between(self, before: float, now: float) -> None:
-        """Time stands where something has just happened: what came in since `before` is at its receiver, what came
-        earlier is gone, and what is under way is half-way. So nothing is seen to happen before what it follows from.
+        """Position the messages for a paused view of the step from `before` to `now`.
+
+        Messages received during the step are at their receiver, earlier ones are removed, and those in flight are
+        halfway. An effect therefore never appears before its cause.
         """
-        if self._known:  # there messages take as long as they are shown
+        if self._known:  # Scenario messages are already animated with their actual durations.
             return
         for id, glide in list(self.glides.items()):
             received = glide.flight.received_ts
@@ -116,13 +116,15 @@ class Traffic:
         self.advance(now)
 
     def one_in(self, now: float) -> int:
-        """Of so many recent messages one was shown; 1 where all were, or nearly."""
+        """Return N such that about one in N recent messages was animated."""
         counted = [row for row in self._seconds if row[0] > now - _COUNTED_S - 1]
         shown, total = sum(row[1] for row in counted), sum(row[2] for row in counted)
         return max(1, round(total / shown)) if shown else max(1, total)
 
     def _sets_out(self, glide: Glide, now: float) -> bool:
-        """Put it on its lane behind the one before; False where that would be too late to be true."""
+        """Schedule an animation after the previous one on its link. Return False if it is too late or too many
+        are active.
+        """
         lane = glide.flight.src, glide.flight.dst
         glide.start = max(glide.start, self._lanes.get(lane, 0.0) + GAP_S)
         if len(self.glides) >= _MAX_GLIDES or glide.start > now + LATEST_S:
@@ -133,7 +135,7 @@ class Traffic:
         return True
 
     def _make_way(self, glide: Glide, now: float) -> None:
-        """Of messages of one kind that wait before a silent receiver, the latest is enough."""
+        """Remove older messages of the same kind that wait in front of the same unresponsive receiver."""
         new = glide.flight
         for id, each in list(self.glides.items()):
             old = each.flight
@@ -141,7 +143,7 @@ class Traffic:
                 del self.glides[id]
 
     def _request(self, flight: Flight, now: float) -> Glide | None:
-        """None where it is not the turn of its kind on its link."""
+        """Return an animation for a request, or None if it is an AppendEntries that is not sampled."""
         entries = flight.fields.get("count", 0)
         waits_its_turn = flight.kind == "AppendEntries"
         if waits_its_turn and not self._is_turn("append" if entries else "beat", flight, now):
@@ -149,12 +151,15 @@ class Traffic:
         return Glide(flight, now, entries)
 
     def _reply(self, flight: Flight, now: float) -> Glide | None:
-        """None where its request was not shown."""
+        """Return an animation for a reply, or None if its request was not animated."""
         arrival = self._arrivals.pop(_round(flight), None)
         return None if arrival is None else Glide(flight, max(now, arrival[0]), arrival[1])
 
     def _is_turn(self, what: str, flight: Flight, now: float) -> bool:
-        """One a link and slot of time; slots are the same for all links, so rounds go out together."""
+        """Claim the current time slot for one message per category and link. Return False if it is already taken.
+
+        All links share the slot boundaries, so the messages of one round are sampled together.
+        """
         slot, key = int(now / _SLOT_S[what]), (what, flight.src, flight.dst)
         if self._slots.get(key) == slot:
             return False
@@ -170,12 +175,11 @@ class Traffic:
 
 
 def arrivals_in(events: Iterable[Event]) -> Mapping[str, float]:
-    """When each message was received, by its id."""
     return {event["id"]: event["ts"] for event in events if event["event"] == "receive"}
 
 
 def _round(flight: Flight) -> tuple[str, int, int, int]:
-    """What a request and its reply have in common: kind, who asks, who answers, which round."""
+    """Return the key that a request shares with its reply: (kind, requester, responder, round)."""
     kind = flight.kind.removesuffix("Reply")
     asks, answers = (flight.src, flight.dst) if kind == flight.kind else (flight.dst, flight.src)
     return kind, asks, answers, flight.fields.get("round", 0)

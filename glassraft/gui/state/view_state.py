@@ -1,7 +1,4 @@
-"""What the person at the window has chosen: node, tab, what is pointed at, how far a list is scrolled.
-
-Nothing of the cluster is here, and nothing of tkinter. Next: scene/, which draws by it.
-"""
+"""The user's view of a window, independent of tkinter: selected node, active tab, hover target and scrolling."""
 
 import math
 from collections.abc import Sequence
@@ -18,32 +15,32 @@ TABS: tuple[tuple[Tab, str], ...] = (
 )
 
 What = tuple[str | int, ...]
-"""What a place is, as in shapes.Spot."""
+"""The identifier of a clickable element, for example `("node", 3)`."""
 
 STILL = 5.0
-"""A pointer that moves no further while its button is down clicks, and draws nothing."""
+"""Pixels that the pointer must move with its button down before a click becomes a drag."""
 
 SHIFT_S = 0.4
 
 LEAST_S, MOST_S = 0.001, 3600.0
-"""How much time the tab of messages may show."""
+"""Minimum and maximum time span of the Messages tab, in seconds."""
 
 
 @dataclass(slots=True)
 class LogWindow:
-    """The indexes that the log grid shows, the same for every node. It moves in steps, never to and fro."""
+    """The range of log indexes in the Logs panel, shared by all nodes. It scrolls in steps to avoid jitter."""
 
     first: int = 1
     moved: float = float("-inf")
 
     def stand(self, last_index: int, columns: int) -> int:
-        """The same of a moment that stands still: each moment has its own, whichever way one came there."""
+        """Scroll a paused view to `last_index`, ignoring the previous position. Return the first visible index."""
         step = max(1, columns // 4)
         self.first = 1 + step * max(0, math.ceil((last_index - columns) / step))
         return self.first
 
     def follow(self, last_index: int, columns: int, now: float) -> int:
-        """Keep the end of the longest log in sight, with room for the next; returns the first index shown."""
+        """Scroll to keep `last_index` visible, with free columns after it, and return the first visible index."""
         fits = self.first <= max(last_index, 1) <= self.first + columns - 1
         if not fits and now - self.moved >= SHIFT_S:
             self.first = max(1, last_index - columns + 1 + columns // 4)
@@ -53,12 +50,12 @@ class LogWindow:
 
 @dataclass(slots=True)
 class TimeWindow:
-    """The seconds that the time strip shows. They pass with the present, and stand still with a past moment."""
+    """The visible range of a time axis. It scrolls with the present, and stays fixed while the past is shown."""
 
     start: float | None = None
 
     def begins(self, usual: float, span_s: float, shown: float | None) -> float:
-        """The strip's left edge; `shown` is the past moment that must be in sight, None for the present."""
+        """Return the time at the left edge. `shown` is the past time that must be visible, or None for the present."""
         if shown is None:
             self.start = None
             return usual
@@ -71,72 +68,71 @@ class TimeWindow:
 
 @dataclass(slots=True)
 class View:
-    """The choices, changed by clicks and keys alone."""
+    """The selections, scroll positions and current notice of one window."""
 
     selected: int | None = None
     tabs: Sequence[tuple[Tab, str]] = TABS
     tab: Tab = "story"
     over: What | None = None
     line: list[tuple[float, float]] = field(default_factory=list)
-    """What is being drawn around nodes, point by point."""
+    """The points of the lasso that the user is drawing around nodes."""
     story_back: int = 0
-    """How many sentences the list is scrolled back from the newest."""
+    """Number of rows by which the event list or the script is scrolled back from its end."""
     logs_back: int = 0
-    """How many entries the logs are scrolled back."""
+    """Number of entries by which the Logs panel is scrolled back."""
     runs_down: int = 0
-    """How many runs of a playground the list is scrolled on from the one that is shown; back with a negative number."""
+    """Number of rows by which a playground's list of runs is scrolled down from the current run; negative is up."""
     rules_down: int = 0
-    """How many rules are above those in sight."""
+    """Number of rows by which the Rules tab is scrolled down."""
     jobs_down: int = 0
-    """How many jobs are above those in sight."""
+    """Number of rows by which the Jobs tab is scrolled down."""
     messages_s: float | None = None
-    """How much time the tab of messages shows; None until it is known how thick they come."""
+    """Seconds that the Messages tab spans, or None until a span has been chosen from the message rate."""
     cause: tuple[int, int] | None = None
-    """The event whose past is lit up: its node, and its Lamport clock."""
+    """The node ID and Lamport clock of the event whose causal past is highlighted."""
     eyes: int | None = None
-    """The node as which one sees the cluster; None sees everything."""
+    """The node from whose perspective the cluster is shown, or None to show everything."""
     notice: str = ""
     notice_until: float = 0.0
     commits: dict[int, int] = field(default_factory=dict)
-    """Each node's commit index as it was when the header was drawn last: no panel is ahead of another."""
+    """Each node's commit index when the header was last drawn. All panels use these values, so that they agree."""
     waits_at: dict[tuple[str, int], float] = field(default_factory=dict)
-    """Where on its way each message of a playground waits, by its id and which copy it is."""
+    """The position of each held playground message along its link, by message ID and copy number."""
     log_window: LogWindow = field(default_factory=LogWindow)
     time_window: TimeWindow = field(default_factory=TimeWindow)
     messages_window: TimeWindow = field(default_factory=TimeWindow)
 
     def show_less(self, by: int) -> None:
-        """Let the tab of messages show half of the time, larger; with -1 twice as much."""
+        """Halve the time span of the Messages tab if `by` is 1, or double it if `by` is -1."""
         if self.messages_s is not None:
             self.messages_s = min(MOST_S, max(LEAST_S, self.messages_s / 2**by))
             self.messages_window = TimeWindow()
 
     def ask_about(self, node: int, clock: int) -> None:
-        """Light up what led to this event; again: no more."""
+        """Highlight the causal past of an event, or clear the highlight if that event already has it."""
         self.cause = None if self.cause == (node, clock) else (node, clock)
 
     def say(self, text: str, now: float, for_s: float = 6.0) -> None:
-        """Show a notice for a while."""
         self.notice, self.notice_until = text, now + for_s
 
     def forget_notice(self, now: float) -> bool:
-        """Whether a notice has been shown for long enough, and is gone now."""
+        """Clear the notice if it has expired, and return whether it was cleared."""
         if not self.notice or now < self.notice_until:
             return False
         self.notice = ""
         return True
 
     def draw(self, place: tuple[float, float]) -> None:
-        """Go on with the line, if one was begun, to there."""
+        """Add a point to the lasso, if one was started and the pointer has moved beyond the drag threshold."""
         if self.line and (len(self.line) > 1 or math.dist(self.line[0], place) > STILL):
             self.line.append(place)
 
     def select(self, node: int | None) -> None:
-        """Choose a node, or none."""
+        """Select a node. None clears the selection, the causal highlight and the node perspective."""
         self.selected = node
         if node is None:
             self.cause = self.eyes = None
 
     def see_as(self, node: int) -> None:
-        """See what this node can know; again: everything."""
+        """Show only what `node` can know, or show everything again if that perspective is already active."""
         self.eyes = None if self.eyes == node else node
