@@ -1,7 +1,4 @@
-"""Carries out what a person asks for, off the window's thread, and brings back how it went.
-
-What can be done to a node is listed here; keys.py says by which key, and menus.py offers it.
-"""
+"""The user's actions on nodes and links, and the runner that executes them on background threads."""
 
 import os
 import queue
@@ -23,7 +20,7 @@ from glassraft.gui.state.model import Model
 
 
 class NodeAction(NamedTuple):
-    """Something that can be done to a node: its words before the node's name, and what is said afterwards."""
+    """An action on a node. `label` precedes the node's name in menus, and `done_message` reports success."""
 
     name: NodeChange | Literal["cut", "connect", "open_log"]
     words: str
@@ -42,9 +39,9 @@ OPEN_LOG = NodeAction("open_log", "Open the log of")
 
 
 class LinkAction(NamedTuple):
-    """Something that can be done to a link: its words before and afterwards, with the names of its two nodes.
+    """An action on a link. `label` and `done_message` are format strings that take the two node names.
 
-    `delay_ms` and `loss` (percent) stay as they are where they are None.
+    If `delay_ms` or `loss` (in percent) is None, the link keeps its current value.
     """
 
     words: str
@@ -54,7 +51,7 @@ class LinkAction(NamedTuple):
     one_way: bool = False
 
     def on(self, way: LinkFault) -> LinkFault:
-        """What befalls messages afterwards, if this befell them before."""
+        """Return the link fault that results from applying this action to the current `fault`."""
         loss = 0 if way.is_cut else way.loss
         return LinkFault(
             way.delay_ms if self.delay_ms is None else self.delay_ms, loss if self.loss is None else self.loss
@@ -78,13 +75,13 @@ DISTURB = (
 )
 
 LONG_S = 1.0
-"""What takes longer is said to be under way."""
+"""Seconds after which a notice reports that an action is still running."""
 
 
 class ActionRunner:
-    """Runs actions on threads of their own; `said` has a sentence for each that ended.
+    """Runs user actions on background threads, and collects a notice about the outcome of each.
 
-    What makes no sense by what the `model` shows is refused before anybody is asked.
+    An action that is impossible according to `model` is rejected without contacting the cluster.
     """
 
     def __init__(self, controls: Controls, model: Model) -> None:
@@ -93,19 +90,19 @@ class ActionRunner:
         self._under_way: dict[str, float] = {}
         self._answers: queue.SimpleQueue[tuple[str, Answer]] = queue.SimpleQueue()
         self.asked = ""
-        """The job that the person wants to know about; "" once they look at something else."""
+        """The ID of the job whose explanation the user awaits, or "" after the user has clicked elsewhere."""
 
     def said(self) -> list[str]:
-        """The sentences since the last call, also of what takes long. Never waits."""
-        under_way = list(self._under_way.items())  # at once: the threads take out what has ended
+        """Return the new notices about finished and slow actions, without blocking."""
+        under_way = list(self._under_way.items())  # Copy, because the action threads remove entries.
         late = [what for what, since in under_way if time.monotonic() - since > LONG_S]
         found = [f"still trying to {what}" for what in late if self._under_way.pop(what, None) is not None]
         return found + [self._said.get() for _ in range(self._said.qsize())]
 
-    # A node
+    # Node actions
 
     def can(self, what: NodeAction, id: int) -> tuple[bool, str]:
-        """Whether it makes sense now, and the reason if not."""
+        """Return whether an action on a node is currently possible, and the reason if not."""
         leader, links = self._model.leader, self._model.links_of(id)
         cut = [link for link in links if self._model.is_cut(*link)]
         match what.name:
@@ -128,7 +125,7 @@ class ActionRunner:
                 return self._controls.can(name, id)
 
     def do(self, what: NodeAction, id: int) -> None:
-        """Do it to the node; what is not possible is said with its reason."""
+        """Start an action on a node, or queue a notice that explains why it is not possible."""
         act: Callable[[], str | None]
         match what.name:
             case "open_log":
@@ -140,13 +137,13 @@ class ActionRunner:
         self._begin(f"{what.words.lower()} n{id}", self.can(what, id), act, what.done.format(id))
 
     def do_either(self, whats: Sequence[NodeAction], id: int) -> None:
-        """Do the first of these that is possible."""
+        """Run the first of `actions` that is possible on a node. If none is, report why the first is not."""
         self.do(next((what for what in whats if self.can(what, id)[0]), whats[0]), id)
 
-    # A link, the cluster, and more
+    # Link and cluster actions
 
     def can_change(self, one: int, other: int, what: LinkAction) -> tuple[bool, str]:
-        """Whether it would change anything on this link, and the reason if not."""
+        """Return whether an action on a link is permitted and would change it, and the reason if not."""
         there, back = self._model.way(one, other), self._model.way(other, one)
         wanted = what.on(there)
         if there == wanted and (what.one_way or back == wanted):
@@ -154,7 +151,7 @@ class ActionRunner:
         return self._controls.can("disturb_links" if what in DISTURB else "set_links", 0)
 
     def change_link(self, one: int, other: int, what: LinkAction | None = None) -> None:
-        """Do this to the link between the two nodes; else cut it, or make it whole where anything is in force."""
+        """Apply an action to the link between two nodes. By default, heal a faulty link and cut a healthy one."""
         what = what or (MAKE_WHOLE if self._model.is_disturbed(one, other) else CUT_LINK)
         way = what.on(self._model.way(one, other))
         act = partial(
@@ -172,7 +169,7 @@ class ActionRunner:
         )
 
     def part(self, ids: Sequence[int]) -> None:
-        """Cut all links between these nodes and the others."""
+        """Cut all links between the given nodes and the rest of the cluster."""
         links = [link for id in ids for link in self._model.links_of(id) if link[1] not in ids]
         names = phrases.names(ids) if ids else "nobody"
         able = self._controls.can("set_links", 0) if links else (False, "that leaves no two parts")
@@ -180,28 +177,25 @@ class ActionRunner:
         self._begin(f"part {names} from the others", able, act, f"{names} cut off from the others")
 
     def heal(self) -> None:
-        """Make all links whole."""
         links = [link for link in combinations(self._model.ids, 2) if self._model.is_disturbed(*link)]
         able = self._controls.can("set_links", 0) if links else (False, "they are")
         act = partial(self._controls.set_links, links, cut=False)
         self._begin("make all links whole", able, act, "all links are whole")
 
     def submit(self) -> None:
-        """Submit sample jobs."""
         able = self._controls.can("submit", 0)
         self._begin("submit jobs", able, self._controls.submit_samples, "sample jobs were submitted")
 
     def add_node(self) -> None:
-        """Start another server, which joins the cluster."""
         self._begin("add a node", self._controls.can("add_node", 0), self._controls.add_node)
 
     @property
     def can_ask(self) -> bool:
-        """Whether a cluster runs that can be asked why a job waits."""
+        """Whether a running cluster is available to explain why a job is waiting."""
         return self._controls.can("why", 0)[0]
 
     def ask_why(self, job: str) -> None:
-        """Ask why this job waits; `answered` has it once it is known."""
+        """Ask the cluster why a job is waiting. The result becomes available from `drain_explanations`."""
         self.asked = job
 
         def ask() -> None:
@@ -210,19 +204,19 @@ class ActionRunner:
         self._begin(f"ask why job {job} waits", self._controls.can("why", 0), ask)
 
     def answered(self) -> Sequence[tuple[str, Answer]]:
-        """What came of `ask_why`, if the person still wants to know. Never waits."""
+        """Return the job explanations that have arrived and that the user still awaits, without blocking."""
         found = [self._answers.get() for _ in range(self._answers.qsize())]
         return [(job, answer) for job, answer in found if job == self.asked]
 
     def open(self, what: str, show: Callable[[], None]) -> None:
-        """Open another window, which takes until that is closed."""
+        """Call `show`, which blocks until its window is closed, on a background thread."""
         run = partial(self._run, what, show, "")
         threading.Thread(target=run, name=what, daemon=True).start()
 
     def _begin(
         self, what: str, able: tuple[bool, str], act: Callable[[], str | None], done: str = ""
     ) -> None:
-        """Do what is possible, which says how it went or is said to be `done`."""
+        """Start `callback` if permitted, and queue a notice: its result, `done_message`, or why it did not run."""
         is_possible, reason = able
         if not is_possible:
             self._said.put(f"cannot {what}: {reason}")
@@ -231,7 +225,7 @@ class ActionRunner:
         self._start(what, partial(self._run, what, act, done))
 
     def _start(self, what: str, run: Callable[[], None]) -> None:
-        """Let it run beside the window, which waits for nothing."""
+        """Call `run` on a daemon thread, so that the window does not block."""
         threading.Thread(target=run, name=what, daemon=True).start()
 
     def _run(self, what: str, act: Callable[[], str | None], done: str) -> None:

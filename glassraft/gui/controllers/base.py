@@ -1,8 +1,4 @@
-"""What a window can ask of a cluster: the protocol, and the controls of a window that only looks on.
-
-Nothing of tkinter here. Next: process_controls.py, those that reach a cluster's processes; actions.py, which
-offers them to a person.
-"""
+"""The `Controls` protocol, through which a window acts on a cluster, and its read-only implementation."""
 
 from collections.abc import Callable, Sequence
 from pathlib import Path
@@ -12,58 +8,64 @@ from glassraft.errors import GlassraftError
 from glassraft.explanation import Answer
 
 CLICK_TIMEOUT_S = 5.0
-"""How long a click may look for a leader before it says that there is none."""
+"""Seconds for which a user action searches for a leader before it fails."""
 
 NodeChange = Literal["kill", "restart", "pause", "resume", "make_leader", "remove"]
-"""What can be done to a node: end its process at once, as a crash would (SIGKILL); start it again; stop it in its
-tracks, so that it keeps its connections and says nothing (SIGSTOP); let it go on (SIGCONT); have the leader hand its
-lead over to it (diss. §3.10); let it be no member any more (diss. §4), though its process goes on."""
+"""An operation on one node.
+
+"kill", "pause" and "resume" send SIGKILL, SIGSTOP and SIGCONT; a paused node keeps its connections open.
+"make_leader" transfers leadership to the node (diss. §3.10). "remove" ends its membership (diss. §4) but leaves
+its process running.
+"""
 
 Action = NodeChange | Literal["submit", "set_links", "disturb_links", "add_node", "why"]
-"""Links can be cut and made whole, and where one can disturb them, be slow and lossy. A running cluster can be asked
-why a job waits."""
+"""An operation that `Controls.can_perform` can check.
+
+"set_links" cuts or heals links, "disturb_links" adds delay or loss, and "why" asks why a job is waiting.
+"""
 
 Link = tuple[int, int]
-"""The ids of the two nodes that it connects."""
+"""A network link, given as the IDs of its two nodes."""
 
 
 class Controls(Protocol):
-    """Acts on nodes by their ids. The acts may take a while and are called on a thread of their own;
-    `can` and `log_path` are called on the window's and answer at once. What fails raises GlassraftError.
+    """The operations that a window can perform on a cluster. A failed operation raises `GlassraftError`.
+
+    Operations may block, and are called on a background thread. `can_perform` and `log_path` are called on the
+    window's thread and must return immediately.
     """
 
     def change(self, what: NodeChange, id: int) -> None:
-        """Do this to the node."""
+        """Kill, restart, pause, resume or remove a node, or transfer leadership to it."""
 
     def add_node(self) -> str:
-        """Start another server, which joins the cluster; says in a few words how it goes on."""
+        """Start a server that joins the cluster, and return a short status message."""
 
     def set_links(
         self, links: Sequence[Link], *, cut: bool, one_way: bool = False, delay_ms: int = 0, loss: int = 0
     ) -> None:
-        """Cut these links, so that nothing passes between their nodes, or make them whole again.
+        """Cut the given links, or restore them with an optional delay and `loss` percent of messages dropped.
 
-        One that is not cut may be late, and lose so many messages of a hundred. `one_way`: only what the first node of
-        a link sends to the second.
+        With `one_way`, only messages from the first node of each link to the second are affected.
         """
 
     def submit_samples(self) -> str | None:
-        """Submit a handful of sample jobs; may say in a few words what was submitted."""
+        """Submit some sample jobs, and return a short status message or None."""
 
     def why(self, job: str) -> Answer:
-        """Why this job waits, as the leader says."""
+        """Return the leader's explanation of why a job is waiting."""
 
     def can(self, action: Action, id: int) -> tuple[bool, str]:
-        """Whether the action is possible now, and the reason if not. `id` is 0 for what is no node's."""
+        """Return whether an action is currently possible, and the reason if not. `id` is 0 if it concerns no node."""
 
     def log_path(self, id: int) -> Path | None:
-        """The node's newest event file; None where it is not known."""
+        """Return the path of a node's newest event file, or None if it is unknown."""
 
 
 class ReadOnlyControls:
-    """The controls of a window that did not start what it shows. `folder` holds the event files, if any.
+    """Controls for a window that did not start the cluster. They reject every change with `reason`.
 
-    `why` asks about a job, where the cluster runs.
+    `directory` contains the event files, if any. `why` explains a waiting job, if the cluster is running.
     """
 
     def __init__(
@@ -74,35 +76,28 @@ class ReadOnlyControls:
         self._folder = folder
 
     def change(self, what: NodeChange, id: int) -> None:
-        """Refused."""
         self._refuse()
 
     def add_node(self) -> str:
-        """Refused."""
         self._refuse()
 
     def set_links(
         self, links: Sequence[Link], *, cut: bool, one_way: bool = False, delay_ms: int = 0, loss: int = 0
     ) -> None:
-        """Refused."""
         self._refuse()
 
     def submit_samples(self) -> str | None:
-        """Refused."""
         self._refuse()
 
     def why(self, job: str) -> Answer:
-        """As the cluster says, if it runs."""
         if self._why is None:
             raise GlassraftError(f"nobody can be asked: {self._reason}")
         return self._why(job)
 
     def can(self, action: Action, id: int) -> tuple[bool, str]:
-        """Whoever looks on may ask; all else is refused for the reason given."""
         return action == "why" and self._why is not None, self._reason
 
     def log_path(self, id: int) -> Path | None:
-        """The node's newest event file in the folder."""
         return self._folder / f"node-{id}.jsonl" if self._folder else None
 
     def _refuse(self) -> NoReturn:

@@ -1,7 +1,7 @@
-"""The window's keys: how each is written, what it does in words, and what it does.
+"""The window's key bindings.
 
-A press, a click on a button or a control of time, the help, the menu of a node and the words beside what is pointed
-at all go by this one table; so does the one in docs/window.md.
+Key presses, buttons, playback controls, the help overlay, node menus, hover hints and the table in docs/window.md
+all use this one table.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -23,20 +23,20 @@ from glassraft.gui.controllers.actions import (
 )
 
 Act = Callable[[Any], None]
-"""Does it, at a window."""
+"""A key handler, which receives the window."""
 
 
 class Key(NamedTuple):
-    """One key, or some that belong together."""
+    """A binding for one key or a group of related keys, with its label and description for the help overlay."""
 
     cap: str
     words: str
     acts: Mapping[str, Act] = MappingProxyType({})
-    """By Tk's names of the keys: what they do. A character is its own name, in lower case."""
+    """The handler for each Tk key name. The name of a printable key is its lower-case character."""
     node: Sequence[NodeAction] = ()
-    """What it does to the chosen node instead: the first of these that is possible."""
+    """Actions on the selected node, used instead of `handlers`. The first possible one runs."""
     only_now: bool = False
-    """Whether it can do nothing while the past is shown."""
+    """Whether the key is disabled while the past is shown."""
 
 
 def _choose(id: int) -> Act:
@@ -99,7 +99,6 @@ KEYS: Final = (
 
 
 def named(keys: Sequence[Key]) -> Mapping[str, Key]:
-    """By Tk's names."""
     return {name: key for key in keys for name in key.acts or (key.cap.lower(),)}
 
 

@@ -1,4 +1,4 @@
-"""What the clicks do in the window that cluster.py opens. Next: controls.py, what every window is given."""
+"""The controls of the window that `cluster.py` opens, which act on real node processes."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
@@ -23,22 +23,22 @@ SAMPLES = [
     ("flaky", [0.5]),
     ("nap", [1.0]),
 ]
-"""What a click on "Submit jobs" submits: one of each of jobs.py's tasks."""
+"""The jobs that the "Submit jobs" button submits: one for each sample task in `jobs.py`."""
 NAPS = [("nap", [2.0])] * 12
-"""And so many naps: there is time to kill a leader while jobs run."""
+"""Extra sleeping jobs for the "Submit jobs" button, which give the user time to kill a leader while jobs run."""
 
 WITH_PROCESSES: Mapping[Action, ProcessAction] = {
     "kill": "kill",
     "restart": "start",
     "pause": "pause",
     "resume": "resume",
-    "make_leader": "kill",  # for both it must run
+    "make_leader": "kill",  # Like a kill, a leadership transfer needs a running process.
 }
-"""What must be possible with a node's process for what is done to the node."""
+"""For each node action, the supervisor action that must be possible on the node's process."""
 
 
 class ProcessControls:
-    """Controls that reach a supervisor's processes and their cluster, until they are closed."""
+    """Controls for the node processes of a `Supervisor` and for their cluster. Call `close` after use."""
 
     def __init__(self, supervisor: Supervisor) -> None:
         self._supervisor = supervisor
@@ -51,7 +51,6 @@ class ProcessControls:
         self.log_path = supervisor.config.log_file
 
     def can(self, action: Action, id: int) -> tuple[bool, str]:
-        """Whether the action is possible now, and the reason if not."""
         if action in ("set_links", "disturb_links"):
             return self._supervisor.config.allow_faults, "config.json does not say allow_faults"
         if action not in WITH_PROCESSES:
@@ -62,7 +61,6 @@ class ProcessControls:
         return bool(possible), possible.reason
 
     def change(self, what: NodeChange, id: int) -> None:
-        """Do this to the node."""
         match what:
             case "kill":
                 self._supervisor.kill(id)
@@ -78,13 +76,13 @@ class ProcessControls:
                 remove_server(self._calls, id, CLICK_TIMEOUT_S)
 
     def add_node(self) -> str:
-        """Start another server on this machine, which joins the cluster."""
+        """Start a server on this host that joins the cluster, and return a status message."""
         config = self._supervisor.config
         running = [id for id, status in self._supervisor.statuses().items() if status == "running"]
         if not running:
             raise GlassraftError("no node runs that could take it in")
         node = config.with_nodes(len(config.nodes) + 1).nodes[-1]
-        # Passing over the files of one that was removed, and ports that somebody has.
+        # Skip IDs whose files remain from a removed node, and ports that are in use.
         while config.raft_file(node.id).exists() or is_used(node):
             node = replace(node, id=node.id + 1, port=node.port + 1)
         self._supervisor.join(node, running[0])
@@ -93,13 +91,11 @@ class ProcessControls:
     def set_links(
         self, links: Sequence[Link], *, cut: bool, one_way: bool = False, delay_ms: int = 0, loss: int = 0
     ) -> None:
-        """Cut links between nodes, disturb them, or make them whole."""
         addresses = self._supervisor.config.addresses()
         set_links(
             addresses, links, cut=cut, one_way=one_way, delay_ms=delay_ms, loss=loss, access=self._access
         )
 
     def submit_samples(self) -> str:
-        """Submit a handful of the sample jobs, and say how many."""
         jobs = self._queue.submit_many([*SAMPLES, *NAPS])
         return f"{len(jobs)} sample jobs submitted"

@@ -1,4 +1,4 @@
-"""What the menus offer, as data: app.py lets painters.py show it, actions.py does it."""
+"""The contents of the context menus, as data that is independent of tkinter."""
 
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
@@ -9,7 +9,7 @@ from glassraft.gui.controllers.keys import KEYS, Key
 
 
 class Entry(NamedTuple):
-    """A line of a menu, and what it does. With a reason it is not possible now."""
+    """A menu item and its callback. The item is disabled if `reason` is not empty."""
 
     label: str
     act: Callable[[], None] | None = None
@@ -18,7 +18,7 @@ class Entry(NamedTuple):
 
 
 def of_node(id: int, runner: ActionRunner) -> Sequence[Entry]:
-    """All that can be done to a node, and why some of it cannot."""
+    """Return a menu item for each action on a node. Unavailable actions are disabled, with a reason."""
     entries = []
     for key in KEYS:
         for what in key.node:
@@ -29,7 +29,7 @@ def of_node(id: int, runner: ActionRunner) -> Sequence[Entry]:
 
 
 def of_sight(id: int, question: str, press: Callable[[str], None]) -> Sequence[Entry]:
-    """What can be asked about a node, and seen of it; the past may be asked, too."""
+    """Return the menu items that inspect a node. They are also available while the past is shown."""
     return [
         Entry(question, partial(press, "y"), "Y"),
         Entry(f"See what n{id} can know", partial(press, "e"), "E"),
@@ -37,7 +37,7 @@ def of_sight(id: int, question: str, press: Callable[[str], None]) -> Sequence[E
 
 
 def of_message(words: str, arguments: str, acts: Mapping[str, Callable[[], None]]) -> Sequence[Entry]:
-    """What can become of a message that waits; `words` say which it is, and what it says with its `arguments`."""
+    """Return the menu of a held playground message: its description and arguments, followed by `actions`."""
     what, _, said = words.partition(": ")
     return [
         Entry(what, reason=said),
@@ -47,12 +47,12 @@ def of_message(words: str, arguments: str, acts: Mapping[str, Callable[[], None]
 
 
 def of_keys(keys: Sequence[Key], press: Callable[[str], None]) -> Sequence[Entry]:
-    """What the header's buttons do for which there is no room."""
+    """Return menu items for the header buttons that do not fit into the window."""
     return [Entry(key.words.capitalize(), partial(press, key.cap.lower()), key.cap) for key in keys]
 
 
 def of_link(one: int, other: int, runner: ActionRunner) -> Sequence[Entry]:
-    """All that can be done to the link between two nodes, and why some of it cannot."""
+    """Return a menu item for each action on a link. Unavailable actions are disabled, with a reason."""
     whats = [(one, other, what) for what in (CUT_LINK, CUT_ONE_WAY, *DISTURB, MAKE_WHOLE)]
     whats.insert(2, (other, one, CUT_ONE_WAY))
     entries = []

@@ -1,4 +1,4 @@
-"""What the clicks do in a playground: each is a line, or some, of a scenario. Next: playground_window.py."""
+"""The controls of a playground window, which translate each user action into scenario commands."""
 
 import re
 from collections.abc import Callable, Sequence
@@ -14,25 +14,24 @@ from glassraft.gui.state.model import Model
 from glassraft.playground.playground import Playground
 
 WORDS = {"kill": "crash", "restart": "restart", "pause": "pause", "resume": "resume"}
-"""How a scenario calls what is done to a node."""
+"""The scenario command for each operation on a node's process."""
 
 
 class AtOnce(ActionRunner):
-    """Nothing here takes long: it is done before the click is over."""
+    """An `ActionRunner` that runs actions on the calling thread, because simulated actions finish immediately."""
 
     def _start(self, what: str, run: Callable[[], None]) -> None:
         run()
 
 
 class PlaygroundControls:
-    """Controls whose nodes are simulated."""
+    """Controls that act on the simulated nodes of a playground."""
 
     def __init__(self, playground: Playground, look: Callable[[], Model]) -> None:
-        """`look` gives what is shown."""
+        """Create the controls. `get_model` returns the model that the window currently shows."""
         self._playground, self._look = playground, look
 
     def can(self, action: Action, id: int) -> tuple[bool, str]:
-        """Whether the action is possible now, and the reason if not."""
         state = self._playground.here.states.get(id)
         match action:
             case "disturb_links":
@@ -52,7 +51,6 @@ class PlaygroundControls:
         return True, ""
 
     def change(self, what: NodeChange, id: int) -> None:
-        """Do this to the node."""
         match what:
             case "make_leader":
                 self._playground.act(f"transfer n{self._leader()} n{id}")
@@ -62,7 +60,7 @@ class PlaygroundControls:
                 self._playground.act(f"{WORDS[what]} n{id}")
 
     def add_node(self) -> str:
-        """Start another machine, and ask the leader to take it in."""
+        """Start a simulated host, ask the leader to add it to the cluster, and return a status message."""
         id = len(self._playground.here.states) + 1
         self._playground.act("machine", f"add n{self._leader()} n{id}")
         return f"n{id} was started, and votes once it has caught up"
@@ -70,18 +68,18 @@ class PlaygroundControls:
     def set_links(
         self, links: Sequence[Link], *, cut: bool, one_way: bool = False, delay_ms: int = 0, loss: int = 0
     ) -> None:
-        """Cut links between nodes, or one way of them; or make them whole."""
+        """Cut or heal links. A playground does not support `delay_ms` and `loss`, so they are ignored."""
         between = "->" if cut and one_way else "|"
         self._playground.act(
             *(f"{'cut' if cut else 'heal'} n{one} {between} n{other}" for one, other in links)
         )
 
     def submit_samples(self) -> str:
-        """Submit a job to the leader."""
+        """Submit one job to the leader, and return a status message."""
         return self.submit(self._leader())
 
     def submit(self, id: int) -> str:
-        """Submit a job to this node, and say which."""
+        """Submit a job with an unused name to the given node, and return a status message."""
         script = " ".join(line.partition("#")[0] for line in self._playground.lines())
         taken = {*re.findall(r"\w+", script)}
         names = chain(ascii_lowercase, (f"job{number}" for number in count(27)))
@@ -90,15 +88,14 @@ class PlaygroundControls:
         return f"job {job} was submitted to n{id}"
 
     def why(self, job: str) -> Answer:
-        """There are no workers, who would take it."""
+        """Raise `GlassraftError`, because a playground has no workers to claim jobs."""
         raise GlassraftError("nobody works here")
 
     def log_path(self, id: int) -> Path | None:
-        """There are no files to be read."""
         return None
 
     def _leader(self) -> int:
-        """Who leads the newest term."""
+        """Return the ID of the leader with the highest term. Raises `GlassraftError` if no node is the leader."""
         leader = self._look().leader
         if leader is None:
             raise GlassraftError("nobody leads: let a node's timer run out, and the votes arrive")
