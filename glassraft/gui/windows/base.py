@@ -1,8 +1,7 @@
-"""A window that lives: Tk's loop, its source, and the frames that are drawn of it.
+"""The frame loop of a cluster window.
 
-Each frame takes what the source has, lets the model advance, and has the panels (panels.py) painted whose turn it
-is. Nothing on this thread ever waits: sources and actions have threads of their own. Next: app.py, the pointer and the
-keys.
+Each frame drains the event source, advances the model and paints the panels that are due. The Tk thread never
+blocks, because sources and actions run on their own threads. `main.py` adds the handling of user input.
 """
 
 import sys
@@ -35,20 +34,22 @@ from glassraft.gui.windows.panels import Panels
 FRAME_S = 1 / 60
 STILL_FRAME_S = 1 / 12
 REST_SHARE = 0.6
-"""At least so much of a frame's work is left free after it, where nodes share the machine."""
+"""Minimum idle time after a live frame, as a fraction of the frame's work time. It leaves CPU time for local nodes."""
 
 FOLDING, MOST_FOLDING = 0.1, 7
-"""So much of the time between two frames goes into events: a starved window draws seldom, and is not late as well. And
-so many steps at most."""
+"""Fraction of the time between frames to spend on replaying events, and the maximum number of extra replay steps.
+
+A window that is short of CPU time therefore draws less often but does not fall behind.
+"""
 
 TOUCHES = ("<Motion>", "<Button>", "<MouseWheel>", "<Key>")
 
 READING_SHOWN_S = 0.5
-"""How often what was read of a recorded run so far is drawn: each drawing takes as long as hundreds of events."""
+"""Seconds between redraws while a recorded run loads. One redraw costs as much as replaying hundreds of events."""
 
 
 class FramedWindow:
-    """One window on one source, which nobody has a hand on yet. Raises DisplayMissing where there is no display."""
+    """A window that draws an event source but handles no input. Raises `DisplayMissing` without a display."""
 
     model: Model
     playback: Playback
@@ -66,10 +67,10 @@ class FramedWindow:
         plays: bool = False,
         theme: Theme = LIGHT,
     ) -> None:
-        """`label` says what is looked at, where it is not the cluster that runs; `lessons` are offered in a menu.
+        """Create the window. `label` describes a source that is not a live cluster.
 
-        With `plays` a recorded scenario is played from its beginning, slowly, and its messages take as long as they
-        did; else the end of a run is shown.
+        With `autoplay`, a recorded scenario plays slowly from its beginning, and messages are animated with their
+        actual durations. Otherwise a recorded run opens at its end.
         """
         self.root = open_root()
         self._members, self._controls, self.view, self.theme = members, controls, View(), theme
@@ -77,13 +78,13 @@ class FramedWindow:
         self._begin(source, arrivals)
         self.frames = 0
         self._glanced: float | None = None
-        """The moment that is shown, while the window only glances at its cluster (attention.py)."""
+        """The displayed time during low-rate polling, or None at full rate."""
         self._steps: Iterator[None] = iter(())
-        """What is still to be done of the frame under way."""
+        """The remaining steps of the current frame."""
         self._worked_s, self._framed_at = 0.0, time.perf_counter()
         self._is_open = True
         self._next = ""
-        """The next frame, as Tk calls it."""
+        """The Tk `after` ID of the next frame or frame step."""
         self._live, self._label, self._lessons, self._plays = source.live, label, lessons, plays
         self.panels = Panels(self.root, self.theme)
         self._unread: Iterator[Event] | None = None
@@ -97,14 +98,14 @@ class FramedWindow:
             self.root.bind(touch, lambda _: self._attend(), add="+")
 
     def _begin(self, source: Source, arrivals: Mapping[str, float] = NOT_KNOWN) -> None:
-        """Know nothing yet but what this source will tell; `arrivals` as Traffic has them."""
+        """Switch to `source`, with a new and empty model, history, playback and action runner."""
         history = EventHistory()
         self._source, self.model = source, Model(self._members, history)
         self.playback = Playback(self.model, history, live=source.live, arrivals=arrivals)
         self.runner = ActionRunner(self._controls, self.model)
 
     def run(self) -> None:
-        """Show the window until it is closed. Ctrl-C closes it too, and is raised again."""
+        """Show the window until it is closed. Ctrl-C closes it and raises `KeyboardInterrupt`."""
         self.start()
         try:
             self.root.mainloop()
@@ -115,7 +116,7 @@ class FramedWindow:
             raise self._interrupted
 
     def start(self) -> None:
-        """Start the source and the frames; they go on in Tk's loop."""
+        """Start the event source and schedule the first frame in Tk's main loop."""
         self._source.start()
         if isinstance(self._source, RecordedSource):
             self._unread = self._source.events()
@@ -123,22 +124,21 @@ class FramedWindow:
 
     @property
     def is_open(self) -> bool:
-        """Whether it has not been closed."""
         return self._is_open
 
     def close(self) -> None:
-        """Close the window; `run` returns."""
+        """Close the window, which makes `run` return."""
         self._is_open = False
         self._source.stop()
         self.root.after_cancel(self._next)
-        self.root.quit()  # Tk's loop ends by itself only once no other window of this process is left either
+        self.root.quit()  # Otherwise the main loop would run until all windows of this process are closed.
         self.root.destroy()
         self.panels.forget()
 
     # Frames
 
     def _frame(self) -> None:
-        """Begin a frame. It is made in steps, between which Tk answers whoever clicks or types."""
+        """Start a frame. It runs in steps, so that Tk can handle user input in between."""
         self._steps = self._parts(time.perf_counter())
         self._worked_s = 0.0
         self._step()
@@ -146,7 +146,7 @@ class FramedWindow:
     def _step(self) -> None:
         began, is_over = time.perf_counter(), True
         try:
-            is_over = next(self._steps, self) is self  # it yields nothing but None
+            is_over = next(self._steps, self) is self  # The steps yield None, so `self` can be the sentinel.
         finally:
             self._worked_s += time.perf_counter() - began
             if self._is_open:
@@ -157,14 +157,14 @@ class FramedWindow:
                 )
 
     def _rest_ms(self) -> int:
-        """Until the next frame."""
+        """Return the milliseconds to wait before the next frame."""
         is_smooth = (self._moves and self._glanced is None) or self._unread is not None
         wished = FRAME_S if is_smooth else STILL_FRAME_S
         rest = self._worked_s * (REST_SHARE if self._live else 0.0)
         return max(1, round(1000 * max(wished - self._worked_s, rest)))
 
     def _parts(self, now: float) -> Iterator[None]:
-        """What has happened, and then panel by panel; `now` by the processor's clock."""
+        """Advance the model and paint the panels, yielding between steps. `now` is a `time.perf_counter` value."""
         before, self._glanced = self._glanced, self._glance()
         if before is not None and before == self._glanced and not self.model.has_more:
             return
@@ -181,23 +181,23 @@ class FramedWindow:
         self.frames += 1
 
     def _attend(self) -> None:
-        """Somebody has a hand on the window."""
+        """Switch a live source to full-rate polling, because the user is active."""
         if isinstance(self._source, LiveSource):
             self._source.attention.attend()
 
     def _glance(self) -> float | None:
-        """The moment that is to be shown where the window only glances: never for who looks at messages or the past."""
+        """Return the time to display during low-rate polling, or None. The Messages tab and the past need full rate."""
         if self.view.tab == "messages" or not self.playback.is_present:
             self._attend()
         source = self._source
         return source.attention.glance(wall_clock() - DELAY_S) if isinstance(source, LiveSource) else None
 
     def _wall_clock(self) -> float:
-        """As the model is to take it."""
+        """Return the wall-clock time for `Model.advance`. During low-rate polling it moves in steps."""
         return wall_clock() if self._glanced is None else self._glanced + DELAY_S
 
     def _begin_anew(self, source: Source) -> None:
-        """Another cluster runs there now: what was known of the one before it says nothing of this one."""
+        """Discard all state and switch to `source`, because a different cluster runs at the same addresses."""
         self.panels.close_list()
         self.view = View(tabs=self.view.tabs, tab=self.view.tab)
         self._begin(source)
@@ -213,7 +213,7 @@ class FramedWindow:
             self.model.advance(self._wall_clock())
         elif self._unread is not None:
             self._read_on(self._unread)
-        if len(self.model.ids) != self._rows:  # a node has joined
+        if len(self.model.ids) != self._rows:  # A node has joined.
             self._lay_out()
         self._play()
         for words in self.runner.said():
@@ -224,17 +224,17 @@ class FramedWindow:
             self.panels.redraw("cluster")
 
     def _say(self, words: str) -> None:
-        """Show a notice for a while."""
+        """Show a temporary notice in the Cluster panel."""
         self.view.say(words, time.monotonic())
         self.panels.redraw("cluster")
 
     @property
     def _moves(self) -> bool:
-        """Whether what is shown changes by itself."""
+        """Whether the display changes without user input, because it shows a live cluster or playback is running."""
         return self.playback.plays or (self._live and self.playback.is_present)
 
     def _play(self) -> None:
-        """Bring the moment that is shown on, or to where the pointer drags it."""
+        """Seek to the time that the user dragged to, or else advance a running playback."""
         now = time.monotonic()
         passed_s, self._advanced_at = now - self._advanced_at, now
         if self._dragged_to is not None:
@@ -246,7 +246,7 @@ class FramedWindow:
             self.panels.redraw()
 
     def _read_on(self, past: Iterator[Event]) -> None:
-        """Read the recorded run piece by piece, so that the window answers meanwhile."""
+        """Load the next portion of a recorded run, small enough to keep the window responsive."""
         if not self.model.load(past):
             if time.perf_counter() >= self.panels.drawn_at.get("cluster", 0.0) + READING_SHOWN_S:
                 events = sum(node.last_seq for node in self.model.fold.nodes.values())
@@ -264,7 +264,7 @@ class FramedWindow:
         self.panels.redraw()
 
     def _context(self, box: Box) -> RenderContext:
-        """What a panel in this box is drawn by."""
+        """Return the render context for a panel that occupies `box`."""
         submits, cuts, adds = (self._controls.can(what, 0)[0] for what in ("submit", "set_links", "add_node"))
         tries = self._lessons.try_out is not None
         offer = Offer(submits, cuts, adds, self._lessons.learn is not None, self._live, self._label, tries)
@@ -297,12 +297,12 @@ class FramedWindow:
         self.panels.lay_out(*self._size, self._rows)
 
     def _bind(self) -> None:
-        """What the pointer and the keys do."""
+        """Bind the pointer and key handlers. Subclasses override this method."""
 
-    # What goes wrong here
+    # Error handling
 
     def _failed(self, kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:
-        """Ctrl-C closes; anything else is a fault in the drawing: told once, and the window goes on."""
+        """Handle an exception from a Tk callback: close on Ctrl-C, or else print each distinct traceback once."""
         if isinstance(error, KeyboardInterrupt):
             self._interrupted = error
             self.close()

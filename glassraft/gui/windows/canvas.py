@@ -1,7 +1,7 @@
-"""Paints pictures on Tk canvases: keeps one item for each shape's key, and touches only what changed.
+"""Painting of display lists on Tk canvases, with one canvas item per shape key and updates only for changes.
 
-Nothing is deleted and drawn again: an item moves, is configured, or is hidden and kept for the
-next shape of its kind. Smooth figures come from sprites.py as images. Menus are Tk's own. Next: app.py.
+Items are never deleted: they are moved, reconfigured, or hidden and reused for the next shape of the same kind.
+Anti-aliased shapes are drawn as images from `drawing/raster.py`. Menus are native Tk menus.
 """
 
 import contextlib
@@ -34,48 +34,50 @@ from glassraft.gui.drawing.theme import FAMILIES, FONTS, Font, Theme
 
 MAX_IMAGES = 800
 _LARGE = 40_000
-"""Rectangles of more pixels are not worth an image for their corners' sake."""
+"""Area in pixels above which a rounded rectangle is drawn as a chamfered polygon instead of an image."""
 
 PLAINER: Final[Mapping[str, str]] = {
     **{"…": "...", "“": '"', "„": '"', "”": '"'},
     **{"←": "<-", "→": "->", "↑": "Up", "↓": "Down", "◀": "<", "▶": ">", "▾": "v"},
 }
-"""Characters of the window's own words that a font may lack, and what says the same."""
+"""ASCII replacements for the characters in the interface that a font may lack."""
 
 
 def scale_of(root: tkinter.Tk) -> float:
-    """How many pixels a logical one is: 1 at about 96 dots an inch, in quarters. macOS scales by itself."""
+    """Return the physical pixels per logical pixel: 1 at 96 DPI, in steps of 0.25. macOS does its own scaling."""
     if root.tk.call("tk", "windowingsystem") == "aqua":
         return 1.0
     return max(1.0, round(root.winfo_fpixels("1i") / 96 * 4) / 4)
 
 
 def zoomed(root: tkinter.Tk, zoom: float) -> float:
-    """The same, enlarged by so much, or by as much as leaves the smallest window room on this screen."""
+    """Return the display scale multiplied by `zoom`, limited so that the smallest window fits on the screen."""
     scale = scale_of(root)
     most = (has / (needs * scale) for has, needs in zip(room_of(root), MINIMUM, strict=True))
     return scale * min(zoom, *most)
 
 
 def room_of(root: tkinter.Tk) -> tuple[int, int]:
-    """How large a window can be on this screen, of which a taskbar has some."""
+    """Return the largest window size in pixels that fits on the screen, allowing for a taskbar."""
     return root.winfo_screenwidth(), root.winfo_screenheight() - 40
 
 
 def give_usual_size(root: tkinter.Tk, scale: float) -> tuple[int, int]:
-    """As large as one wishes, or as the screen has room for."""
+    """Resize the window to its default size, limited by the screen, and return that size."""
     width, height = (min(round(side * scale), most) for side, most in zip(WISHED, room_of(root), strict=True))
     root.geometry(f"{width}x{height}")
     return width, height
 
 
 _INTERPRETERS: Final[list[object]] = []
-"""Tcl's, of every window, closed ones too: it aborts the process where another thread deletes one, and Python's garbage
-collector runs on any."""
+"""References that keep the Tcl interpreters of all windows alive, including closed ones.
+
+Tcl aborts the process if another thread deletes an interpreter, and the garbage collector can run on any thread.
+"""
 
 
 def open_root() -> tkinter.Tk:
-    """A window. Raises DisplayMissing where there is no display."""
+    """Create a Tk root window. Raises `DisplayMissing` without a display."""
     be_aware_of_scaling()
     try:
         root = tkinter.Tk(className="Glassraft")
@@ -86,14 +88,14 @@ def open_root() -> tkinter.Tk:
 
 
 def be_aware_of_scaling() -> None:
-    """Windows blurs programs that do not say that they scale themselves."""
+    """Declare the process DPI-aware on Windows, which otherwise scales its windows and blurs them."""
     if sys.platform == "win32":
         with contextlib.suppress(AttributeError, OSError):
             ctypes.windll.shcore.SetProcessDpiAwareness(1)
 
 
 class Fonts:
-    """The fonts of one display, and how wide texts are in them."""
+    """The Tk fonts of a window, with cached text measurement."""
 
     def __init__(self, root: tkinter.Misc, scale: float) -> None:
         self._scale = scale
@@ -103,7 +105,7 @@ class Fonts:
         self._widths: dict[tuple[str, str], float] = {}
 
     def measure(self, text: str, font: str) -> float:
-        """The width of a text in logical pixels."""
+        """Return the width of `text` in logical pixels."""
         key = (text, font)
         width = self._widths.get(key)
         if width is None:
@@ -113,12 +115,15 @@ class Fonts:
         return width
 
     def written(self, text: str, font: str) -> str:
-        """The text, with plainer characters for those that the font lacks."""
+        """Return `text` with ASCII replacements for the characters that the font lacks."""
         return text.translate(self._plainer[font])
 
 
 def _lacking(font: tkinter.font.Font) -> dict[int, str]:
-    """Those of PLAINER: without Xft, as in conda's Python, Tk writes "\\u2026" for one that no X font has."""
+    """Return a translation table for the characters in `ASCII_FALLBACKS` that a font lacks.
+
+    Without Xft, as in conda's Python, Tk draws a missing character as an escape sequence, which its width reveals.
+    """
     widest = 2 * font.measure("m")
     return str.maketrans({each: plain for each, plain in PLAINER.items() if font.measure(each) > widest})
 
@@ -135,20 +140,22 @@ def _font(root: tkinter.Misc, font: Font, scale: float, installed: set[str]) -> 
 
 
 class Sprites:
-    """Images by what they show, made when first needed."""
+    """A cache of Tk images for rasterized shapes, each created on first use."""
 
     def __init__(self, root: tkinter.Misc) -> None:
         self._root = root
         self._images: dict[tuple[object, ...], tuple[tkinter.PhotoImage, int, int]] = {}
 
     def forget(self) -> None:
-        """Most of them were for another size; those still shown are held by their painters."""
+        """Empty the cache, for example after a resize. Painters keep the images that are still displayed alive."""
         self._images.clear()
 
     def get(
         self, key: tuple[object, ...], make: Callable[[], tuple[bytes, int, int]]
     ) -> tuple[tkinter.PhotoImage, int, int]:
-        """The image of that key and its offset; `make` gives the PNG and the offset."""
+        """Return the image for `key` and its x and y offsets. On a cache miss, `make` supplies the PNG data and
+        offsets.
+        """
         found = self._images.get(key)
         if found is None:
             if len(self._images) >= MAX_IMAGES:
@@ -159,7 +166,6 @@ class Sprites:
 
 
 def new_menu(parent: tkinter.Misc, entries: Sequence[Entry], theme: Theme, fonts: Fonts) -> tkinter.Menu:
-    """A menu with these lines."""
     menu = tkinter.Menu(
         parent,
         tearoff=False,
@@ -182,7 +188,7 @@ def new_menu(parent: tkinter.Misc, entries: Sequence[Entry], theme: Theme, fonts
 
 
 class Painted(NamedTuple):
-    """An item on a canvas and what it shows; holds its image, which Tk does not."""
+    """A canvas item and the shape that it shows. `options` keeps the item's image alive, which Tk does not do."""
 
     shape: Shape
     item: int
@@ -192,7 +198,7 @@ class Painted(NamedTuple):
 
 
 class Painter:
-    """One panel's canvas."""
+    """Paints display lists on the canvas of one panel."""
 
     def __init__(
         self, canvas: tkinter.Canvas, fonts: Fonts, images: Sprites, scale: float, ground: str
@@ -210,11 +216,11 @@ class Painter:
         self.touched = 0
 
     def lies_on(self, ground: str) -> None:
-        """From the next picture on, the panel has another colour: every soft edge changes with it."""
+        """Set the background colour. The next `paint` redraws every shape, because anti-aliased edges depend on it."""
         self._ground, self._all_anew = ground, True
 
     def paint(self, picture: DisplayList) -> None:
-        """Make the canvas show the picture."""
+        """Update the canvas to show `display_list`, changing only the items that differ."""
         self.touched = 0
         anew, self._all_anew = self._all_anew, False
         seen = set()
@@ -230,7 +236,7 @@ class Painter:
                 self.touched += 1
 
     def cut_off_at(self, x: int, y: int) -> str:
-        """The whole of the text at this place (Tk's pixels), if only a part of it is shown."""
+        """Return the full string of the truncated text at a position in physical pixels, or "" if there is none."""
         for shape, item, kind, _coords, options in self._painted.values():
             if kind == "text" and isinstance(shape, Text) and self._is_cut_off(shape, options["text"]):
                 left, top, right, bottom = self.canvas.bbox(item)
@@ -272,7 +278,7 @@ class Painter:
         self.canvas.itemconfigure(painted.item, state="hidden")
         self._spare.setdefault((painted.kind, painted.shape.layer), []).append(painted.item)
 
-    # One way a kind of shape: (kind of item, its coordinates, its options)
+    # One converter per shape type. Each returns (item kind, coordinates, options).
 
     def _circle(self, shape: Circle) -> "Way":
         s, ground = self._scale, shape.ground or self._ground
@@ -359,7 +365,7 @@ class Painter:
         return "line", coords, {"fill": shape.colour, "width": max(1, round(shape.width * s)), "dash": dash}
 
     def _slanted(self, shape: Line, x0: float, y0: float, x1: float, y1: float) -> "Way":
-        """Its image begins at whole pixels, so that a line that moves by some of them keeps it."""
+        """Convert a diagonal line to an image at whole-pixel coordinates, so that a moved line can reuse the image."""
         x, y = math.floor(x0), math.floor(y0)
         ends = x0 - x, y0 - y, x1 - x, y1 - y
 
@@ -381,7 +387,7 @@ class Painter:
 
 
 def _chamfered(x0: int, y0: int, x1: int, y1: int, cut: int) -> list[float]:
-    """A rectangle with its corners cut off."""
+    """Return the polygon coordinates of a rectangle whose corners are cut off by `cut` pixels."""
     xs = (x0 + cut, x1 - cut, x1, x1, x1 - cut, x0 + cut, x0, x0)
     ys = (y0, y0, y0 + cut, y1 - cut, y1, y1, y1 - cut, y0 + cut)
     return [value for point in zip(xs, ys, strict=True) for value in point]

@@ -1,7 +1,4 @@
-"""The window to learn from: which page follows which, and what opens a window of its own.
-
-Next: pages/, what stands on them; lesson_window.py, where a lesson is played.
-"""
+"""The course window, which navigates between the pages in `gui.pages` and opens the windows for lessons."""
 
 from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
@@ -29,16 +26,16 @@ from glassraft.learning.progress import Progress
 from glassraft.learning.translations import LANGUAGE, Texts, chosen, read_texts
 
 Start = Callable[[str, Sequence[str], Theme], None]
-"""Starts a program with these arguments and this look, in a window of its own, and does not wait for it."""
+"""A function that starts a script with the given arguments and theme in a separate window, without waiting."""
 
 
 class LearnWindow(PageWindow):
-    """One window. Raises DisplayMissing where there is no display, LessonError where a lesson cannot be read."""
+    """The course window. Raises `DisplayMissing` without a display, and `LessonError` for an unreadable lesson."""
 
     def __init__(
         self, root: Path, progress: Progress, lessons: Lessons, start: Start, theme: Theme = LIGHT
     ) -> None:
-        """`root` is where the folder of lessons is; `lessons` is what their windows offer."""
+        """Create the window. `root` contains the lessons directory, and `launchers` is passed to lesson windows."""
         self._root = root
         self._closes: Callable[[], None] = _nothing
         self._progress, self._offered, self._start = progress, lessons, start
@@ -49,11 +46,11 @@ class LearnWindow(PageWindow):
 
     @property
     def _is_still(self) -> bool:
-        """Whether steps are shown as they ended, and nothing moves."""
+        """Whether the user has turned animations off, so that each step shows only its result."""
         return self._progress.chosen(MOTION) == "none"
 
     def _speak(self, say: Texts) -> None:
-        """Put everything into the words of this language."""
+        """Load the chapters and rules, translated with `texts`."""
         self.say = say
         self._chapters = [say.chapter(chapter) for chapter in read_course(self._root / "lessons")]
         self._rules = [say.rule(rule) for rule in read_rules(self._root / "lessons")]
@@ -65,12 +62,12 @@ class LearnWindow(PageWindow):
         return LearnPage(self._chapters, self._rules, self._progress, self, live=live, languages=others)
 
     def _begin(self) -> None:
-        """Open the first page, which says what lessons are not on it."""
+        """Open the home page, with a notice about any lessons that could not be loaded."""
         self.notice = "; ".join(left_out(self._root / "lessons").values())
         self.open(self._first())
 
     def _all_rules(self) -> Page:
-        """Those whose run is proved to be the shortest, and the others."""
+        """Return the page of broken rules, grouped by whether their counterexample is proved to be the shortest."""
         rows: dict[bool, list[Row]] = {True: [], False: []}
         for rule in self._rules:
             about, place = f"{rule.so}: {rule.breaks}", f"{rule.section} · {rule.length}"
@@ -79,24 +76,23 @@ class LearnWindow(PageWindow):
         return RowsPage(self.say(ui_strings.BREAK), self.say(ui_strings.BREAK_ABOUT), chapters, self)
 
     def _break(self, rule: Rule) -> None:
-        """Play it beside the same run intact, until another page is opened."""
+        """Open a page that plays the same run side by side with `rule` broken and intact."""
         duel = Duel(rule.part)
         self.open(DuelPage(rule, duel, self, moves=not self._is_still))
         self._closes = duel.close
 
     def open(self, page: Page) -> None:
-        """What the page before held is put away."""
+        """Release the resources of the current page, and show `page`."""
         self._closes()
         self._closes = _nothing
         super().open(page)
 
     def close(self) -> None:
-        """As of every window."""
         self._closes()
         super().close()
 
     def _paper(self) -> Page:
-        """The paper's rules and figures, as they can be played."""
+        """Return the page that lists the playable scenarios for the paper's rules and figures."""
         rows = [
             Row(("play", str(each.file), each.part), self.say(each.title))
             for each in chapters(self._root)[BY_SECTION]
@@ -104,7 +100,7 @@ class LearnWindow(PageWindow):
         return RowsPage(self.say(ui_strings.PAPER), self.say(ui_strings.PAPER_PLAYED), [("", rows)], self)
 
     def go(self, what: What) -> None:
-        """Open what was chosen."""
+        """Open the page or window for `target`, or apply its setting. Errors are shown as a notice."""
         try:
             match what:
                 case ("home",) | ("key", "Escape"):
@@ -143,11 +139,11 @@ class LearnWindow(PageWindow):
             self.notice = str(error)
 
     def teach(self, lesson: Lesson) -> None:
-        """Play a lesson, from where it was left."""
+        """Run a lesson, resuming at the saved step."""
         name = f"lesson {lesson.number}"
 
         def note(guide: Guide) -> None:
-            """What was done once stays done, also in another window."""
+            """Save the current step. A finished lesson stays finished, even if another window finished it."""
             self._progress.look_again()
             is_done = guide.is_over or self._progress.is_done(name)
             self._progress.note(name, step=0 if guide.is_over else guide.at, done=is_done)
@@ -155,7 +151,7 @@ class LearnWindow(PageWindow):
         self._lead_through(lesson.parts, lesson.title, note, begin=self._progress.step(name))
 
     def ask(self) -> None:
-        """All questions, from the first; the best result is remembered."""
+        """Run the quiz from its first question, and save the best score."""
 
         def note(guide: Guide) -> None:
             right, asked = guide.score
@@ -170,11 +166,11 @@ class LearnWindow(PageWindow):
     def _lead_through(
         self, parts: Sequence[Part], title: str, note: Callable[[Guide], None], begin: int = 0
     ) -> None:
-        """In a window that takes the place of this one, until it is closed."""
+        """Run `parts` in a lesson window, and hide the course window until that one is closed."""
         guide = Guide(parts, self.say)
 
         def note_all(guide: Guide) -> None:
-            """The rules, too: the next part is told of alone."""
+            """Save the progress and the rules seen so far, because the next part starts with a new model."""
             note(guide)
             self._note_rules(window.model.sentences)
 
@@ -192,12 +188,11 @@ class LearnWindow(PageWindow):
             guide.close()
 
     def _note_rules(self, told: Iterable[Sentence]) -> None:
-        """Which of Figure 2's rules one has seen at work."""
+        """Save which rules of Figure 2 the user has seen in `sentences`."""
         seen = {rule.name for rule in RULES} & {each.rule for each in told}
-        if not seen <= {*self._progress.seen(FIGURE_2)}:  # else it is written down already
+        if not seen <= {*self._progress.seen(FIGURE_2)}:  # Write only if a rule is new.
             self._progress.look_again()
             self._progress.note(FIGURE_2, seen=sorted(seen | {*self._progress.seen(FIGURE_2)}))
 
 
-def _nothing() -> None:
-    """There is nothing to put away."""
+def _nothing() -> None: ...

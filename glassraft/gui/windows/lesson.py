@@ -1,8 +1,6 @@
-"""Windows with a lesson, which asks before it shows. Here it is played in a playground.
+"""Lesson windows, which ask the user to predict each step before showing it.
 
-Next: process_lesson.py, the same on real processes; learning/playground_runner.py, who says what comes next;
-scene/lesson.py, the
-tab in which that stands.
+`LessonWindow` runs a lesson in a playground. `live_lesson.py` has the variant for real processes.
 """
 
 from abc import ABC, abstractmethod
@@ -30,7 +28,7 @@ LETTERS: Final = "abcdef"
 
 
 def with_lesson(keys: Sequence[Key]) -> Sequence[Key]:
-    """These, but for the keys of the lesson itself."""
+    """Return `keys` with Space and the left and right arrows rebound to lesson navigation."""
     of_lesson = {" ", "Left", "Right"}
     on, back = (lambda window: window.go_on()), (lambda window: window.go_back())
     return (
@@ -41,20 +39,20 @@ def with_lesson(keys: Sequence[Key]) -> Sequence[Key]:
 
 
 class LessonWindowBase(Window, ABC):
-    """What a window with a lesson adds to another."""
+    """The base class of lesson windows, which adds the Lesson tab and its input handling to the main window."""
 
     guide: Way
 
     @abstractmethod
     def go_on(self) -> None:
-        """What was asked happens, or the next is said."""
+        """Perform the current step of the lesson, or move to the next one."""
 
     @abstractmethod
     def go_back(self) -> None:
-        """To what was said before."""
+        """Return to the previous step of the lesson."""
 
     def _make_room(self, lowest: float = 112.0) -> None:
-        """For the lesson's tab, which is shown; the panel below all others is so high."""
+        """Switch to the lesson layout and show the Lesson tab. `bottom_height` is the height of the bottom panel."""
         self.panels.arrange = partial(layout.lesson_panels, lowest=lowest)
         self._lay_out()
         self.view.tabs = (("lesson", "Lesson"), *self.view.tabs)
@@ -76,7 +74,7 @@ class LessonWindowBase(Window, ABC):
                 super()._clicked(name, event)
 
     def _key(self, event: "tkinter.Event[tkinter.Misc]") -> None:
-        """While answers stand there, their letters do nothing else: one pressed too late changes no cluster."""
+        """Treat the letters of visible choices only as answers, so that a late key press cannot change the cluster."""
         guide, letter = self.guide, event.char.lower()
         is_led = not (guide.is_over or guide.is_off)
         if is_led and letter and letter in LETTERS[: len(guide.step.choices)]:
@@ -86,7 +84,7 @@ class LessonWindowBase(Window, ABC):
 
 
 class LessonWindow(LessonWindowBase, PlaygroundWindow):
-    """One window on one lesson in playgrounds. Raises DisplayMissing where there is no display."""
+    """A window that runs a lesson in playgrounds. Raises `DisplayMissing` without a display."""
 
     keys = with_lesson(PlaygroundWindow.keys)
     guide: Guide
@@ -101,28 +99,29 @@ class LessonWindow(LessonWindowBase, PlaygroundWindow):
         note: Callable[[Guide], None] = lambda guide: None,
         moves: bool = True,
     ) -> None:
-        """`note` is told of each step, to remember how far one is. Without `moves` everything is shown as it ended."""
+        """Create the window. `save_progress` is called after each step. Without `animate`, steps show only their
+        result.
+        """
         self.guide, self._note, self._is_lively = guide, note, moves
         super().__init__(guide.playground, lessons, label, theme)
         self._make_room()
 
     def go_on(self) -> None:
-        """What was asked happens, or the next is said; while something moves, be done with that first."""
+        """Skip a running animation, return to the lesson if the user has left it, or else advance it by one step."""
         if self.playback.plays:
             return self.playback.to_present()
         if self.guide.is_off:
-            self._note(self.guide)  # of what happened off the rails, which is out of sight now
+            self._note(self.guide)  # Record what the user saw outside the lesson before that run is hidden.
             return self._after(self.guide.follow)
         if self.guide.is_over:
             return self.close()
         self._after(self.guide.go_on, is_seen=self._is_lively)
 
     def go_back(self) -> None:
-        """To what was said before."""
         self._after(self.guide.go_back)
 
     def _after(self, step: Callable[[], None], *, is_seen: bool = False) -> None:
-        """Take this step, and show what came of it, or why it cannot be; `is_seen`: as it happens."""
+        """Call `step` and show its result, animated if `animate` is True. Show a notice if the step fails."""
         began = self.model.now
         try:
             step()

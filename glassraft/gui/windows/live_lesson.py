@@ -1,7 +1,4 @@
-"""A lesson on real processes, in a window that shows them live.
-
-Next: learning/live_commands.py, what is done to them.
-"""
+"""The window for lessons that run on real node processes."""
 
 import contextlib
 from pathlib import Path
@@ -22,16 +19,16 @@ from glassraft.learning.live_runner import OnProcesses
 from glassraft.learning.translations import ENGLISH, Texts
 
 STRIP: Final = 130.0
-"""So high is the time strip below a lesson."""
+"""Height of the timeline panel in a live lesson, in logical pixels."""
 
 
 def files(folder: Path) -> dict[int, Path]:
-    """Those that there are in a folder of lessons, by their numbers."""
+    """Return the scripts of the live lessons in a lessons directory, by lesson number."""
     return {int(file.stem.partition("_")[0]): file for file in sorted((folder / LIVE).glob("[0-9]*_*.txt"))}
 
 
 def teach(folder: Path, number: int, theme: Theme = LIGHT, say: Texts = ENGLISH) -> None:
-    """Start the processes of a lesson, and show it until its window is closed. Raises GlassraftError."""
+    """Start a cluster for a lesson and show it until the window is closed. Raises `GlassraftError`."""
     found = files(folder)
     if number not in found:
         there = ", ".join(map(str, found))
@@ -44,13 +41,13 @@ def teach(folder: Path, number: int, theme: Theme = LIGHT, say: Texts = ENGLISH)
 
 
 class ProcessLessonWindow(LessonWindowBase):
-    """One window on a lesson with real processes, which it shows live."""
+    """A window that runs a lesson on real node processes and shows them live."""
 
     keys = with_lesson(Window.keys)
     guide: OnProcesses
 
     def __init__(self, guide: OnProcesses, config: Config, controls: Controls, theme: Theme = LIGHT) -> None:
-        """`controls` reach the processes: whoever wants to may interfere."""
+        """Create the window. `controls` lets the user interfere with the processes during the lesson."""
         self.guide = guide
         self._shown = (0, False, False)
         source = LiveSource(config.nodes, config.log_file, own_access(config))
@@ -58,19 +55,19 @@ class ProcessLessonWindow(LessonWindowBase):
         self._make_room(STRIP)
 
     def go_on(self) -> None:
-        """What was asked is done to the processes, or the next is said."""
+        """Perform the current step on the processes or move to the next one. Close the window after the last step."""
         if self.guide.is_over:
             return self.close()
         self.guide.go_on()
         self.panels.redraw("tabs")
 
     def go_back(self) -> None:
-        """To what was said before; the processes stay as they are."""
+        """Return to the previous step's text. Actions on the processes are not undone."""
         self.guide.go_back()
         self.panels.redraw("tabs")
 
     def _advance(self) -> None:
-        """The lesson goes on by itself, too, once something has happened."""
+        """Also redraw the Lesson tab when the lesson advances in the background, and show any problem as a notice."""
         guide = self.guide
         state = guide.at, guide.has_happened, guide.is_happening
         if state != self._shown:

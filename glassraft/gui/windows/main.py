@@ -1,7 +1,4 @@
-"""The window: what the pointer and the keys do, and what can be asked. What it shows is scene/.
-
-Next: frames.py, how it is drawn again and again; panels.py, what lies where.
-"""
+"""The main window, which adds pointer and keyboard handling and explanation cards to the frame loop in `base.py`."""
 
 import tkinter
 from collections.abc import Callable, Sequence
@@ -39,11 +36,11 @@ from glassraft.playground.state_import import as_printed, lines_of, that_go_alon
 NO_PRE_VOTES = (
     "# Here elections go by Figure 2 alone: a node whose timer runs out stands at once, without a pre-vote."
 )
-"""What is different from a real cluster, as a remark of the script."""
+"""A script comment which warns that the playground, unlike the original cluster, does not use pre-vote."""
 
 
 class Window(FramedWindow):
-    """One window on one source, for somebody at it. Raises DisplayMissing where there is no display."""
+    """The interactive window for a live or recorded cluster. Raises `DisplayMissing` without a display."""
 
     keys: Sequence[Key] = KEYS
 
@@ -141,24 +138,26 @@ class Window(FramedWindow):
                 self.view.line = [self._place(event)] if event.num == 1 else []
         self.panels.redraw()
 
-    # Questions
+    # Explanations
 
     @property
     def moment(self) -> ClusterState:
-        """What is shown, for who asks why."""
+        """The displayed state of the cluster, as the input for explanations."""
         return explanations.moment_of(self.playback.model)
 
     @property
     def beginning(self) -> ClusterState:
-        """What is shown, as `play_on` goes on from it."""
+        """The displayed state as a playground would import it: without pre-votes or messages that a script cannot
+        send.
+        """
         return as_printed(that_go_along(self.moment))
 
     def _then(self, position: Place) -> ClusterState:
-        """What was so there, for who asks why it happened."""
+        """Return the cluster's state at a history position, as the input for explanations."""
         return explanations.moment_of(self.playback.then(position))
 
     def _ask_why_said(self, serial: int, what: What) -> None:
-        """Why that happened which a sentence of the list tells."""
+        """Open a card that explains the event described by the sentence with the given serial number."""
         said = next((each for each in self.playback.sentences() if each.serial == serial), None)
         if said is not None and said.ask is not None:
             context = self._context(self.panels.boxes["tabs"])
@@ -167,46 +166,45 @@ class Window(FramedWindow):
             self.panels.open_card(card, "tabs", what, self._context)
 
     def _about_message(self, message: str) -> explanations.Card | None:
-        """Of a message in the tab of messages, as it was once its answer had come."""
+        """Return a card that explains a message in the Messages tab, based on the state after its reply arrived."""
         ended = spacetime.ended(self._context(self.panels.boxes["tabs"]), message)
         return explanations.of_message(self._then(end_of(ended)), message)
 
     def _acts_on(self, id: int) -> Sequence[menus.Entry]:
-        """What can be done to a node."""
         return menus.of_node(id, self.runner)
 
     def ask_about_chosen(self) -> None:
-        """Why the chosen node does not lead."""
+        """Open a card that explains why the selected node is not the leader."""
         if (id := self._chosen()) is not None:
             self._answer(explanations.of_node(self.moment, id, self._answer))
 
     def _answer(self, card: explanations.Card) -> None:
-        """Beside the chosen node."""
+        """Open an explanation card next to the selected node."""
         what = ("node", self.view.selected) if self.view.selected is not None else None
         self.panels.open_card(card, "cluster", what, self._context)
 
     def see_as_chosen(self) -> None:
-        """Show what the chosen node can know, or everything again."""
+        """Switch between showing only what the selected node can know and showing everything."""
         if (id := self._chosen()) is not None:
             self.view.see_as(id)
 
     def _chosen(self) -> int | None:
-        """The chosen node; says so where there is none."""
+        """Return the ID of the selected node. If there is none, show a notice and return None."""
         if self.view.selected is None:
             self._say("choose a node first: its number, or a click")
         return self.view.selected
 
     def play_on(self, lines: Sequence[str], name: str = "") -> None:
-        """Show what comes of these lines of a scenario, from this moment on; a window may call that so."""
+        """Show what the scenario `lines` do from the displayed state. A subclass may use `name` to label the run."""
         self.try_out(lines)
 
     def _jobs(self) -> list[tuple[str, str]]:
-        """Task and state of the newest jobs; of the past they are not known."""
+        """Return (task, state) for each recent job, or an empty list unless the live present is shown."""
         is_known = self._live and self.playback.is_present
         return [(job.task, job.state) for job in self.model.measures.newest()] if is_known else []
 
     def try_out(self, lines: Sequence[str] = ()) -> None:
-        """Open a playground in which a simulated cluster goes on from what is shown, first with these lines."""
+        """Open a playground that continues from the displayed state, with `lines` prepared as its next steps."""
         if self._lessons.try_out is None:
             return self._say("a playground is opened from a checkout")
         moment = self.moment
@@ -218,10 +216,10 @@ class Window(FramedWindow):
         self.runner.open("open a playground", partial(self._lessons.try_out, script, len(lines), self.theme))
         self._say("a playground opens, which takes some seconds: what you do there harms nobody")
 
-    # A line around nodes
+    # The lasso around nodes
 
     def _draws(self, event: "tkinter.Event[tkinter.Misc]") -> None:
-        """The pointer is dragged: a line follows it, unless it began on a node."""
+        """Extend the lasso to the pointer. A drag that began on a node draws no lasso."""
         self.view.draw(self._place(event))
         self.panels.redraw("cluster")
 
@@ -229,7 +227,7 @@ class Window(FramedWindow):
         return event.x / self.panels.scale, event.y / self.panels.scale
 
     def _let_go(self, event: "tkinter.Event[tkinter.Misc]") -> None:
-        """The nodes that a line was drawn around are parted from the others; a link that was clicked has a menu."""
+        """Cut the lassoed nodes off from the others, or open the link menu if the user only clicked a link."""
         within = links.drawn_around(self._context(self.panels.boxes["cluster"]))
         line, self.view.line = self.view.line, []
         what = self.panels.what_at("cluster", event)
@@ -240,24 +238,24 @@ class Window(FramedWindow):
             self.panels.open_menu(entries, "cluster", what, self._key)
         self.panels.redraw("cluster")
 
-    # Time
+    # Playback
 
     def travel(self, go: Callable[[], None]) -> None:
-        """Go to another moment, and leave behind what was said of this one."""
+        """Call `move` to change the playback position, then clear the notice and reset the scroll positions."""
         go()
         self.view.notice = ""
         self.view.story_back = self.view.logs_back = 0
         self.panels.redraw()
 
     def _dragged(self, event: "tkinter.Event[tkinter.Misc]") -> None:
-        """The pointer is on the time strip: that moment is shown with the next frame."""
+        """Seek, in the next frame, to the time under the pointer on the timeline."""
         self._dragged_to = timeline.moment_at(
             self._context(self.panels.boxes["time"]), event.x / self.panels.scale
         )
         self.view.story_back = 0
 
     def _is_now(self) -> bool:
-        """Whether the present is shown; says so where it is not, since only there something can be done."""
+        """Return True unless the past of a live cluster is shown. Actions are impossible there, so show a notice."""
         is_past = self._live and not self.playback.is_present
         if is_past:
             self._say(f"this is the past: {NAMED['n'].cap} goes back to where you can act")
@@ -267,13 +265,12 @@ class Window(FramedWindow):
         self.scroll(3 if is_up(event) else -3)
 
     def _wheel_in_logs(self, event: "tkinter.Event[tkinter.Misc]") -> None:
-        """Earlier entries, or later ones."""
         most = logs.most_back(self._context(self.panels.boxes["logs"]))
         self.view.logs_back = max(0, min(most, self.view.logs_back + (3 if is_up(event) else -3)))
         self.panels.redraw("logs")
 
     def scroll(self, rows: int) -> None:
-        """Go up so many rows in the list that is shown; down with a negative number."""
+        """Scroll the active tab up by `rows`, or down if `rows` is negative. The Messages tab zooms instead."""
         context, view = self._context(self.panels.boxes["tabs"]), self.view
         if view.tab == "jobs":
             view.jobs_down = max(0, min(jobs.most_down(context), view.jobs_down - rows))
@@ -293,14 +290,14 @@ class Window(FramedWindow):
             return
         name = event.char.lower() if event.char and event.char.isprintable() else event.keysym
         if name not in named(self.keys):
-            return  # such as Shift, on the way to another
+            return  # An unbound key, such as Shift.
         is_listed = self.panels.list is not None
         self.panels.close_list()
         if name != "?" or not is_listed:
             self.press(name)
 
     def press(self, name: str) -> None:
-        """Do what a key does, as keys.py has it."""
+        """Run the binding of the key with the given Tk name."""
         key = named(self.keys)[name]
         if key.only_now and not self._is_now():
             return
@@ -311,28 +308,26 @@ class Window(FramedWindow):
         self.panels.redraw()
 
     def choose(self, id: int | None) -> None:
-        """Choose a node, if there is one of this number, or none."""
+        """Select the node with the given ID if it exists. None clears the selection."""
         if id is None or id in self.model.ids:
             self.view.select(id)
 
     def learn(self) -> None:
-        """Open the lessons."""
         if self._lessons.learn is not None:
             self.runner.open("open the lessons", partial(self._lessons.learn, self.theme))
             self._say("the lessons open in a window of their own, which takes a second or two")
 
     def turn_tab(self, by: int) -> None:
-        """Show the tab that is so many further."""
+        """Switch to the tab `by` positions to the right, wrapping around."""
         names = [name for name, _ in self.view.tabs]
         self.view.tab = names[(names.index(self.view.tab) + by) % len(names)]
 
     def change_theme(self) -> None:
-        """From light to dark, or back."""
         self.theme = self.theme.turned()
         self.panels.colour(self.theme)
 
     def save_picture(self) -> None:
-        """Ask for a file, and write what is shown into it, for a handout."""
+        """Ask the user for a file name, and save the displayed panels as an image."""
         file = self.panels.ask_file("moment.svg")
         if file is None:
             return
@@ -345,23 +340,22 @@ class Window(FramedWindow):
             self._say(f"written to {file}")
 
     def _pictures(self, measure: Measure) -> Sequence[tuple[Box, DisplayList]]:
-        """All panels as they are now."""
+        """Return the box and the current display list of each panel, with text widths from `measure`."""
         boxes = self.panels.boxes.items()
         return [(box, framed(name, replace(self._context(box), measure=measure))) for name, box in boxes]
 
     def open_keys(self) -> None:
-        """List the keys."""
         self._list("Keys", [(key.cap, key.words) for key in self.keys])
 
     # Help
 
     def _list(self, title: str, rows: Sequence[tuple[str, str]], alarms: Sequence[str] = ()) -> None:
-        """Lay a list over the panels."""
+        """Show a two-column list in an overlay, highlighting the rows whose text is in `alarms`."""
         size = help.size(rows, self.panels.fonts.measure)
         self.panels.open_list(*size, lambda box: help.picture(self._context(box), title, rows, alarms))
 
     def _show_source(self, function: str) -> None:
-        """Lay the lines of a rule over the panels."""
+        """Show the source code of a Raft rule in an overlay."""
         found = source_of(function)
         if found is None:
             return self._say("its source is not on this machine")
@@ -370,7 +364,7 @@ class Window(FramedWindow):
         self.panels.open_list(*size, lambda box: help.source(self._context(box), title, lines))
 
     def _invariants(self) -> tuple[Sequence[tuple[str, str]], Sequence[str]]:
-        """Each with its section of the paper; and the words for those that do not hold."""
+        """Return (paper section, description) for each invariant, and the descriptions of the violated ones."""
         broken = self.playback.broken()
         words = {
             name: f"{name}{' is broken' if name in broken else ''}: {each.meaning}"

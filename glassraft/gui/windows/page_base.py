@@ -1,7 +1,7 @@
-"""A window with pages to read and to choose from, as a book has them: what is on a page is pages/.
+"""A window that shows scrollable pages with clickable elements. The pages are defined in `gui.pages`.
 
-A page is drawn once and again when something changes. Whatever can be clicked can be reached by keys alone: Tab and
-the arrows go there, Enter chooses it, Esc leads back. Next: learn_window.py, which page follows which.
+A page is redrawn only when something changes. Every clickable element can be reached by keyboard: Tab and the
+arrow keys move the focus, Enter activates the element, and Esc goes back.
 """
 
 import time
@@ -28,44 +28,44 @@ from glassraft.gui.windows.panels import is_shortcut, is_up
 from glassraft.learning.translations import ENGLISH, Texts
 
 LEAP: Final = 0.85
-"""How much of what is in sight a page further is."""
+"""Fraction of the visible height that Page Up and Page Down scroll."""
 
 WHEEL: Final = 60.0
 
 NARROWEST: Final = MINIMUM[0] / LARGE
-"""So many logical pixels a page needs from left to right."""
+"""Minimum width of a page in logical pixels."""
 
 FRAME_MS: Final = 30
 IDLE_MS: Final = 200
-"""Python sees Ctrl-C only between Tk's events, so there is one now and then."""
+"""Milliseconds between ticks while nothing is animated. Python handles Ctrl-C only between Tk events."""
 
 ARROWS: Final = {"Left": (-1, 0), "Right": (1, 0), "Up": (0, -1), "Down": (0, 1)}
 
 
 class Page(Protocol):
-    """One page: a header that stays, and a body of any height."""
+    """A page with a fixed header and a scrollable body of any height."""
 
     def header(self, context: PageContext) -> DisplayList:
-        """What stands above."""
+        """Return the display list of the fixed header."""
 
     def body(self, context: PageContext) -> tuple[DisplayList, float]:
-        """What is scrolled, and its height."""
+        """Return the display list of the scrollable body, and its height."""
 
     def choose(self, what: What) -> None:
-        """Somebody clicked that."""
+        """Handle a click or key press that activates `target`."""
 
     def advance(self, passed_s: float) -> bool:
-        """So much time has passed; whether something moves by itself."""
+        """Advance the page's animation by `elapsed_s` seconds, and return whether the page is animating."""
 
 
 class PageWindow:
-    """One window. Raises DisplayMissing where there is no display."""
+    """A window that shows one `Page` at a time. Raises `DisplayMissing` without a display."""
 
     def __init__(self, page: Page, theme: Theme = LIGHT) -> None:
         self.root = open_root()
         self.theme, self.over, self.page = theme, None, page
         self._reached: What | None = None
-        """What the keys are on, which has a ring."""
+        """The element that has the keyboard focus, which is drawn with an outline."""
         self.spots, self.painters, self.notice = {"header": (), "body": ()}, {}, ""
         self._images = Sprites(self.root)
         self._height, self._advanced_at, self._moved_before = 0.0, time.monotonic(), False
@@ -75,12 +75,12 @@ class PageWindow:
     painters: dict[str, Painter]
     over: What | None
     notice: str
-    """What could not be done."""
+    """An error message to show on the page, or ""."""
     say: Texts = ENGLISH
-    """How things are put into words."""
+    """The translations for the selected language."""
 
     def enlarge(self, zoom: float) -> None:
-        """Draw everything so much larger than usual."""
+        """Rebuild the fonts and canvases with a zoom factor, limited so that a page fits the screen's width."""
         self.theme = replace(self.theme, zoom=zoom)
         scale = scale_of(self.root)
         self.scale = scale * min(zoom, max(1.0, room_of(self.root)[0] / scale / NARROWEST))
@@ -107,26 +107,25 @@ class PageWindow:
         self.enlarge(self.theme.zoom)
 
     def run(self) -> None:
-        """Show it until it is closed. KeyboardInterrupt after Ctrl-C."""
+        """Show the window until it is closed. Raises `KeyboardInterrupt` after Ctrl-C."""
         self.root.protocol("WM_DELETE_WINDOW", self.close)
         self._live()
         self.root.mainloop()
 
     def close(self) -> None:
-        """Close it."""
         self.root.quit()
         self.root.destroy()
 
     # Drawing
 
     def open(self, page: Page) -> None:
-        """Show another page, from its top."""
+        """Show `page`, scrolled to the top."""
         self.page, self.over, self._reached = page, None, None
         self.painters["body"].canvas.yview_moveto(0)
         self.draw()
 
     def _live(self) -> None:
-        """While something moves by itself, draw it again and again."""
+        """Advance the page, redraw it while it is animating, and schedule the next tick."""
         now = time.monotonic()
         passed_s, self._advanced_at = now - self._advanced_at, now
         moves = self.page.advance(passed_s)
@@ -136,7 +135,7 @@ class PageWindow:
         self.root.after(FRAME_MS if moves else IDLE_MS, self._live)
 
     def draw(self) -> None:
-        """Show what has changed."""
+        """Render the page and update the canvas items that have changed."""
         width, height = self.size[0] / self.scale, self._room / self.scale
         context = PageContext(self.theme, self.fonts.measure, width, height, self.over, self.notice, self.say)
         header = self.page.header(context)
@@ -150,7 +149,7 @@ class PageWindow:
 
     @property
     def _room(self) -> float:
-        """How much of the body is in sight, in Tk's pixels."""
+        """The visible height of the page body in physical pixels."""
         return self.size[1] - HEADER * self.scale
 
     def _lay_out(self) -> None:
@@ -169,7 +168,6 @@ class PageWindow:
             self._lay_out()
 
     def change_theme(self) -> None:
-        """From light to dark, or back."""
         self.theme = self.theme.turned()
         for painter in self.painters.values():
             painter.lies_on(self.theme.window)
@@ -178,7 +176,7 @@ class PageWindow:
     # Pointer and keys
 
     def what_at(self, name: str, x: float, y: float) -> What | None:
-        """What is there, in Tk's pixels of that part."""
+        """Return the element at a position in physical pixels on the "header" or "body" canvas, or None."""
         canvas = self.painters[name].canvas
         x, y = canvas.canvasx(x) / self.scale, canvas.canvasy(y) / self.scale
         return next((spot.what for spot in self.spots[name] if spot.box.holds(x, y)), None)
@@ -196,10 +194,10 @@ class PageWindow:
             self.choose(what)
 
     def choose(self, what: What) -> None:
-        """Do what the page does with it."""
+        """Clear the notice, let the page handle the activation of `target`, and redraw."""
         self.notice = ""
         self.page.choose(what)
-        if self.root.children:  # it may have closed the window
+        if self.root.children:  # The page may have closed the window.
             self.draw()
 
     def _key(self, event: "tkinter.Event[tkinter.Misc]") -> None:
@@ -226,20 +224,20 @@ class PageWindow:
             self.choose(("key", event.char.lower()))
 
     def scroll(self, by: float) -> None:
-        """So much further down the body; up with a negative number."""
+        """Scroll the page body down by `by` logical pixels, or up if `by` is negative."""
         whole = max(self._height * self.scale, self._room)
         canvas = self.painters["body"].canvas
         canvas.yview_moveto(max(0.0, canvas.yview()[0] + by * self.scale / whole))
 
     def move_on(self, by: int) -> None:
-        """To what can be chosen next, or before."""
+        """Move the keyboard focus to the next (`by=1`) or previous (`by=-1`) element, wrapping around."""
         whats = [spot.what for name in ("header", "body") for spot in self.spots[name]]
         if whats:
             at = whats.index(self.over) + by if self.over in whats else (0 if by > 0 else -1)
             self._point(whats[at % len(whats)])
 
     def move_towards(self, across: int, down: int) -> None:
-        """To what lies nearest in that direction."""
+        """Move the keyboard focus to the nearest element in the given direction."""
         places = {
             spot.what: self._middle(name, spot) for name in ("header", "body") for spot in self.spots[name]
         }
@@ -255,14 +253,14 @@ class PageWindow:
             self._point(min(there, key=lambda what: there[what]))
 
     def _middle(self, name: str, spot: Spot) -> tuple[float, float]:
-        """In the window's logical pixels, wherever the body is scrolled to."""
+        """Return the centre of a hit area in logical pixels from the top of the page, regardless of scrolling."""
         box = spot.box
         assert isinstance(box, Box), "a page has no rings"
         top = 0.0 if name == "header" else HEADER
         return (box.x0 + box.x1) / 2, top + (box.y0 + box.y1) / 2
 
     def _point(self, what: What) -> None:
-        """The keys are on this now: it is brought into sight."""
+        """Give `target` the keyboard focus and scroll it into view."""
         self.over = self._reached = what
         self.draw()
         for spot in self.spots["body"]:
@@ -276,7 +274,7 @@ class PageWindow:
 
 
 def _ring_around(spot: Spot, theme: Theme) -> Line:
-    """By which one sees from afar what Enter would choose."""
+    """Return the outline that marks the element with the keyboard focus."""
     assert isinstance(spot.box, Box), "a page has no rings"
     x0, y0, x1, y1 = spot.box
     corners = ((x0, y0), (x1, y0), (x1, y1), (x0, y1), (x0, y0))

@@ -1,7 +1,4 @@
-"""A window's panels: where each lies, what it shows, and what is at a place of it; and what may lie over them.
-
-Next: app.py, which says what they show and when; painters.py, which draws it.
-"""
+"""The panels of a cluster window: their layout, painting and hit testing, and the menus and overlays above them."""
 
 import sys
 import tkinter
@@ -21,33 +18,36 @@ from glassraft.gui.state.view_state import What
 from glassraft.gui.windows.canvas import Fonts, Painter, Sprites, new_menu, zoomed
 
 SLOWER = {"header": 0.2, "logs": 0.1, "tabs": 0.1, "time": 1 / 30, "cluster": 0.0}
-"""How long a panel may stay as it is when nothing was clicked, seconds."""
+"""Minimum seconds between repaints of each panel, unless a redraw is requested."""
 
 MakeStage = Callable[[Box], RenderContext]
 OnKey = Callable[["tkinter.Event[tkinter.Misc]"], None]
 
 APART = 6
-"""Between what was clicked and its menu, pixels: a hand that moves as it clicks begins nothing."""
+"""Pixels between a clicked element and its menu, so that a slight movement during the click selects nothing."""
 
 READABLE = 420
-"""How wide a text is that was cut off, once it is shown whole."""
+"""Width in logical pixels at which the tooltip for a truncated text wraps."""
 
 
 class Panels:
-    """On Tk's thread alone. Sizes and places are logical pixels, but for what Tk gives and takes."""
+    """The panel canvases and overlays of one window. Use this class only on the Tk thread.
+
+    Sizes and positions are in logical pixels, except for the values that are exchanged with Tk.
+    """
 
     def __init__(self, root: tkinter.Tk, theme: Theme) -> None:
         self.scale = zoomed(root, theme.zoom)
         self.fonts = Fonts(root, self.scale)
         self.arrange: Callable[[float, float, int], dict[str, Box]] = layout.panels
-        """Where they lie in a window of some size, for so many nodes."""
+        """The function that computes the panel boxes from the window's width, its height and the number of nodes."""
         self.boxes: dict[str, Box] = {}
         self.spots: dict[str, tuple[Spot, ...]] = {}
         self.drawn_at: dict[str, float] = {}
         self.menu: tkinter.Menu | None = None
         self.list: tkinter.Canvas | None = None
         self.card: Card | None = None
-        """What the list answers, if it is an answer."""
+        """The explanation card in the overlay, or None if the overlay is closed or shows something else."""
         self._whole = tkinter.Label(root, justify="left", padx=8, pady=5, borderwidth=1, relief="solid")
         self._root, self._theme = root, theme
         self._images = Sprites(root)
@@ -62,7 +62,7 @@ class Panels:
         return self._theme.window if name == "header" else self._theme.panel
 
     def colour(self, theme: Theme) -> None:
-        """From now on they have these colours."""
+        """Apply the theme's colours to all panels and redraw them."""
         self._theme = theme
         self._root.configure(background=theme.window)
         self._whole.configure(background=theme.panel, foreground=theme.ink, font=self.fonts.fonts["body"])
@@ -72,7 +72,7 @@ class Panels:
         self.redraw()
 
     def lay_out(self, width: int, height: int, rows: int) -> None:
-        """Fill a window of this size (Tk's pixels), with so many nodes to a panel."""
+        """Position the panels in a window of the given size in physical pixels, with space for `node_count` nodes."""
         scale = self.scale
         self.boxes = self.arrange(width / scale, height / scale, rows)
         for name, box in self.boxes.items():
@@ -86,12 +86,12 @@ class Panels:
         self.redraw()
 
     def redraw(self, *names: str) -> None:
-        """Paint these panels, or all, with the next frame."""
+        """Mark the named panels, or all panels, for repainting in the next frame."""
         for name in names or tuple(self.painters):
             self.drawn_at.pop(name, None)
 
     def paint(self, now: float, context: MakeStage, *, moves: bool) -> Iterator[None]:
-        """Paint those whose turn it is, in steps. `moves`: whether what is shown changes by itself."""
+        """Paint the panels that are due, in steps. Without `is_animating`, paint only the header and marked panels."""
         for name, painter in self.painters.items():
             last = self.drawn_at.get(name)
             if last is not None and (now - last < SLOWER[name] or (not moves and name != "header")):
@@ -104,18 +104,18 @@ class Panels:
             yield
 
     def what_at(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> What | None:
-        """What the pointer is on, of what the panel shows."""
+        """Return the element under the pointer in the named panel, or None."""
         x, y = event.x / self.scale, event.y / self.scale
         return next((spot.what for spot in self.spots.get(name, ()) if spot.box.holds(x, y)), None)
 
-    # What lies over them
+    # Dialogs, menus and overlays
 
     def ask_words(self, question: str, now: str) -> str | None:
-        """Ask for a few words; None where nobody wants to say."""
+        """Ask the user for a string in a dialog. Return None if the user cancels."""
         return simpledialog.askstring("Glassraft", question, initialvalue=now, parent=self._root)
 
     def ask_file(self, name: str) -> Path | None:
-        """Ask where to write something; None where nobody wants to, or the window is closed meanwhile."""
+        """Ask the user for a file to save to. Return None if the user cancels or the window is closed first."""
         try:
             file = filedialog.asksaveasfilename(
                 parent=self._root, initialfile=name, defaultextension=Path(name).suffix
@@ -123,11 +123,11 @@ class Panels:
         except tkinter.TclError:
             if self.painters:
                 raise
-            return None  # Tk's dialog goes on behind the end of its window, and finds nothing there
+            return None  # Tk's dialog outlives its closed parent window, and then fails.
         return Path(file) if file else None
 
     def show_whole(self, name: str, event: "tkinter.Event[tkinter.Misc] | None") -> None:
-        """Show the whole of a text that is cut off, while the pointer is on it."""
+        """Show a tooltip with the full text if the pointer is over a truncated text, and hide it otherwise."""
         text = self.painters[name].cut_off_at(event.x, event.y) if event is not None else ""
         if event is None or not text:
             self._whole.place_forget()
@@ -142,7 +142,7 @@ class Panels:
         self._whole.tkraise()
 
     def open_menu(self, entries: Sequence[Entry], name: str, what: What, on_key: OnKey) -> None:
-        """Open a menu beside a place of a panel: a click on the one is none on the other. Keys go to `on_key`."""
+        """Open a menu next to `target`, offset so that the same click selects no item. Keys go to `on_key`."""
         if self.menu is not None:
             self.menu.destroy()
         menu = self.menu = new_menu(self._root, entries, self._theme, self.fonts)
@@ -156,7 +156,7 @@ class Panels:
         menu.tk_popup(round(left), round(top))
 
     def _on_screen(self, name: str, place: Box | Stretch | Around) -> Box:
-        """A panel's box in the screen's pixels; of a place that is none, where the pointer is on it."""
+        """Convert a panel's hit area to screen pixels. If it is not a rectangle, use the pointer's position."""
         if not isinstance(place, Box):
             x, y = self._root.winfo_pointerxy()
             return Box(x, y, x, y)
@@ -167,7 +167,7 @@ class Panels:
     def _key_in_menu(
         self, menu: tkinter.Menu, event: "tkinter.Event[tkinter.Misc]", on_key: OnKey
     ) -> str | None:
-        """The window's keys work while a menu is open; arrows, Space, Enter and Esc are the menu's own."""
+        """Close the menu and pass a printable key to the window. Arrows, Space, Enter and Esc stay with the menu."""
         if not event.char.strip() or not event.char.isprintable():
             return None
         self._root.tk.call("tk::MenuUnpost", menu)
@@ -175,7 +175,7 @@ class Panels:
         return "break"
 
     def open_list(self, width: float, height: float, draw: Callable[[Box], DisplayList]) -> None:
-        """Lay a picture of this size over their middle, until it is clicked."""
+        """Show an overlay of the given size in the centre of the window until the user clicks it."""
         self.close_list()
         theme, scale = self._theme, self.scale
         self.list = tkinter.Canvas(
@@ -190,7 +190,7 @@ class Panels:
         Painter(self.list, self.fonts, self._images, scale, theme.panel).paint(picture)
 
     def open_card(self, card: Card, name: str, what: What | None, context: MakeStage) -> None:
-        """Lay an answer beside a place of a panel; a click on a button does what it says, any other takes it away."""
+        """Show an explanation card next to `target`. A click closes it, and runs the action of any button hit."""
         words = [words for words, _ in card.buttons]
         width, height = answers.size(card.answer, card.also, words, self.fonts.measure)
         self.open_list(
@@ -223,15 +223,15 @@ class Panels:
         self.close_list()
 
     def close_list(self) -> None:
-        """Take the picture away, if there is one."""
         if self.list is not None:
             self.list.destroy()
             self.redraw("cluster", "logs")
             self.list = self.card = None
 
     def forget(self) -> None:
-        """The window is closed. What another thread collected of Tk's would hold that thread up for a second each,
-        since Tcl waits for its loop.
+        """Release the Tk objects on this thread after the window is closed.
+
+        If another thread collected them, each would block it for a second while Tcl waits for the main loop.
         """
         self.painters.clear()
         self._images.forget()
@@ -239,17 +239,16 @@ class Panels:
 
 
 def is_shortcut(event: "tkinter.Event[tkinter.Misc]") -> bool:
-    """Whether Control or Command is held, too: then a key is not for us."""
+    """Return whether Control or Command is held, in which case the window ignores the key."""
     return bool(int(event.state) & 0x4 or (sys.platform == "darwin" and int(event.state) & 0x8))
 
 
 def is_up(event: "tkinter.Event[tkinter.Misc]") -> bool:
-    """Which way the wheel was turned."""
     return event.num == 4 or (event.num != 5 and event.delta > 0)
 
 
 def _belong(place: What, asked: What | None) -> bool:
-    """Whether an answer may not hide it: what was asked about; where that is an entry, all logs."""
+    """Return whether a card about `subject` must not cover `element`. A card about a log entry avoids all entries."""
     return place == asked or (asked is not None and asked[0] == place[0] == "cell")
 
 

@@ -1,7 +1,6 @@
-"""The window on a playground: time stands still, and whatever waits can be clicked.
+"""The playground window, in which time is frozen and the user delivers messages and fires timers by clicking.
 
-What is different from the window on a real cluster is here: messages and timers that are clicked, steps that are
-undone, and the runs below instead of the time strip. Next: playground_controls.py, what a click does.
+Unlike the main window, it can undo steps, and it shows the tree of runs in place of the timeline.
 """
 
 from collections.abc import Sequence
@@ -34,7 +33,7 @@ if TYPE_CHECKING:
 
 
 def _keys() -> Sequence[Key]:
-    """Those of every window, but for the keys of time, which here are those of steps."""
+    """Return the main window's key bindings, with the playback keys replaced by playground commands."""
     of_time = {" ", ",", ".", "[", "]", "n", "t"}
     kept = [key for key in KEYS if not of_time & set(key.acts)]
     return (
@@ -53,24 +52,22 @@ def _keys() -> Sequence[Key]:
 
 
 RIGHT = 3
-"""Tk's number of the right button."""
 
 
 class NothingMore:
-    """A source that has nothing: what happens in a playground comes of the clicks."""
+    """An event source that delivers nothing, because a playground's events result from user actions."""
 
     live = False
 
     def start(self) -> None: ...
     def take(self) -> list[Item]:
-        """Nothing comes in by itself."""
         return []
 
     def stop(self) -> None: ...
 
 
 class PlaygroundWindow(Window):
-    """One window on one playground. Raises DisplayMissing where there is no display."""
+    """A window in which the user steps through a simulated cluster. Raises `DisplayMissing` without a display."""
 
     keys = _keys()
 
@@ -90,13 +87,11 @@ class PlaygroundWindow(Window):
         self._show()
 
     def take_up(self, playground: Playground) -> None:
-        """Show this one from now on."""
         self._watching = Watching(playground)
         self._table = self._controls = PlaygroundControls(playground, lambda: self.model)
 
     @property
     def playground(self) -> Playground:
-        """The one that is shown."""
         return self._watching.playground
 
     def _advance(self) -> None:
@@ -108,12 +103,12 @@ class PlaygroundWindow(Window):
         super()._advance()
 
     def _show(self) -> None:
-        """Draw the step that one stands at."""
+        """Switch the window to the model of the playground's current step, and redraw."""
         self.model, self.playback = self._watching.model, self._watching.playback
         self.runner = AtOnce(self._table, self.model)
         self.view.story_back = self.view.logs_back = self.view.runs_down = 0
         if self.view.over and self.view.over[0] == "message":
-            self.view.over = None  # it may be gone, and another in its place
+            self.view.over = None  # Another message may have taken its index.
         self.panels.redraw()
 
     def _context(self, box: Box) -> RenderContext:
@@ -121,15 +116,15 @@ class PlaygroundWindow(Window):
 
     @property
     def moment(self) -> ClusterState:
-        """What is shown; here it is known which messages may still arrive."""
+        """The displayed state of the cluster, including the held messages that can still arrive."""
         return explanations.moment_of(self.model, [each.id for each in self.playground.here.waiting])
 
     @property
     def beginning(self) -> ClusterState:
-        """It goes on itself."""
+        """The displayed state, unchanged, because a playground continues without importing it."""
         return self.moment
 
-    # What is clicked
+    # Pointer
 
     def _clicked(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
         self.panels.close_list()
@@ -149,7 +144,7 @@ class PlaygroundWindow(Window):
         self.panels.redraw()
 
     def _clicked_twice(self, event: "tkinter.Event[tkinter.Misc]") -> None:
-        """A run is named so; on a button it is the second of two clicks."""
+        """Rename the run if a step was double-clicked. Elsewhere, treat the event as a second click."""
         match self.panels.what_at("time", event):
             case ("step", _):
                 self.name_run()
@@ -178,17 +173,19 @@ class PlaygroundWindow(Window):
         entries = menus.of_message(said, arguments, acts)
         self.panels.open_menu(entries, "cluster", ("message", at), self._key)
 
-    # What is done
+    # Actions
 
     def do(self, *lines: str) -> None:
-        """Carry these lines out; what cannot be done is said."""
+        """Execute scenario commands in the playground, and show a notice if they fail."""
         try:
             self.playground.act(*lines)
         except GlassraftError as error:
             self._say(str(error))
 
     def play_on(self, lines: Sequence[str], name: str = "") -> None:
-        """Lay them out ahead, each a step: one stands where one stood, and goes through them with a key."""
+        """Record each line as a step of a run called `name`, then return to the current step so the user can redo
+        them.
+        """
         before = self.playground.here
         for line in lines:
             self.playground.do(line, skip_problems=True)
@@ -198,29 +195,28 @@ class PlaygroundWindow(Window):
         self._show_ahead()
 
     def _show_ahead(self) -> None:
-        """There are steps to go on by."""
+        """Open the Script tab, and tell the user how to step through the prepared steps."""
         self.view.tab = "script"
         self._say("it lies ahead: . or ▶ shows it step by step")
         self.panels.redraw()
 
     def _acts_on(self, id: int) -> Sequence[menus.Entry]:
-        """Its timer, too: so an election begins."""
+        """Return a node's menu items, preceded by one that fires its timer, which is how an election starts."""
         reason = "" if self.playground.here.states[id] == "running" else "it does not run"
         said = held_messages.timer(self.model, id).partition(";")[0]
         return [menus.Entry(said, partial(self.fire, id), "T", reason), *super()._acts_on(id)]
 
     def _wheel_in_runs(self, event: "tkinter.Event[tkinter.Misc]") -> None:
-        """Runs above or below."""
         most = len(self.playground.steps)
         self.view.runs_down = max(-most, min(most, self.view.runs_down + (-1 if is_up(event) else 1)))
         self.panels.redraw("time")
 
     def fire(self, id: int) -> None:
-        """A node's timer runs out: a leader's heartbeat is due, another waits no longer for a leader."""
+        """Fire a node's timer: the heartbeat timer of a leader, or the election timer of any other node."""
         self.do(f"{'heartbeat' if self.model.node(id).role == 'leader' else 'timeout'} n{id}")
 
     def deliver_next(self) -> None:
-        """What waits longest arrives."""
+        """Deliver the oldest held message that has not been set aside."""
         first = next((each for each in self.playground.here.waiting if not each.is_aside), None)
         if first is None:
             self._say("no message waits: click a node's timer, or submit a job")
@@ -228,35 +224,33 @@ class PlaygroundWindow(Window):
             self.do(f"release {first.chosen}")
 
     def fire_chosen(self) -> None:
-        """The timer of the chosen node runs out."""
         if (id := self._chosen()) is not None:
             self.fire(id)
 
     def undo(self) -> None:
-        """One step back; it stays among the runs."""
+        """Go back one step. The undone step remains in the tree of runs."""
         if not self.playground.undo():
             self._say("this is where it began")
 
     def redo(self) -> None:
-        """One step on, as was done last from here."""
+        """Go forward one step along the most recently used branch."""
         if not self.playground.redo():
             self._say("nothing was done after this")
 
     def turn_run(self, by: int) -> None:
-        """To the end of the run above or below."""
+        """Go to the last step of the next (`by=1`) or previous (`by=-1`) run, wrapping around."""
         ends = [run.steps[-1] for run in runs(self.playground.start)]
         at = ends.index(self.playground.here.end)
         self.playground.go_to(ends[(at + by) % len(ends)])
 
     def name_run(self) -> None:
-        """Ask for a name of the run that one stands in."""
         run = self.playground.here.beginning
         name = self.panels.ask_words("What is this run called?", run.name)
         if name is not None:
             run.name = name.strip()
 
     def save(self) -> None:
-        """Ask for a file, and write the script that leads here to it."""
+        """Ask the user for a file name, and save the script that leads to the current step."""
         file = self.panels.ask_file("playground.txt")
         if file is None:
             return
