@@ -1,24 +1,24 @@
-"""Runs a whole cluster on this machine: spawns the nodes of config.json, watches them, opens the window.
+"""Run a cluster on this host: start and monitor the nodes in config.json, and open the window.
 
-    python cluster.py                  five nodes, one worker, the window
-    python cluster.py --headless       the same without a window
-    python cluster.py --nodes 3        another number of nodes, without editing a file
-    python cluster.py --fresh          begin anew, without the old data
-    python cluster.py --restore FILE   begin with the queue of a backup; `python jobs.py cluster resume` lets it go on
-    python cluster.py --tasks mine.py  the worker knows your tasks, too
-    python cluster.py --lesson 4       a lesson on real processes of its own; `visualizer.py --learn` has them all
-    python cluster.py members          who belongs to the cluster that runs
-    python cluster.py lead 3           let n3 lead; without an id, whichever other node is best prepared
-    python cluster.py remove 2         let n2 be no member any more, once that is committed
-    python cluster.py add 6 HOST:PORT  let a server that runs there be a member, once it has caught up
-                                       (node.py --join starts a new one, and asks that by itself)
+    python cluster.py                  start five nodes, one worker and the window
+    python cluster.py --headless       start them without a window
+    python cluster.py --nodes 3        override the number of nodes
+    python cluster.py --fresh          delete the old data first
+    python cluster.py --restore FILE   start from a backup; `python jobs.py cluster resume` then resumes the queue
+    python cluster.py --tasks mine.py  also load your own tasks into the worker
+    python cluster.py --lesson 4       run a lesson on a temporary cluster; `visualizer.py --learn` has all lessons
 
-It reads from top to bottom: check first (glassraft/node/preflight.py), so that what cannot work is
-said in one line before anything is started; then start, wait, and stop everything. The processes themselves
-are glassraft/supervisor's work, and the window is visualizer.py's.
+    python cluster.py members          list the members of the running cluster
+    python cluster.py lead 3           transfer leadership to n3; without an ID, to the most suitable other node
+    python cluster.py remove 2         remove n2 from the cluster
+    python cluster.py add 6 HOST:PORT  add a running server as a member once it has caught up
+                                       (node.py --join starts a new server and requests this itself)
+
+The preflight checks (glassraft/node/preflight.py) run first, so that a setup problem is reported in one line
+before any process starts. glassraft/supervisor manages the processes, and visualizer.py provides the window.
 """
 
-import glassraft.loading  # noqa: F401 - first: it says where this cannot run
+import glassraft.loading  # noqa: F401  # first, to check that this platform is supported
 
 # isort: split
 import argparse
@@ -45,17 +45,17 @@ from glassraft.util.paths import PROGRAMS
 from visualizer import add_look, run_window, theme_of
 
 START_TIMEOUT_S = 60.0
-"""How long a node may take until it serves: with a million jobs to read, on a busy machine."""
+"""Seconds to wait for the nodes to start serving. This allows for loading a million jobs on a busy host."""
 
 CHANGE_TIMEOUT_S = 120.0
-"""How long adding or removing a member may take until the command gives up waiting for it."""
+"""Seconds that the `add` and `remove` commands wait for the membership change."""
 
 REFUSED = 2
 
 
 @console.program
 def main() -> int:
-    """Run a cluster until it is told to stop. 0 after a clean stop, 2 where it cannot be started."""
+    """Run the cluster or a subcommand. Return 0 after a clean stop, or 2 if it cannot start or the command fails."""
     arguments = parse_arguments()
     try:
         if arguments.lesson is not None:
@@ -88,7 +88,6 @@ def main() -> int:
 
 
 def parse_arguments() -> argparse.Namespace:
-    """What was asked for on the command line."""
     parser = argparse.ArgumentParser(
         description="Run a Glassraft cluster on this machine.", parents=[with_config()]
     )
@@ -108,7 +107,7 @@ def parse_arguments() -> argparse.Namespace:
     )
     worker.add_argument("--no-worker", action="store_true", help="no worker: jobs wait for one of yours")
     commands = parser.add_subparsers(dest="command", metavar="members | lead | add | remove")
-    # A command's own --config leaves alone what was said before its name.
+    # SUPPRESS keeps a subcommand's default from overwriting a --config given before the subcommand.
     shared = [with_config(argument_default=argparse.SUPPRESS)]
     commands.add_parser("members", parents=shared, help="who belongs to the cluster that runs")
     lead = commands.add_parser(
@@ -130,14 +129,14 @@ def parse_arguments() -> argparse.Namespace:
 
 
 def with_config(**defaults: Any) -> argparse.ArgumentParser:
-    """What says which cluster is meant."""
+    """Return a parent parser that defines the `--config` option."""
     parser = argparse.ArgumentParser(add_help=False, **defaults)
     parser.add_argument("--config", metavar="FILE", help="the configuration (default: the config.json here)")
     return parser
 
 
 def address(text: str) -> tuple[str, int]:
-    """Where a new server is."""
+    """Parse a `HOST:PORT` argument."""
     try:
         return host_port.from_text(text)
     except ValueError as error:
@@ -145,7 +144,7 @@ def address(text: str) -> tuple[str, int]:
 
 
 def ask_members(arguments: argparse.Namespace) -> None:
-    """Say who belongs to a cluster that runs, here or elsewhere, or change that or who leads. Returns once it is so."""
+    """Run `members`, `lead`, `add` or `remove` against a local or remote cluster, and wait for it to complete."""
     addresses, access = cluster_meant(arguments.config or DEFAULT_PATH)
     with contextlib.closing(LeaderClient(addresses, access=access)) as calls:
         if arguments.command == "members":
@@ -166,8 +165,8 @@ def ask_members(arguments: argparse.Namespace) -> None:
 
 
 def teach(lesson: int, theme: Theme) -> int:
-    """Show a lesson on a cluster that lasts as long as its window."""
-    from glassraft.learning.progress import Progress, usual_file  # nothing else needs lessons
+    """Run a lesson on a temporary cluster that stops when the lesson's window is closed."""
+    from glassraft.learning.progress import Progress, usual_file  # lazy: only lessons need these
     from glassraft.learning.translations import chosen, read_texts
 
     with needing_tk():
@@ -180,7 +179,7 @@ def teach(lesson: int, theme: Theme) -> int:
 
 
 def start(supervisor: Supervisor, reporter: Reporter, signals: StopSignals) -> bool:
-    """Spawn the nodes. False, once everything is said, where too few start, or somebody stops them before."""
+    """Start the nodes. Return False if a stop signal arrives first or fewer than a majority start."""
     config = supervisor.config
     with_files = config.nodes_with_files()
     supervisor.start_all(is_new=not with_files)
@@ -203,7 +202,7 @@ def run(
     theme: Theme = LIGHT,
     may_glance: bool = True,
 ) -> None:
-    """Show the window, or wait, until a signal or the window's closing ends it."""
+    """Show the window, or wait if there is none, until the window is closed or a stop signal arrives."""
     if not headless:
         try:
             with contextlib.closing(ProcessControls(supervisor)) as controls, signals.interrupting():
@@ -219,7 +218,7 @@ def run(
 
 
 def stop(supervisor: Supervisor, reporter: Reporter, signals: StopSignals) -> None:
-    """Stop every process; at once where a second signal comes. Returns when all are gone."""
+    """Stop all processes and wait for them to exit. A second stop signal kills them immediately."""
     reporter.stopping = True
     if supervisor.alive():
         say("Stopping the nodes (Ctrl-C again: at once).")

@@ -1,19 +1,19 @@
 #!/usr/bin/env python3
-"""The window on a running cluster, on the log files of one that has ended, or on a scenario.
+"""Open a window that shows a running cluster, a recorded run or a simulated scenario.
 
-    python visualizer.py [--config FILE]     attach to the nodes that config.json lists
-    python visualizer.py --logs DIR          show a recorded run: its end and its history
-    python visualizer.py --play [FILE]       play a scenario on a simulated cluster, or a lesson by its number;
-                                             without either: list them
-    python visualizer.py --playground        a simulated cluster in which nothing happens until you let it
-    python visualizer.py --logs DIR --at 12.5 --svg FILE    one moment as a picture; --png too, and with --play
-    python visualizer.py --logs DIR --pack FILE             the run as one file, which --logs opens elsewhere
+    python visualizer.py [--config FILE]     attach to the nodes listed in config.json
+    python visualizer.py --logs DIR          show the final state and the history of a recorded run
+    python visualizer.py --play [FILE]       play a scenario file or a lesson number on a simulated cluster;
+                                             without an argument, list the scenarios
+    python visualizer.py --playground        step through a simulated cluster manually
+    python visualizer.py --logs DIR --at 12.5 --svg FILE    save a screenshot; also with --png and --play
+    python visualizer.py --logs DIR --pack FILE             pack the run into one file that --logs can open
 
-cluster.py opens the same window with `run_window`, and gives it controls over its processes.
-This file puts a window together; what it shows is glassraft/gui/.
+This script assembles a window from the parts in glassraft/gui/. cluster.py opens the same window through
+`run_window`, and adds controls for its node processes.
 """
 
-import glassraft.loading  # noqa: F401 - first: it says where this cannot run
+import glassraft.loading  # noqa: F401  # first, to check that this platform is supported
 
 # isort: split
 import argparse
@@ -47,17 +47,17 @@ from glassraft.util.console import command_line
 ROOT = Path(__file__).parent
 
 LARGEST = 8000
-"""Pixels of a picture's side."""
+"""Maximum width and height of an exported image, in pixels."""
 
 SWITCH_INTERVAL_S = 0.001
-"""Threads that parse events hand over to the drawing sooner than Python's 5 ms."""
+"""Thread switch interval. It is below Python's 5 ms, so that event parsing delays drawing less."""
 
 WITHOUT_A_WINDOW = (
     "--png FILE or --svg FILE makes a picture of a finished run (--logs or --play) without a window"
 )
 
 GIVES_WAY = 10
-"""How nice a window is that only looks on: nodes on its machine come first."""
+"""Niceness increment of a read-only window, which gives nodes on the same host priority."""
 
 
 def run_window(
@@ -68,11 +68,12 @@ def run_window(
     *,
     may_glance: bool = True,
 ) -> None:
-    """Show the cluster until the window is closed.
+    """Show a live cluster until the window is closed.
 
-    Without `sources` the configured nodes are polled; without `controls` one can only look on. Unless it
-    `may_glance` it follows each event, also where busy nodes need the processors for that.
-    Raises DisplayMissing where no window can be opened, and KeyboardInterrupt after Ctrl-C.
+    By default the window polls the configured nodes and is read-only; `sources` and `controls` override that.
+    With `allow_low_rate=False` it follows every event, even if busy nodes need the CPU.
+
+    Raises `DisplayMissing` if no window can be opened, and `KeyboardInterrupt` after Ctrl-C.
     """
     if controls is None:
         queue = JobQueue(cluster_of(config), timeout_s=CLICK_TIMEOUT_S)
@@ -90,9 +91,9 @@ def run_window(
 def run_recorded(
     folder: Path, label: str = "", *, plays: bool = False, theme: Theme = LIGHT, config: Path = DEFAULT_PATH
 ) -> None:
-    """Show a finished run from its event files until the window is closed. Raises as `run_window` does.
+    """Show a recorded run until the window is closed. Raises the same errors as `run_window`.
 
-    Here and below, `config` is that of the cluster which the lessons call one's own.
+    `config` identifies the cluster that the course window links back to.
     """
     source, label = RecordedSource(folder), label or f"recorded in {folder}"
     controls = ReadOnlyControls("this is a recorded run", source.folder)
@@ -106,12 +107,12 @@ def run_scenario(
     theme: Theme = LIGHT,
     config: Path = DEFAULT_PATH,
 ) -> None:
-    """Play the file's first cluster, or a later one, and show what happened. Raises as `run_window` does.
+    """Simulate cluster number `part` of a scenario file and show the run. Raises the same errors as `run_window`.
 
-    `use` may do something else with the run, and is called as run_recorded is. Else, where the script has a goal, the
-    window is a playground, and who sits there is to reach it.
+    If `export` is given, it receives the run instead, with the arguments of `run_recorded`. Otherwise a script
+    that has a goal opens as a playground, in which the user tries to reach that goal.
     """
-    from glassraft.playground.job_names import NamingScenario  # no other window needs the simulator
+    from glassraft.playground.job_names import NamingScenario  # lazy: loads the simulator
     from glassraft.simulation.scenario import played
 
     title, script = _read_script(file, part)
@@ -128,7 +129,7 @@ def run_scenario(
 
 
 def _read_script(file: Path, part: int) -> tuple[str, str]:
-    """The title and the lines of one cluster of a file. Raises GlassraftError."""
+    """Return the title and script of cluster number `part` in a scenario file. Raises `GlassraftError`."""
     from glassraft.simulation.scenario import clusters
 
     lessons, scenarios = lessons_in(file), clusters(text_input.text(file))
@@ -140,7 +141,7 @@ def _read_script(file: Path, part: int) -> tuple[str, str]:
 
 
 def _all_chapters() -> Mapping[str, Sequence[Lesson]]:
-    """What comes with Glassraft to be played. Raises ConfigError where that is missing."""
+    """Return the bundled scenarios by chapter title. Raises `ConfigError` if they are missing."""
     found = chapters(ROOT)
     if not found:
         raise ConfigError(f"{ROOT} has no lessons: a packed run leaves them out, and a checkout has them")
@@ -148,7 +149,7 @@ def _all_chapters() -> Mapping[str, Sequence[Lesson]]:
 
 
 def find_lesson(number: int, part: int) -> Lesson:
-    """A lesson by its number; many have several parts. Raises ConfigError where there is none."""
+    """Return one part of a numbered lesson. Raises `ConfigError` if the lesson or the part does not exist."""
     lessons = _all_chapters().get(NUMBERED, ())
     parts = [lesson for lesson in lessons if lesson.number == number]
     if not parts:
@@ -162,12 +163,12 @@ def find_lesson(number: int, part: int) -> Lesson:
 def save_picture(
     wanted: Still, files: Sequence[Path], folder: Path, label: str = "", *, plays: bool = False
 ) -> None:
-    """Write one moment of a finished run into these files, without a window. Raises GlassraftError."""
+    """Write a screenshot of a recorded run to each of `files`, without a window. Raises `GlassraftError`."""
     save(folder, label or f"recorded in {folder}", wanted, files, plays=plays)
 
 
 def pack_run(file: Path, folder: Path, label: str = "", *, plays: bool = False) -> None:
-    """Write a finished run into one file that opens elsewhere. Raises GlassraftError."""
+    """Pack a recorded run into one portable archive. Raises `GlassraftError`."""
     source = RecordedSource(folder)
     try:
         pack(source.folder, file, ROOT)
@@ -179,9 +180,9 @@ def pack_run(file: Path, folder: Path, label: str = "", *, plays: bool = False) 
 def run_playground(
     script: str, part: int = 1, back: int = 0, theme: Theme = LIGHT, config: Path = DEFAULT_PATH
 ) -> None:
-    """A simulated cluster to play with: of so many nodes, or one that a file's lines begin. Raises as `run_window`.
+    """Open a playground. Raises the same errors as `run_window`.
 
-    One stands so many steps `back` from the last of these lines.
+    `script` is a number of nodes or the path of a scenario file. The last `back` steps of a script are undone.
     """
     if script.isdecimal():
         _open_playground(int(script), theme=theme, config=config)
@@ -192,8 +193,8 @@ def run_playground(
 def _open_playground(
     script: str | int, label: str = "", back: int = 0, *, theme: Theme, config: Path, game: str = ""
 ) -> None:
-    """`game`: by which it is remembered in how few moves its goal was reached."""
-    from glassraft.playground.playground import Playground  # no other window needs the simulator
+    """Run a playground window. If `game` is given, save the user's best score under that key."""
+    from glassraft.playground.playground import Playground  # lazy: loads the simulator
 
     with needing_tk():
         from glassraft.gui.windows.playground import PlaygroundWindow
@@ -209,7 +210,7 @@ def _open_playground(
 
 
 def _note_best(game: str, results: Sequence[int | None]) -> None:
-    """Remember the fewest moves, for the page of lessons; None where the goal was not reached."""
+    """Save the fewest moves that reached a game's goal. None in `results` means that the goal was not reached."""
     from glassraft.learning.progress import Progress, usual_file
 
     known = Progress(usual_file())
@@ -219,7 +220,7 @@ def _note_best(game: str, results: Sequence[int | None]) -> None:
 
 
 def list_scenarios() -> None:
-    """Those that come with Glassraft: the paper's rules and figures, and the classic lessons. Raises ConfigError."""
+    """Print the bundled scenarios by chapter. Raises `ConfigError` if they are missing."""
     lines = []
     for chapter, lessons in _all_chapters().items():
         lines += ["", chapter, ""]
@@ -232,8 +233,8 @@ def list_scenarios() -> None:
 
 
 def run_learning(theme: Theme = LIGHT, config: Path = DEFAULT_PATH) -> None:
-    """Show the page to learn from, until its window is closed. Raises as `run_window` does."""
-    from glassraft.learning.progress import Progress, usual_file  # no other window needs the simulator
+    """Show the course window until it is closed. Raises the same errors as `run_window`."""
+    from glassraft.learning.progress import Progress, usual_file  # lazy: loads the simulator
 
     _all_chapters()
     with needing_tk():
@@ -264,7 +265,7 @@ def _show(
 
 
 def _add_outputs(parser: argparse.ArgumentParser) -> None:
-    """The options by which a finished run, of --logs or --play, goes into a file instead of a window."""
+    """Add the options that write a run from `--logs` or `--play` to a file instead of showing it."""
     outputs = parser.add_argument_group("a finished run as a file, without a window")
     outputs.add_argument("--svg", type=Path, metavar="FILE", help="a picture, which needs no font here")
     outputs.add_argument("--png", type=Path, metavar="FILE", help="a picture")
@@ -289,7 +290,7 @@ def _size(text: str) -> tuple[int, int]:
 
 
 def _named(file: Path, part: int) -> tuple[Path, int]:
-    """What --play names: a file, or a lesson by its number."""
+    """Return the file and part for the argument of `--play`, which is a path or a lesson number."""
     if not str(file).isdecimal() or file.exists():
         return file, part
     lesson = find_lesson(int(str(file)), part)
@@ -297,7 +298,7 @@ def _named(file: Path, part: int) -> tuple[Path, int]:
 
 
 def _use(arguments: argparse.Namespace, parser: argparse.ArgumentParser) -> Callable[..., None] | None:
-    """What to do with a finished run, by the options of `_add_outputs`; None: show it."""
+    """Validate the export options and return the function that writes the run, or None to show it in a window."""
     wished = {".svg": arguments.svg, ".png": arguments.png}
     files = [file for file in wished.values() if file is not None]
     for ending, file in wished.items():
@@ -318,7 +319,7 @@ def _use(arguments: argparse.Namespace, parser: argparse.ArgumentParser) -> Call
 
 
 def add_look(parser: argparse.ArgumentParser) -> None:
-    """The options that theme_of() reads, and run_window()'s `may_glance`."""
+    """Add the options that select the theme and disable low-rate polling."""
     colours = parser.add_mutually_exclusive_group()
     colours.add_argument("--dark", action="store_true", help="in dark colours")
     colours.add_argument("--grey", action="store_true", help="without colours, for a printer")
@@ -338,7 +339,7 @@ def theme_of(arguments: argparse.Namespace) -> Theme:
 
 @console.program
 def main() -> int:
-    """The command line; returns the exit status: 0 closed, 1 no display, 2 wrong arguments or files."""
+    """Run the command. Return 0 on success, 1 without a display, and 2 for invalid arguments or files."""
     parser = argparse.ArgumentParser(description="The window on a Glassraft cluster, running or recorded.")
     parser.add_argument(
         "--config", type=Path, default=DEFAULT_PATH, metavar="FILE", help="the cluster to attach to"

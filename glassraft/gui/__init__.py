@@ -1,8 +1,18 @@
-"""The window: a cluster's events drawn, live or from its files.
+"""The graphical interface, which draws the events of a live, recorded or simulated cluster.
 
-Pure: model.py (events to what can be drawn), scene/ (that and the time to shapes), layout.py,
-theme.py, narrate.py. poller.py asks the nodes, in threads of its own; app.py, page.py,
-panels.py and painters.py alone know tkinter. visualizer.py at the top puts a window together.
+Read the subpackages in this order:
+
+1. `event_sources` polls live nodes or reads recorded event files.
+2. `state` replays the events into a `Model` and keeps their history for playback.
+3. `narration` describes and explains events in words.
+4. `drawing` defines shapes, colours and layout.
+5. `scene` turns the model into a display list for each panel; `pages` does so for the course pages.
+6. `export` writes display lists to SVG and PNG files.
+7. `controllers` turns keys and clicks into actions on a cluster.
+8. `windows` connects these parts. It is the only subpackage that imports tkinter.
+
+`lesson_catalog.py` lists the playable scenarios, and `subwindows.py` opens further windows. The entry point is
+the top-level `visualizer.py`.
 """
 
 from collections.abc import Iterator
@@ -12,12 +22,12 @@ from glassraft.errors import GlassraftError
 
 
 class DisplayMissing(GlassraftError):
-    """There is no display to open a window on, or Python has no tkinter."""
+    """No window can be opened, because the host has no display or tkinter is not installed."""
 
 
 @contextmanager
 def needing_tk() -> Iterator[None]:
-    """Around the import of a window. Raises DisplayMissing where Python has no tkinter."""
+    """Wrap the import of a window module, and raise `DisplayMissing` if tkinter is not installed."""
     try:
         yield
     except ImportError as error:

@@ -1,7 +1,6 @@
-"""What a window offers to play: the lessons, and the paper's rules by section, as scripts in files.
+"""The catalogue of playable scenario scripts: the lessons, and the paper's rules by section.
 
-Only their titles are read here; playing one is the simulator's (visualizer.py --play). Next: learn_window.py, the
-lessons as a course.
+This module reads only the titles. The simulator plays the scripts (`visualizer.py --play`).
 """
 
 import re
@@ -17,46 +16,46 @@ from glassraft.util import text_input
 PAPER: Final = "lessons/paper"
 CLASSIC: Final = "lessons/classic"
 OWN: Final = "lessons/own"
-"""What somebody adds."""
+"""Directory for the lessons that users add."""
 
 NUMBERED: Final = "Lessons"
 BY_SECTION: Final = "The paper, by section"
 BROKEN: Final = "What a broken rule does"
 
 NUMBER: Final = re.compile(r"Lesson (\d+)[,:] ")
-"""How the title of a lesson's script begins."""
+"""Pattern for the lesson number at the start of a script's title."""
 
 
 class Lesson(NamedTuple):
-    """One cluster of a file: `part` says which, from 1 on. Its title is the first line of the comment before it."""
+    """One cluster of a scenario file, titled by the preceding comment. `part` is its 1-based position."""
 
     title: str
     file: Path
     part: int = 1
     is_broken: bool = False
-    """Whether it has a rule that is broken on purpose."""
+    """Whether the scenario deliberately breaks a Raft rule."""
 
     @property
     def number(self) -> int:
-        """Which lesson it belongs to, from 1 on; 0 for none."""
+        """The lesson number in the title, counted from 1, or 0 if the title has none."""
         found = NUMBER.match(self.title)
         return int(found[1]) if found else 0
 
 
 class Lessons(NamedTuple):
-    """What opens beside a window, until it is closed."""
+    """Callbacks that open another window and block until the user closes it."""
 
     learn: Callable[[Theme], None] | None = None
-    """The page to learn from, in these colours."""
+    """Callback that opens the course window with the given theme."""
     try_out: Callable[[Sequence[str], int, Theme], None] | None = None
-    """A playground that has gone through these lines, so many steps before their end."""
+    """Callback that opens a playground, given its script lines, the number of steps to undo and a theme."""
 
 
 NO_LESSONS: Final = Lessons()
 
 
 def chapters(root: Path) -> Mapping[str, Sequence[Lesson]]:
-    """All that there is to play, by chapter; nothing where Glassraft is no checkout."""
+    """Return all playable scenarios by chapter title. The result is empty outside a source checkout."""
     of_paper = _in_folder(root / PAPER)
     lessons = [each for folder in (CLASSIC, OWN) for each in _in_folder(root / folder)]
     found = {
@@ -71,7 +70,7 @@ def chapters(root: Path) -> Mapping[str, Sequence[Lesson]]:
 def _in_folder(folder: Path) -> list[Lesson]:
     found: list[Lesson] = []
     for file in sorted(folder.glob("*.txt")):
-        with suppress(BadArgument):  # the page of lessons says so
+        with suppress(BadArgument):  # The course page reports unreadable files.
             found += lessons_in(file)
     return found
 
@@ -81,7 +80,7 @@ def _is_of_the_dissertation(lesson: Lesson) -> bool:
 
 
 def lessons_in(file: Path) -> Sequence[Lesson]:
-    """One for each cluster of the file. Raises BadArgument where it cannot be read."""
+    """Return a `Lesson` for each cluster in a scenario file. Raises `BadArgument` if the file is unreadable."""
     found: list[Lesson] = []
     whole, title = "", ""
     for line in text_input.text(file).splitlines():

@@ -1,7 +1,6 @@
-"""Windows that open beside another: each is a process of its own, with the same look.
+"""Functions that open another window in a separate process, with the theme of the current one.
 
-Each is told of the same configuration, too, since the page of lessons leads back to the cluster that one came from.
-Next: visualizer.py and cluster.py, whose options they are opened by.
+Each new process also receives the configuration path, so that the course window can link back to the user's cluster.
 """
 
 import subprocess
@@ -22,20 +21,20 @@ WINDOW: Final = "visualizer.py"
 
 
 def lessons_beside(config: Path) -> Lessons:
-    """What a window offers beside itself: a packed run has no lessons."""
+    """Return the callbacks that open other windows. A packed run has no lessons, so it offers no course."""
     has_lessons = (PROGRAMS / CLASSIC).is_dir()
     return Lessons(partial(learn, config) if has_lessons else None, partial(try_out, config))
 
 
 def learn(config: Path, theme: Theme = LIGHT) -> None:
-    """Open the page to learn from, until its window is closed. Raises GlassraftError where it cannot be."""
+    """Open the course window and block until it is closed. Raises `GlassraftError` if it cannot be opened."""
     _run(config, theme, "--learn")
 
 
 def try_out(config: Path, lines: Sequence[str], back: int = 0, theme: Theme = LIGHT) -> None:
-    """Open a playground that has gone through these lines, until its window is closed. Raises as `learn` does.
+    """Open a playground that has executed `lines` and undone the last `back` steps.
 
-    One stands so many steps `back` from the last of them.
+    Blocks until the window is closed. Raises `GlassraftError` if it cannot be opened.
     """
     with tempfile.TemporaryDirectory() as folder:
         script = Path(folder) / "moment.txt"
@@ -44,8 +43,8 @@ def try_out(config: Path, lines: Sequence[str], back: int = 0, theme: Theme = LI
 
 
 def start(config: Path, program: str, arguments: Sequence[str], theme: Theme) -> None:
-    """Open another window, which stays when this one is closed. Raises GlassraftError where it surely cannot open."""
-    if not arguments:  # the cluster's own
+    """Start a window that outlives the current one. Raises `GlassraftError` if it needs an invalid `config`."""
+    if not arguments:  # Without arguments, the window attaches to the configured cluster.
         load(config)
     subprocess.Popen(_command(config, theme, arguments, program))
 
@@ -57,7 +56,7 @@ def _run(config: Path, theme: Theme, *arguments: str) -> None:
 
 
 def _command(config: Path, theme: Theme, arguments: Sequence[str], program: str = WINDOW) -> Sequence[str]:
-    file = PROGRAMS if PROGRAMS.is_file() else PROGRAMS / program  # a packed run is the program itself
+    file = PROGRAMS if PROGRAMS.is_file() else PROGRAMS / program  # A packed run is itself executable.
     look = [] if theme.name == LIGHT.name else [f"--{theme.name}"]
     look += ["--large"] if theme.zoom > 1 else []
     return [sys.executable, str(file), "--config", str(config), *arguments, *look]
