@@ -1,7 +1,7 @@
-"""Where everything is: the window's five panels, and the places within the two that have a geometry.
+"""Geometry of the main window: its five panels, the ring of nodes, the log grid and the timeline.
 
-Only arithmetic, in logical pixels. Sizes come from the wish for 1360 x 860 and shrink in
-proportion down to MINIMUM. Next: scene/, which fills the panels.
+All lengths are in logical pixels. The layout is designed for `DEFAULT_WINDOW_SIZE` and shrinks proportionally
+down to `MIN_WINDOW_SIZE`.
 """
 
 import math
@@ -19,13 +19,13 @@ HEADER = 56
 MAX_COLUMNS = 36
 
 LOG_ROW, LOG_ROW_LOW = 27.0, 21.0
-"""So high is a node's log there; the lower where the window is lower than ROOMY."""
+"""Height of a node's row in a lesson's log grid. Windows lower than `COMPACT_HEIGHT` use the compact value."""
 
 ROOMY = 740.0
 
 
 class Box(NamedTuple):
-    """A rectangle by two corners."""
+    """An axis-aligned rectangle, given by its top-left and bottom-right corners."""
 
     x0: float
     y0: float
@@ -34,21 +34,18 @@ class Box(NamedTuple):
 
     @property
     def width(self) -> float:
-        """From left to right."""
         return self.x1 - self.x0
 
     @property
     def height(self) -> float:
-        """From top to bottom."""
         return self.y1 - self.y0
 
     def holds(self, x: float, y: float) -> bool:
-        """Whether the point lies within."""
         return self.x0 <= x < self.x1 and self.y0 <= y < self.y1
 
 
 class Stretch(NamedTuple):
-    """A straight line from one point to another, with some room on both sides."""
+    """A line segment that can be clicked within `tolerance` pixels on either side."""
 
     x0: float
     y0: float
@@ -57,7 +54,6 @@ class Stretch(NamedTuple):
     reach: float
 
     def holds(self, x: float, y: float) -> bool:
-        """Whether the point lies within `reach` of the line."""
         across, down = self.x1 - self.x0, self.y1 - self.y0
         along = ((x - self.x0) * across + (y - self.y0) * down) / (across**2 + down**2 or 1.0)
         share = min(1.0, max(0.0, along))
@@ -65,7 +61,7 @@ class Stretch(NamedTuple):
 
 
 class Around(NamedTuple):
-    """A ring around a point, between two radii."""
+    """The region between two concentric circles with the radii `inner` and `outer`."""
 
     x: float
     y: float
@@ -73,12 +69,14 @@ class Around(NamedTuple):
     outer: float
 
     def holds(self, x: float, y: float) -> bool:
-        """Whether the point lies within."""
         return self.inner <= math.hypot(x - self.x, y - self.y) <= self.outer
 
 
 def beside(what: Box, width: float, height: float, room: Box) -> tuple[float, float]:
-    """Where something of this size lies right beside a box and within the room, so that it hides nothing of it."""
+    """Return the top-left corner for a popup that lies next to `anchor` and within `bounds`.
+
+    Try right, below, left and above, in that order. The popup covers `anchor` only if it fits on no side.
+    """
     left = min(max(what.x0, room.x0), room.x1 - width)
     top = min(max(what.y0, room.y0), room.y1 - height)
     places = (
@@ -91,7 +89,7 @@ def beside(what: Box, width: float, height: float, room: Box) -> tuple[float, fl
 
 
 def encloses(line: Sequence[tuple[float, float]], x: float, y: float) -> bool:
-    """Whether a line that is drawn around something, its end joined to its beginning, goes around this point."""
+    """Return whether the polygon with these vertices contains the point, by the even-odd rule."""
     is_inside = False
     for (x0, y0), (x1, y1) in zip(line, (*line[1:], *line[:1]), strict=True):
         if (y0 > y) != (y1 > y) and x < x0 + (x1 - x0) * (y - y0) / (y1 - y0):
@@ -103,7 +101,7 @@ PANELS = ("header", "cluster", "logs", "tabs", "time")
 
 
 def panels(width: float, height: float, nodes: int) -> dict[str, Box]:
-    """The five panels of a window of that size, by name, for that many nodes."""
+    """Return the box of each of the five panels, by name, for the given window size and number of nodes."""
     width, height = max(width, MINIMUM[0]), max(height, MINIMUM[1])
     right, bottom = width - MARGIN, height - MARGIN
     time_top = bottom - min(72 + 27 * max(nodes, 2), max(150, round(height * 0.24)))
@@ -121,7 +119,10 @@ def panels(width: float, height: float, nodes: int) -> dict[str, Box]:
 
 
 def lesson_panels(width: float, height: float, nodes: int, *, lowest: float = 112.0) -> dict[str, Box]:
-    """The same with more room for the tabs, where a lesson stands, and less for logs; `lowest` is the last's height."""
+    """Return the panel boxes of a lesson window, which enlarges the tabs panel to fit the lesson's text.
+
+    The logs panel shrinks, and the time panel is at most `max_time_height` pixels high.
+    """
     boxes = panels(width, height, nodes)
     top, bottom = boxes["time"].y0, boxes["time"].y1
     time_top = max(top, bottom - lowest)
@@ -139,31 +140,31 @@ def lesson_panels(width: float, height: float, nodes: int, *, lowest: float = 11
 
 @dataclass(frozen=True, slots=True)
 class Ring:
-    """The nodes' places in the cluster panel: node 1 at 12 o'clock, then clockwise, for ever the same."""
+    """Positions of the nodes in the cluster panel: the first at 12 o'clock, the others clockwise."""
 
     centres: dict[int, tuple[float, float]]
     node_radius: float
 
     @property
     def timer_radius(self) -> float:
-        """Of the election timer's arc, and of a leader's second ring."""
+        """Radius of the election timer's arc and of the leader's outer ring."""
         return self.node_radius + max(6.0, self.node_radius * 0.18)
 
     @property
     def caption_drop(self) -> float:
-        """From a node's centre down to the middle of its caption."""
+        """Vertical distance from a node's centre to the centre of its caption."""
         return self.timer_radius + 14
 
     @property
     def small(self) -> bool:
-        """Whether the nodes are too small for the usual fonts."""
+        """Whether the nodes are too small for the regular fonts."""
         return self.node_radius < 34
 
 
 def ring(width: float, height: float, ids: tuple[int, ...]) -> Ring:
-    """The places of these nodes in a cluster panel of that size."""
+    """Arrange the given nodes on a ring that fits a cluster panel of the given size."""
     count = max(len(ids), 1)
-    top, bottom = 40.0, height - 44.0  # the title; the legend
+    top, bottom = 40.0, height - 44.0  # Leave space for the title and the legend.
     shares = [
         (-math.cos(2 * math.pi * at / count), math.sin(2 * math.pi * at / count)) for at in range(count)
     ]
@@ -171,7 +172,7 @@ def ring(width: float, height: float, ids: tuple[int, ...]) -> Ring:
     room = bottom - top
     node = max(22.0, min(60.0, room * 0.088, 480.0 / count))
     reach = node + max(6.0, node * 0.18)
-    above, below = reach + 14, reach + 24  # a crown; a caption
+    above, below = reach + 14, reach + 24  # Space for a crown and for a caption.
     spread = max(lowest - highest, 0.001)
     vertical = max(20.0, (room - above - below) / spread) if count > 1 else 0.0
     horizontal_room = width / 2 - reach - 34
@@ -190,7 +191,7 @@ def ring(width: float, height: float, ids: tuple[int, ...]) -> Ring:
 
 @dataclass(frozen=True, slots=True)
 class Grid:
-    """The log grid: a row a node, a column an index."""
+    """Geometry of the log grid, which has one row per node and one column per log index."""
 
     left: float
     top: float
@@ -200,20 +201,20 @@ class Grid:
 
     @property
     def step(self) -> float:
-        """From one column to the next."""
+        """Horizontal distance from one column to the next."""
         return self.cell + 2
 
     def column(self, at: int) -> float:
-        """The left edge of a column."""
+        """Return the x coordinate of a column's left edge."""
         return self.left + at * self.step
 
     def row(self, at: int) -> float:
-        """The upper edge of a row's cells."""
+        """Return the y coordinate of the top edge of a row's cells."""
         return self.top + at * self.pitch
 
 
 def grid(width: float, height: float, rows: int) -> Grid:
-    """The log grid of a panel of that size with so many nodes."""
+    """Lay out the log grid for a panel of the given size, with one row per node."""
     top, bottom = 49.0, height - 32.0
     pitch = min(42.0, (bottom - top) / max(rows, 1))
     cell = float(int(max(11.0, min(28.0, pitch * 0.7))))
@@ -224,7 +225,7 @@ def grid(width: float, height: float, rows: int) -> Grid:
 
 @dataclass(frozen=True, slots=True)
 class Strip:
-    """The time strip: lanes between two edges in time, one a node."""
+    """Geometry of the timeline: one horizontal lane per row, above a time axis."""
 
     left: float
     right: float
@@ -235,17 +236,16 @@ class Strip:
     axis: float
 
     def lane_middle(self, row: int) -> float:
-        """The height of a lane's middle."""
         return self.top + row * self.pitch + self.pitch / 2
 
     def x(self, time: float, start: float, end: float) -> float:
-        """Where a moment is, kept within the strip."""
+        """Return the x coordinate of `time` on an axis from `start` to `end`, clamped to the timeline's edges."""
         share = (time - start) / max(end - start, 1e-9)
         return self.left + (self.right - self.left) * min(1.0, max(0.0, share))
 
 
 def strip(width: float, height: float, rows: int) -> Strip:
-    """The time strip of a panel of that size with so many lanes."""
+    """Lay out a timeline with `rows` lanes in a panel of the given size."""
     top, axis = 42.0, height - 13.0
     pitch = min(27.0, (axis - 14 - top) / max(rows, 1))
     lane = max(5.0, min(10.0, pitch * 0.45))

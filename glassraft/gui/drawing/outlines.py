@@ -1,7 +1,7 @@
-"""Shapes as filled outlines, for painters that have nothing but paths: svg.py writes them, png.py fills them.
+"""Conversion of shapes to filled outlines, which the SVG exporter writes and the PNG exporter rasterizes.
 
-An outline is one or more closed curves, as their corners; where one runs the other way round, it is a hole.
-In logical pixels. Texts have no outline here. Next: still.py.
+An outline is a list of closed contours, each a list of vertices in logical pixels. A contour with the opposite
+winding direction is a hole. `Text` shapes have no outline; the exporters handle them separately.
 """
 
 import math
@@ -13,14 +13,14 @@ from glassraft.gui.drawing.shapes import Arc, Circle, Line, Point, Polygon, Rect
 
 Outline = Sequence[Sequence[Point]]
 Filled = tuple[str, Outline]
-"""A colour, and what has it."""
+"""A colour and the outline to fill with it."""
 
 HATCH_PX: Final = 7.0
 HATCH_WIDTH: Final = 1.7
 
 
 def filled(shape: Shape) -> Iterator[Filled]:
-    """What a shape consists of, the lowest first; nothing for a text."""
+    """Return the filled outlines that make up a shape, from back to front. `Text` has none."""
     way = _WAYS.get(type(shape))
     return iter(()) if way is None else way(shape)
 
@@ -46,7 +46,7 @@ def _arc(shape: Arc) -> Iterator[Filled]:
 def _line(shape: Line) -> Iterator[Filled]:
     strokes: list[Sequence[Point]] = []
     for start, end in zip(shape.points, shape.points[1:], strict=False):
-        if start[0] == end[0] or start[1] == end[1]:  # on whole pixels, it is not blurred
+        if start[0] == end[0] or start[1] == end[1]:  # Snap to whole pixels to avoid blur.
             off = round(shape.width) % 2 / 2
             start, end = ((round(x) + off, round(y) + off) for x, y in (start, end))
         strokes += _strokes(start, end, shape.width, shape.dash)
@@ -82,7 +82,7 @@ _WAYS: Final[Mapping[type, Callable[[Any], Iterator[Filled]]]] = {
 
 
 def _around(middle: Point, r: float, start: float = 0.0, end: float = 1.0) -> list[Point]:
-    """Points along a circle, clockwise from one share of it to another; 0 is at 12 o'clock."""
+    """Return points along a circle, clockwise from `start` to `end` (fractions of a turn from 12 o'clock)."""
     steps = max(2, math.ceil(12 * math.sqrt(max(r, 0.1)) * (end - start)))
     angles = [2 * math.pi * (start + (end - start) * at / steps) for at in range(steps + 1)]
     return [(middle[0] + r * math.sin(angle), middle[1] - r * math.cos(angle)) for angle in angles]
@@ -93,7 +93,7 @@ def _ring(middle: Point, r: float, width: float) -> Outline:
 
 
 def _band(middle: Point, r: float, width: float, start: float, end: float) -> Sequence[Point]:
-    """A part of a ring."""
+    """Return the contour of the part of a ring between two fractions of a full turn."""
     outer, inner = r + width / 2, max(0.0, r - width / 2)
     return [*_around(middle, outer, start, end), *_around(middle, inner, start, end)[::-1]]
 
@@ -109,7 +109,7 @@ def _dashed(shape: Circle) -> Outline:
 
 
 def _hatch(middle: Point, r: float) -> Iterator[Sequence[Point]]:
-    """Slanted lines within a disc."""
+    """Yield the contours of the diagonal lines that hatch a disc."""
     lines = int(r / HATCH_PX + 0.5)
     for at in range(-lines, lines):
         away = (at + 0.5) * HATCH_PX
@@ -122,7 +122,7 @@ def _hatch(middle: Point, r: float) -> Iterator[Sequence[Point]]:
 def _strokes(
     start: Point, end: Point, width: float, dash: tuple[float, float] | None
 ) -> Iterator[Sequence[Point]]:
-    """A straight stroke, or those of a broken line; all run the same way round."""
+    """Yield the contour of a straight line, or one contour per dash, all with the same winding direction."""
     length = math.dist(start, end)
     if not length:
         return
@@ -139,7 +139,7 @@ def _strokes(
 
 
 def _rounded(x0: float, y0: float, x1: float, y1: float, radius: float) -> list[Point]:
-    """A rectangle, clockwise from its upper right corner."""
+    """Return the contour of a rounded rectangle, clockwise from its top-right corner."""
     r = min(radius, (x1 - x0) / 2, (y1 - y0) / 2)
     if r <= 0:
         return [(x1, y0), (x1, y1), (x0, y1), (x0, y0)]

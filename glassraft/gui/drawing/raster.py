@@ -1,9 +1,8 @@
-"""Smooth figures: discs, rings, arcs, lines and polygons with soft edges, as PNG images.
+"""An anti-aliasing rasterizer that renders circles, arcs, lines and polygons as PNG images.
 
-Tk draws its own figures with hard steps on X11 and Windows. These are worked out here, pixel by
-pixel, against the colour that they lie on, so that each pixel is either opaque or not there:
-Tk copies such images quickly, where real transparency would cost a round trip each. Pure; in
-pixels of the screen. Next: painters.py, which keeps them.
+Tk does not anti-alias its own shapes on X11 and Windows. This module blends edge pixels with a known background
+colour, so every pixel is either opaque or fully transparent. Tk copies such images quickly, whereas partial
+transparency would cost a round trip per image. All lengths are in screen pixels.
 """
 
 import math
@@ -17,7 +16,7 @@ Colour = tuple[int, int, int]
 
 
 class Raster:
-    """A small picture being worked out: coverage upon coverage over one ground colour."""
+    """An RGBA pixel buffer in which partly covered pixels are blended with a fixed background colour."""
 
     def __init__(self, width: int, height: int, ground: str) -> None:
         self.width, self.height = width, height
@@ -25,7 +24,7 @@ class Raster:
         self._pixels: list[bytearray] = [bytearray(width * 4) for _ in range(height)]
 
     def lay(self, x: int, y: int, colour: Colour, cover: float) -> None:
-        """Cover a part of one pixel (0 to 1) with a colour."""
+        """Blend a colour into one pixel, of which it covers the fraction `coverage` (0 to 1)."""
         if cover <= 0.004 or not (0 <= x < self.width and 0 <= y < self.height):
             return
         row, at = self._pixels[y], x * 4
@@ -37,18 +36,17 @@ class Raster:
         row[at + 3] = 255
 
     def run(self, x0: int, x1: int, y: int, colour: Colour) -> None:
-        """Fill whole pixels from x0 up to, not including, x1."""
+        """Fill the pixels of row `y` from `x0` up to, but not including, `x1`."""
         x0, x1 = max(0, x0), min(self.width, x1)
         if x1 > x0 and 0 <= y < self.height:
             self._pixels[y][x0 * 4 : x1 * 4] = bytes((*colour, 255)) * (x1 - x0)
 
     def paste(self, other: "Raster", left: int, top: int) -> None:
-        """Lay another picture, all of it opaque, upon this one."""
+        """Copy another, fully opaque raster into this raster with its top-left corner at (`left`, `top`)."""
         for y, row in enumerate(other._pixels[: self.height - top]):
             self._pixels[top + y][left * 4 : left * 4 + len(row)] = row
 
     def png(self) -> bytes:
-        """The picture in PNG."""
         raw = b"".join(b"\0" + row for row in self._pixels)
         header = struct.pack(">IIBBBBB", self.width, self.height, 8, 6, 0, 0, 0)
         return (
@@ -65,7 +63,7 @@ def _chunk(name: bytes, data: bytes) -> bytes:
 
 @cache
 def rgb(colour: str) -> Colour:
-    """The three parts of "#RRGGBB"."""
+    """Return the red, green and blue components of a "#RRGGBB" string."""
     return int(colour[1:3], 16), int(colour[3:5], 16), int(colour[5:7], 16)
 
 
@@ -78,7 +76,7 @@ def circle(
     dash: tuple[float, float] | None = None,
     hatch: str = "",
 ) -> bytes:
-    """A disc with a ring of that width centred on its edge; the image is `circle_size` wide and high."""
+    """Render a disc with an outline centred on its edge, as a square PNG of `circle_image_size` pixels."""
     size = circle_size(r, width)
     raster, middle = Raster(size, size, ground), size / 2
     inner = r - width / 2 if outline else r
@@ -92,7 +90,7 @@ def circle(
 
 
 def circle_size(r: float, width: float) -> int:
-    """The side of a circle's image: even, so that its middle lies between two pixels."""
+    """Return the side length of a circle's image, which is even so that the centre lies between pixels."""
     return 2 * math.ceil(r + width / 2 + 1)
 
 
@@ -113,7 +111,7 @@ def _disc(raster: Raster, middle: float, r: float, colour: Colour) -> None:
 
 
 def _hatch(raster: Raster, middle: float, r: float, colour: Colour) -> None:
-    """Slanted lines within a disc, every seven pixels."""
+    """Hatch a disc with diagonal lines that are seven pixels apart."""
     for y in range(raster.height):
         for x in range(raster.width):
             dx, dy = x + 0.5 - middle, y + 0.5 - middle
@@ -124,7 +122,7 @@ def _hatch(raster: Raster, middle: float, r: float, colour: Colour) -> None:
 
 
 Along = Callable[[float], float]
-"""How much of a ring is drawn at an angle (radians clockwise from 12 o'clock), 0 to 1."""
+"""A function that maps an angle (radians clockwise from 12 o'clock) to a ring's coverage there, from 0 to 1."""
 
 
 def _dashes(r: float, dash: tuple[float, float] | None) -> Along | None:
@@ -151,7 +149,7 @@ def _ring(raster: Raster, middle: float, r: float, width: float, colour: Colour,
 def _ring_pixels(
     size: int, middle: float, r: float, half: float
 ) -> tuple[tuple[int, int, float, float], ...]:
-    """(x, y, coverage, angle) of every pixel that a ring touches."""
+    """Return (x, y, coverage, angle) for every pixel that a ring touches."""
     found = []
     outer, inner = r + half + 1, max(0.0, r - half - 1)
     for y in range(size):
@@ -171,7 +169,7 @@ def _ring_pixels(
 
 
 def arc(r: float, width: float, share: float, colour: str, ground: str) -> bytes:
-    """`share` of a ring, clockwise from 12 o'clock; the image is `circle_size` wide and high."""
+    """Render `fraction` of a ring, clockwise from 12 o'clock, as a square PNG of `circle_image_size` pixels."""
     size = circle_size(r, width)
     raster, end = Raster(size, size, ground), share * 2 * math.pi
     ink = rgb(colour)
@@ -186,7 +184,7 @@ def arc(r: float, width: float, share: float, colour: str, ground: str) -> bytes
 def polygon(
     corners: Sequence[Point], fill: str, outline: str, width: float, ground: str
 ) -> tuple[bytes, int, int]:
-    """A closed figure with its outline inside the edge: the image, and where its origin lies in it."""
+    """Render a polygon with an inset outline. Return the PNG and the x and y of the polygon's origin in it."""
     left, top = math.floor(min(x for x, _ in corners)) - 1, math.floor(min(y for _, y in corners)) - 1
     right, bottom = math.ceil(max(x for x, _ in corners)) + 1, math.ceil(max(y for _, y in corners)) + 1
     raster = Raster(right - left, bottom - top, ground)
@@ -200,7 +198,7 @@ def polygon(
 
 
 def shrunk(corners: Sequence[Point], width: float) -> list[Point]:
-    """A convex figure drawn in on all sides, towards its middle."""
+    """Scale a convex polygon towards its centre so that its nearest edge moves inwards by `width`."""
     mx, my = sum(x for x, _ in corners) / len(corners), sum(y for _, y in corners) / len(corners)
     pairs = zip(corners, [*corners[1:], corners[0]], strict=True)
     nearest = min(
@@ -212,11 +210,11 @@ def shrunk(corners: Sequence[Point], width: float) -> list[Point]:
 
 
 _LINES = 5
-"""Scan lines a pixel; along a line the coverage is exact."""
+"""Number of scan lines per pixel row. Coverage along each scan line is computed exactly."""
 
 
 def fill_curves(raster: Raster, curves: Sequence[Sequence[Point]], colour: Colour) -> None:
-    """Fill closed curves; where one runs the other way round than another around it, it is a hole."""
+    """Fill closed contours by the non-zero winding rule: a nested contour that winds the other way is a hole."""
     edges = []
     for corners in curves:
         pairs = zip(corners, (*corners[1:], corners[0]), strict=True)
@@ -242,7 +240,7 @@ def fill_curves(raster: Raster, curves: Sequence[Sequence[Point]], colour: Colou
 def _cross(
     edges: Sequence[tuple[float, float, float, float]], at: float, width: int, changes: dict[int, float]
 ) -> None:
-    """Add how the coverage changes, from which pixel on, along one scan line."""
+    """Add one scan line's changes in coverage to `changes`, keyed by the pixel at which each takes effect."""
     cuts = sorted(
         (x0 + (at - y0) * (x1 - x0) / (y1 - y0), 1 if y0 < y1 else -1)
         for x0, y0, x1, y1 in edges
@@ -251,7 +249,7 @@ def _cross(
     winding = 0
     for x, turn in cuts:
         was, winding = winding, winding + turn
-        if not was or not winding:  # an outer edge: in its own pixel it covers a part
+        if not was or not winding:  # An outer edge covers only part of its pixel.
             share = 1 / _LINES if winding else -1 / _LINES
             x = min(max(x, 0.0), float(width))
             pixel = int(x)
@@ -262,7 +260,7 @@ def _cross(
 def rounded(
     width: int, height: int, radius: float, fill: str, outline: str, line: float, ground: str
 ) -> bytes:
-    """A rectangle with rounded corners, its outline inside the edge."""
+    """Render a rounded rectangle as a PNG, with the outline inside its edge."""
     raster = Raster(width, height, ground)
     if outline:
         _rounded(raster, 0.0, radius, rgb(outline))
@@ -295,7 +293,7 @@ def _rounded(raster: Raster, inset: float, radius: float, colour: Colour) -> Non
 def line(
     x0: float, y0: float, x1: float, y1: float, width: float, colour: str, ground: str
 ) -> tuple[bytes, int, int]:
-    """A straight stroke: the image, and where its upper left corner lies."""
+    """Render a straight line. Return the PNG and the x and y of its top-left corner."""
     half = width / 2
     left, top = math.floor(min(x0, x1) - half - 1), math.floor(min(y0, y1) - half - 1)
     raster = Raster(math.ceil(max(x0, x1) + half + 1) - left, math.ceil(max(y0, y1) + half + 1) - top, ground)
@@ -305,7 +303,7 @@ def line(
         dy = y + top + 0.5 - y0
         if abs(uy) < 0.01:
             columns = range(raster.width)
-        else:  # where the stroke crosses this row
+        else:  # Visit only the columns in which the line crosses this row.
             middle, reach = x0 + dy * ux / uy - left, (half + 1) / abs(uy) + 1
             columns = range(max(0, int(middle - reach)), min(raster.width, int(middle + reach) + 1))
         for x in columns:

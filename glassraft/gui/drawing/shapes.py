@@ -1,7 +1,7 @@
-"""What a scene is made of: frozen shapes with stable keys, in logical pixels of one panel.
+"""Immutable shapes and the display lists that hold them, in logical pixels relative to their panel.
 
-A painter keeps one item for each key, so a shape that moves or changes must keep its key.
-Nothing here draws. Next: scene/ makes shapes, painters.py paints them.
+The canvas keeps one item per shape key, so a shape that moves or changes between frames must keep its key. A
+shape's `background` is the colour behind it, with which its anti-aliased edges are blended.
 """
 
 from collections.abc import Callable
@@ -11,20 +11,20 @@ from typing import Literal, NamedTuple
 from glassraft.gui.drawing.layout import Around, Box, Stretch
 
 Measure = Callable[[str, str], float]
-"""(text, name of a font) -> its width in logical pixels."""
+"""A function that takes a string and a font name and returns the string's width in logical pixels."""
 
 Point = tuple[float, float]
 
 
 class Layer:
-    """What lies over what."""
+    """The z-order of shapes, from back to front."""
 
     GROUND, LINKS, MASKS, NODES, TEXT, MESSAGES, MESSAGE_TEXT, CAPTION_MASKS, TOP = range(9)
 
 
 @dataclass(frozen=True, slots=True)
 class Circle:
-    """A disc, a ring or both; `dash` is (on, off) along the ring. `ground` is the colour that it lies on."""
+    """A filled disc, a ring, or both. `dash` gives the lengths of the ring's dashes and gaps."""
 
     key: str
     x: float
@@ -41,7 +41,7 @@ class Circle:
 
 @dataclass(frozen=True, slots=True)
 class Arc:
-    """A part of a ring, `share` (0 to 1) of it, clockwise from 12 o'clock."""
+    """An arc that covers `fraction` (0 to 1) of a circle, clockwise from 12 o'clock."""
 
     key: str
     x: float
@@ -55,7 +55,7 @@ class Arc:
 
 @dataclass(frozen=True, slots=True)
 class Line:
-    """Straight strokes from point to point."""
+    """A polyline through the given points."""
 
     key: str
     points: tuple[Point, ...]
@@ -67,7 +67,7 @@ class Line:
 
 @dataclass(frozen=True, slots=True)
 class Rect:
-    """A rectangle between two corners, its corners rounded by `radius`."""
+    """A rectangle between two opposite corners, with an optional corner radius."""
 
     key: str
     x0: float
@@ -84,7 +84,7 @@ class Rect:
 
 @dataclass(frozen=True, slots=True)
 class Polygon:
-    """A closed figure, its corners relative to (x, y), so that it moves without changing."""
+    """A polygon whose corners are relative to (x, y), so that moving it does not change them."""
 
     key: str
     x: float
@@ -99,9 +99,9 @@ class Polygon:
 
 @dataclass(frozen=True, slots=True)
 class Text:
-    """One line of text; beyond `max_width` it ends in "…", and is read by pointing at it.
+    """A single line of text. `anchor` is a compass point or "center".
 
-    `anchor` is a compass point or "center".
+    Text wider than `max_width` is truncated with "…", and is shown in full when the pointer hovers over it.
     """
 
     key: str
@@ -119,21 +119,21 @@ Shape = Circle | Arc | Line | Rect | Polygon | Text
 
 
 class Spot(NamedTuple):
-    """A place that can be pointed at: what it is, for example ("node", 3), and where."""
+    """A region that responds to the pointer, and the target that it represents, such as `("node", 3)`."""
 
     what: tuple[str | int, ...]
     box: Box | Stretch | Around
 
 
 class DisplayList(NamedTuple):
-    """One panel at one moment: its shapes, lowest first within a layer, and its places."""
+    """The shapes and hit areas of one frame of a panel. Within a layer, later shapes cover earlier ones."""
 
     shapes: tuple[Shape, ...]
     spots: tuple[Spot, ...] = ()
 
 
 def placed(picture: DisplayList, key: str, x: float, y: float) -> DisplayList:
-    """The picture as a part of another one: its corner is there, and its keys begin so."""
+    """Move a display list by (x, y) and prefix its shape keys, so that it can be nested in another list."""
     return DisplayList(
         tuple(_moved(shape, f"{key} {shape.key}", x, y) for shape in picture.shapes),
         tuple(Spot(spot.what, _moved_place(spot.box, x, y)) for spot in picture.spots),
@@ -158,7 +158,7 @@ def _moved_place(place: Box | Stretch | Around, x: float, y: float) -> Box | Str
 
 
 def wrap(text: str, font: str, width: float, measure: Measure) -> list[str]:
-    """The text in lines of that width at most; a single word may be wider."""
+    """Split text into lines no wider than `width`. A single word is never split, so it may be wider."""
     if measure(text, font) <= width:
         return [text]
     lines = [""]
@@ -172,7 +172,7 @@ def wrap(text: str, font: str, width: float, measure: Measure) -> list[str]:
 
 
 def fit(text: str, font: str, width: float, measure: Measure) -> str:
-    """The text, or as much of it as fits into the width, ending in "…"."""
+    """Return the text, truncated with "…" if it is wider than `width`."""
     if measure(text, font) <= width:
         return text
     low, high = 0, len(text)
@@ -186,5 +186,5 @@ def fit(text: str, font: str, width: float, measure: Measure) -> str:
 
 
 def fitted(shape: Text, measure: Measure) -> str:
-    """What is written there: all of the text, or as much as it has room for."""
+    """Return the string that a `Text` shape displays, after truncation to its `max_width`."""
     return shape.text if shape.max_width is None else fit(shape.text, shape.font, shape.max_width, measure)

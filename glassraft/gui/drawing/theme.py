@@ -1,7 +1,7 @@
-"""Colours, fonts and the colours of terms: how the window looks, and nothing about what it shows.
+"""Colour themes and fonts.
 
-A term decides a colour, so no other meaning may use one of those hues; red is for a broken
-property alone. Sizes are in logical pixels: the painters scale them. Next: shapes.py.
+Each Raft term has a colour, and those hues are not used for anything else. Red is reserved for violated
+invariants. Sizes are in logical pixels, which the canvas scales to the screen.
 """
 
 from collections.abc import Mapping
@@ -10,17 +10,18 @@ from functools import cache
 from typing import Final
 
 TERM_COLOURS = ("#0072B2", "#E69F00", "#009E73", "#CC79A7", "#56B4E9", "#6A51A3")
-"""By term, in turn; told apart by the colour-blind. Term 7 equals term 1: the number is written too."""
+"""Colour-blind-safe colours for Raft terms. They repeat every six terms, so the term's number is shown too."""
 
 TERM_GREYS = ("#1F1F1F", "#A6A6A6", "#5C5C5C", "#C9C9C9", "#818181", "#3D3D3D")
-"""The same on paper; neighbours are as far apart as greys can be."""
+"""Greys that replace the term colours in print, ordered for the greatest contrast between consecutive terms."""
 
-_PALE_TERMS = frozenset(("#E69F00", "#56B4E9", "#A6A6A6", "#C9C9C9"))  # white text on these is below 3:1
+# White text on these term colours has a contrast ratio below 3:1.
+_PALE_TERMS = frozenset(("#E69F00", "#56B4E9", "#A6A6A6", "#C9C9C9"))
 
 
 @dataclass(frozen=True, slots=True)
 class Font:
-    """A kind of text: "sans" or "mono", its height in logical pixels, and its weight."""
+    """A font: its family ("sans" or "mono"), its size in logical pixels and its weight."""
 
     family: str
     size: int
@@ -51,12 +52,12 @@ FAMILIES: Mapping[str, tuple[str, ...]] = {
     "sans": ("Inter", "Segoe UI", "SF Pro Text", "Helvetica Neue", "Noto Sans", "DejaVu Sans"),
     "mono": ("JetBrains Mono", "Cascadia Mono", "Consolas", "SF Mono", "Menlo", "DejaVu Sans Mono"),
 }
-"""The first that is installed is used."""
+"""Candidate font names for each family, in order of preference. The first installed font is used."""
 
 
 @dataclass(frozen=True, slots=True)
 class Theme:
-    """One set of colours, each named for what it is used for."""
+    """A colour scheme whose colours are named by purpose. `ink`, `muted` and `faint` are the text colours."""
 
     name: str
     window: str
@@ -75,30 +76,30 @@ class Theme:
     button_text: str
     live: str
     alarm: str
-    """For what must never happen, and for nothing else."""
+    """The colour reserved for violated invariants."""
     terms: tuple[str, ...] = TERM_COLOURS
     zoom: float = 1.0
-    """How much larger than usual everything in a window is."""
+    """Scale factor for everything in a window."""
 
     def turned(self) -> "Theme":
-        """Dark where it is light, else light."""
+        """Return the dark theme if this theme is the light one, and otherwise the light theme, at the same zoom."""
         return replace(DARK if self.name == LIGHT.name else LIGHT, zoom=self.zoom)
 
     def term(self, term: int) -> str:
-        """The colour of a term; grey before the first."""
+        """Return the colour of a Raft term, or grey for term 0."""
         return self.terms[(term - 1) % len(self.terms)] if term > 0 else self.faint
 
     def tint(self, term: int, share: float) -> str:
-        """A term's colour laid thinly over the panel: `share` from 0 (panel) to 1 (the full colour)."""
+        """Blend a term's colour with the panel colour. `opacity` runs from 0 (panel) to 1 (term)."""
         return mix(self.term(term), self.panel, share)
 
     def on_term(self, term: int) -> str:
-        """The colour of text upon a term's full colour."""
+        """Return a text colour that is legible on a term's solid colour."""
         colour = self.term(term)
         return mix(colour, "#000000", 0.32) if colour in _PALE_TERMS else "#FFFFFF"
 
     def term_text(self, term: int) -> str:
-        """A term's colour, dark (or light) enough to be read as text upon its own tint."""
+        """Return a term's colour, darkened or lightened to be legible as text on that term's tint."""
         return mix(self.term(term), self.ink, 0.72)
 
 
@@ -143,16 +144,16 @@ DARK = Theme(
 )
 
 GREY = replace(LIGHT, name="grey", live="#3D3D3D", alarm="#000000", terms=TERM_GREYS)
-"""For handouts from a printer without colours."""
+"""A greyscale theme for printed handouts."""
 
 LARGE: Final = 1.5
-"""The zoom for a projector, and for who sits in the last row."""
+"""Zoom factor for presenting on a projector."""
 
 THEMES: Mapping[str, Theme] = {theme.name: theme for theme in (LIGHT, DARK, GREY)}
 
 
 @cache
 def mix(colour: str, other: str, share: float) -> str:
-    """`share` of the one colour (0 to 1) and the rest of the other, both "#RRGGBB"."""
+    """Blend two "#RRGGBB" colours. `weight` (0 to 1) is the proportion of the first."""
     pairs = ((int(colour[at : at + 2], 16), int(other[at : at + 2], 16)) for at in (1, 3, 5))
     return "#" + "".join(f"{round(a * share + b * (1 - share)):02X}" for a, b in pairs)
