@@ -1,7 +1,8 @@
-"""The scene: what is known and the time, to the shapes of each panel. Pure; no tkinter.
+"""The panels of the main window. Each has a `draw` function from a `RenderContext` to a `DisplayList`.
 
-A file a panel; glyphs.py has the figures they share. Each has one function from a `Stage` to a
-`Picture`. Next: painters.py, which paints pictures.
+Nothing here uses tkinter, so scenes can be tested and exported without a display. Start with context.py, then
+read the five panels: header.py, cluster.py, logs.py, tabs.py and timeline.py (history_tree.py in a playground).
+The other modules draw parts of those panels and popups; glyphs.py and buttons.py are shared.
 """
 
 from collections.abc import Callable, Mapping
@@ -12,7 +13,7 @@ from glassraft.gui.scene.context import RenderContext
 
 
 def _time(context: RenderContext) -> DisplayList:
-    """Where time stands still, the runs of a playground."""
+    """Draw the timeline or, in a playground, the tree of runs."""
     return timeline.picture(context) if context.here is None else history_tree.picture(context, context.here)
 
 
@@ -23,11 +24,11 @@ PANELS: Mapping[str, Callable[[RenderContext], DisplayList]] = {
     "tabs": tabs.picture,
     "time": _time,
 }
-"""Each panel's drawing, by the panel's name in layout.PANELS."""
+"""The function that draws each panel, by its name in `layout.PANEL_NAMES`."""
 
 
 def framed(name: str, context: RenderContext) -> DisplayList:
-    """A panel's picture with its frame."""
+    """Draw the named panel with its background and border. The header has neither."""
     picture, theme = PANELS[name](context), context.theme
     if name == "header":
         return picture

@@ -1,4 +1,4 @@
-"""Buttons, the same on every panel, card and page."""
+"""The button style that all panels, cards and pages share."""
 
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import Layer, Rect, Shape, Text
@@ -8,7 +8,7 @@ from glassraft.gui.drawing.theme import Theme
 def button(
     theme: Theme, key: str, words: str, box: Box, *, ground: str, is_over: bool, is_dark: bool = False
 ) -> tuple[Shape, Shape]:
-    """Dark is the one that comes next, or that one begins with. `ground` is the colour that it lies on."""
+    """Draw a labelled button on the colour `background`. A primary button is dark and marks the default action."""
     fill, line, ink = theme.halo if is_over else theme.panel, theme.border, theme.ink
     if is_dark:
         fill, line, ink = theme.button_over if is_over else theme.button, "", theme.button_text

@@ -1,8 +1,8 @@
-"""The cluster: nodes on a ring in their roles, their election timers, and messages on their way.
+"""The cluster panel: the nodes on a ring, their election timers and the messages in flight.
 
-Shape tells the role, colour the term: leader double ring and crown, candidate dashed ring and
-vote pips, follower plain with its election timer as an arc, killed grey and dotted (so is who is
-no member, yet or any more), paused hatched.
+A node's colour shows its term and its shape shows its role. A leader has a double ring and a crown, a candidate
+has a dashed ring and one dot per vote, and a follower has a plain ring with its election timer as an arc. Paused
+nodes are hatched. Nodes that are down or are not members are grey and dotted.
 """
 
 from collections.abc import Iterator
@@ -18,17 +18,16 @@ from glassraft.gui.scene.playback_controls import BEHIND_S
 
 FILL = 0.17
 LINK_REACH = 7.0
-"""So near to a link, in pixels, the pointer means it."""
+"""Maximum distance in pixels at which the pointer selects a link."""
 
 SHORT_HINT = "click anything, or press ?"
 RINGS = "ringed: voted for the leader; bold: has the entry, too"
 
 ARC_STEP = 1 / 120
-"""Arcs are drawn in so many steps: three degrees, which is what a frame moves them."""
+"""Resolution of the election timer's arc as a fraction of a circle: three degrees, its movement per frame."""
 
 
 def picture(context: RenderContext) -> DisplayList:
-    """The cluster panel."""
     places = ring(context.width, context.height, context.model.ids)
     shapes: list[Shape] = list(_frame(context))
     sent = (held_messages if context.stands else messages).picture(context, places)
@@ -71,12 +70,12 @@ def _frame(context: RenderContext) -> Iterator[Shape]:
 
 
 def _is_pointed_at(context: RenderContext) -> bool:
-    """Whether the hint is about what the pointer is on."""
+    """Return whether the pointer is over a message, a timer or a link, each of which has its own hint."""
     return context.view.over is not None and context.view.over[0] in ("message", "timer", "link")
 
 
 def _hint(context: RenderContext) -> str:
-    """What a click does, or what can be clicked; while an entry is asked about, what the rings are."""
+    """Return the hint for the panel's title row: what a click does, or what the rings around voters mean."""
     if context.title:
         return ""
     if context.majorities is not None and context.majorities.electors:
@@ -110,7 +109,7 @@ def _node(context: RenderContext, places: Ring, id: int, x: float, y: float) -> 
 
 
 def _elector(context: RenderContext, places: Ring, id: int, x: float, y: float) -> Iterator[Shape]:
-    """While an entry is asked about: a ring around who voted for the leader, a bold one if it has the entry too."""
+    """While an entry is explained, circle a node that voted for the leader, in bold if it also has the entry."""
     if context.majorities is None or id not in context.majorities.electors:
         return
     has_both, r = id in context.majorities.both, places.timer_radius + 5
@@ -146,7 +145,7 @@ def _inside(
     pips = node.role == "candidate"
     up, down = (
         (0.19, 0.33) if not pips else (0.42, 0.1) if small else (0.25, 0.24)
-    )  # what is below needs room
+    )  # The vote dots need space below the term.
     yield Text(f"{key} name", x, y - r * up, key, theme.ink, "node small" if small else "node", "center")
     words = "paused" if paused else f"term {node.term}"
     yield Text(
@@ -164,7 +163,7 @@ def _inside(
 
 
 def _pips(context: RenderContext, node: NodeFold, x: float, y: float, r: float) -> Iterator[Shape]:
-    """A pip a member: filled for a vote, crossed out for a refusal, open while it is not known."""
+    """Draw a candidate's votes as one dot per member: coloured if granted, grey if denied, hollow if unknown."""
     theme, members = context.theme, node.members or [node.id]
     colour, ground = theme.term(node.term), theme.tint(node.term, FILL)
     step = min(11.0, r * 0.32, r * 1.42 / len(members))
@@ -191,10 +190,10 @@ def _gone(context: RenderContext, places: Ring, id: int, x: float, y: float) -> 
 
 
 def _timer_share(context: RenderContext, node: NodeFold, paused: bool) -> float:
-    """What is left of the election timer, of a full circle that stands for the longest timeout seen."""
+    """Return the time left on a node's election timer, as a fraction of the longest timeout seen."""
     model = context.model
     if context.here is not None or (context.playback is not None and context.playback.is_scenario):
-        # There no timer runs out by itself; a server that has just started has told no timeout yet.
+        # In playgrounds and scenarios, timers do not run down. A new server has reported no timeout yet.
         return (node.timer_duration or model.longest_timer_s) / model.longest_timer_s
     if node.timer_kind != "election" or not node.timer_duration:
         return 0.0
@@ -222,13 +221,13 @@ def _caption(context: RenderContext, places: Ring, id: int, text: str, x: float,
         x + half,
         middle + 8,
         fill=context.theme.panel,
-        layer=Layer.CAPTION_MASKS,  # messages pass beneath
+        layer=Layer.CAPTION_MASKS,  # Messages pass beneath the caption.
     )
     yield Text(key, x, middle, text, context.theme.muted, "label", "center", layer=Layer.TOP)
 
 
 def caption(context: RenderContext, node: NodeFold, state: str) -> str:
-    """The line under a node."""
+    """Return the caption below a node, such as "follower · voted n5"."""
     if state == "outside":
         return ""
     if state == "stopped":
@@ -296,7 +295,7 @@ def _sample(
 
 
 def _sampled(context: RenderContext) -> str:
-    """How true the picture is to the number of messages, to their speed, and to the moment."""
+    """Return a note on how the displayed messages differ from the real ones: sampled, slowed, late or held."""
     if context.here is not None and context.stands:
         eyes = context.view.eyes
         count = sum(eyes in (None, each.sender) for each in context.here.waiting)

@@ -1,4 +1,4 @@
-"""What every panel's drawing is given: the facts, the choices, the colours, a measure and a size."""
+"""`RenderContext`, the input of every function that draws a panel."""
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Offer:
-    """What can be asked for from here, and what is looked at: whether it is live, and its name if it has one."""
+    """The actions that a window offers, whether its cluster is live, and the label shown in its header."""
 
     submit: bool = False
     links: bool = False
@@ -28,14 +28,15 @@ class Offer:
     live: bool = True
     label: str = ""
     tries: bool = False
-    """Whether a playground can go on from what is shown."""
+    """Whether a playground can be started from the displayed cluster state."""
 
 
 @dataclass(frozen=True, slots=True)
 class RenderContext:
-    """One panel's size and all that it is drawn by; `moment` is a clock for what moves by itself, seconds.
+    """Everything needed to draw one panel: the model, the view state, the theme and the panel's size.
 
-    `model` is the moment that is shown. `playback` says which that is; without it, it is the present.
+    `model` is the cluster at the point in time that `playback` selects, or at present if `playback` is None.
+    `animation_time` is the clock for animations, in seconds.
     """
 
     model: Model
@@ -48,65 +49,65 @@ class RenderContext:
     offer: Offer = field(default_factory=Offer)
     playback: Playback | None = None
     here: "Step | None" = None
-    """The step of a playground that is shown."""
+    """The displayed step of a playground, or None outside a playground."""
     title: str = ""
-    """What the cluster is called where there are two; there nothing of it can be clicked."""
+    """The cluster's title when two clusters are compared side by side. A titled cluster is not interactive."""
     guide: "Way | None" = None
-    """Who leads through the lesson, if it is one."""
+    """The runner of the current lesson, or None outside a lesson."""
     sight: "Mapping[int, Known | None] | None" = None
-    """While one node's sight is shown: what that one knows of each other."""
+    """The observer's knowledge of each other node, if the cluster is shown from one node's perspective."""
     majorities: "Majorities | None" = None
-    """While an entry is asked about: who has it, and who elected the leader."""
+    """The nodes that store the entry being explained, and the nodes that elected the leader."""
     glances: bool = False
-    """Whether the window only glances at its cluster."""
+    """Whether the window polls its cluster at a low rate, in which case messages are not shown."""
 
     @property
     def stands(self) -> bool:
-        """Whether this is a playground whose messages wait; else they are on their way, as they were."""
+        """Whether messages are held until the user delivers them, as in a playground that is not being replayed."""
         return self.here is not None and self.is_present
 
     @property
     def present(self) -> Model:
-        """All that is known by now, whichever moment is shown."""
+        """The model of the latest known cluster state, even while an earlier time is displayed."""
         return self.model if self.playback is None else self.playback.present
 
     @property
     def is_present(self) -> bool:
-        """Whether the newest moment is shown, whatever it will be."""
+        """Whether the display follows the latest cluster state instead of an earlier point in time."""
         return self.model is self.present
 
     @property
     def sentences(self) -> Sequence[Sentence]:
-        """What had happened by the moment that is shown."""
+        """The sentences of the event list up to the displayed point in time."""
         return self.model.sentences if self.playback is None else self.playback.sentences()
 
     @property
     def broken(self) -> Sequence[str]:
-        """The invariants that had been broken by then."""
+        """The names of the invariants that were violated up to the displayed point in time."""
         return (
             [each.broken for each in self.model.alarms] if self.playback is None else self.playback.broken()
         )
 
     def commit_index(self, id: int) -> int:
-        """Up to where this node knows entries to be committed, the same in every panel."""
+        """Return a node's commit index as of the last time the header was drawn, so that all panels agree."""
         return self.view.commits.get(id, self.model.node(id).commit_index)
 
     def leads(self, id: int) -> bool:
-        """Whether this node leads; while one node's sight is shown, whether that one takes it for the leader."""
+        """Return whether a node is the leader or, in another node's perspective, is believed by that node to be."""
         if self.sight is not None and id in self.sight and self.view.eyes is not None:
             return self.model.node(self.view.eyes).leader_id == id
         return self.model.node(id).role == "leader" and self.model.runs(id)
 
     def is_behind(self, id: int) -> bool:
-        """Whether more is committed than this node knows."""
+        """Return whether a node's commit index is lower than the highest in the cluster."""
         return self.commit_index(id) < max(self.view.commits.values(), default=self.model.commit_index)
 
     def fit(self, text: str, font: str, width: float) -> str:
-        """The text, elided where it is wider."""
+        """Return the text, truncated with "…" if it is wider than `width`."""
         return fit(text, font, width, self.measure)
 
     def last_heard(self, id: int) -> str:
-        """ "last heard 3.2 s ago", or what stands for it where the node was never heard."""
+        """Return a label such as "last heard 3.2 s ago", or "not heard yet" if the node has never reported."""
         heard = self.model.last_heard_s(id)
         if heard is None:
             return "not heard yet"
@@ -115,5 +116,5 @@ class RenderContext:
         return f"last heard {heard / 60:.0f} min ago"
 
     def clock(self, ts: float) -> str:
-        """A moment as seconds since the picture's beginning: "12.840"."""
+        """Format a timestamp as the seconds since the start of the displayed run, such as "12.840"."""
         return f"{ts - (self.present.zero or ts):.3f}"

@@ -1,6 +1,6 @@
-"""What happened and why: the newest sentences, each with its time, its node and its section of the paper.
+"""The "What happened and why" tab: recent events as sentences, with time, node and section of the paper.
 
-A long sentence takes several lines, so that all of it can be read.
+Long sentences are wrapped so that they can be read in full.
 """
 
 from collections.abc import Iterator
@@ -15,11 +15,11 @@ from glassraft.gui.scene.context import RenderContext
 PITCH = 32.0
 TOP = 41.0
 LINE = 17.0
-"""From one line of a sentence to the next."""
+"""Vertical distance between the lines of a wrapped sentence."""
 
 
 class Told(NamedTuple):
-    """A sentence as it is shown: in lines that begin at `left`."""
+    """A sentence of the event list, wrapped into lines that start at the x coordinate `left`."""
 
     sentence: Sentence
     font: str
@@ -28,12 +28,11 @@ class Told(NamedTuple):
 
     @property
     def height(self) -> float:
-        """What it takes of the panel."""
         return PITCH + LINE * (len(self.lines) - 1)
 
 
 def picture(context: RenderContext) -> DisplayList:
-    """The list, the newest at the bottom; scrolled back where the view says so. A click on a sentence asks why."""
+    """Draw the event list with the newest sentence at the bottom. Clicking a sentence opens its explanation."""
     shapes: list[Shape] = []
     spots: list[Spot] = []
     if not context.sentences:
@@ -50,19 +49,19 @@ def picture(context: RenderContext) -> DisplayList:
 
 
 def in_sight(context: RenderContext) -> list[Told]:
-    """As many sentences as there is room for, the last of them as far back as the view says."""
+    """Return the rows that fit in the panel at the current scroll position, oldest first."""
     sentences = context.sentences
     end = len(sentences) - min(context.view.story_back, most_back(context))
     return _that_fit(context, (sentences[at] for at in range(end - 1, -1, -1)))[::-1]
 
 
 def most_back(context: RenderContext) -> int:
-    """How far the list can be scrolled back: until the first sentence is in sight."""
+    """Return the number of sentences by which the event list can be scrolled back."""
     return len(context.sentences) - len(_that_fit(context, iter(context.sentences)))
 
 
 def _that_fit(context: RenderContext, sentences: Iterator[Sentence]) -> list[Told]:
-    """As many of them, one after the other, as there is room for; and one in any case, as much of it as fits."""
+    """Lay out sentences until the panel is full. The first is always included, truncated if necessary."""
     found: list[Told] = []
     room = context.height - TOP - 2
     for sentence in sentences:
@@ -78,7 +77,7 @@ def _that_fit(context: RenderContext, sentences: Iterator[Sentence]) -> list[Tol
 
 
 def _told(context: RenderContext, sentence: Sentence) -> Told:
-    """A remark is nobody's, and begins where else a node's name stands."""
+    """Wrap a sentence into a row. A remark belongs to no node, so it starts in the column of node names."""
     left = 15 + max(56.0, context.measure(context.clock(sentence.ts), "mono") + 10)
     left += 41 if sentence.node else 0
     font = "strong" if sentence.broken or not sentence.node else "body"

@@ -1,4 +1,4 @@
-"""An answer on a card: the question, its conditions with what was compared, and what follows from them."""
+"""The popup card for an explanation: the question, each condition with its values, and the conclusion."""
 
 from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING
@@ -27,16 +27,15 @@ WIDTH = 430.0
 EDGE = 16.0
 ROW = 24.0
 LINE = 18.0
-"""From one line of a sentence to the next."""
+"""Vertical distance between the lines of the conclusion."""
 
 MARK = 36.0
-"""Where a condition's words begin, behind its mark."""
+"""The x coordinate at which a condition's text starts, to the right of its tick or cross."""
 
 BUTTON = 30.0
 
 
 def size(answer: "Answer", also: str, buttons: Sequence[str], measure: Measure) -> tuple[float, float]:
-    """The card's width and height."""
     rows = 40 + len(answer.conditions) * ROW + 14
     return _width(answer, measure), rows + len(_said(answer, also, measure)) * LINE + (
         BUTTON + 12 if buttons else 0
@@ -46,7 +45,7 @@ def size(answer: "Answer", also: str, buttons: Sequence[str], measure: Measure) 
 def picture(
     context: RenderContext, answer: "Answer", also: str = "", buttons: Sequence[str] = ()
 ) -> DisplayList:
-    """The card; `also` is said below the answer, and each button is a spot with its place in the row."""
+    """Draw the explanation card, with `note` below the conclusion. Button i has the target `("answer", i)`."""
     theme, width = context.theme, _width(answer, context.measure)
     shapes: list[Shape] = [
         Text("question", EDGE, 22, answer.question, theme.ink, "panel", max_width=width - 110),
@@ -90,7 +89,7 @@ def _said(answer: "Answer", also: str, measure: Measure) -> list[str]:
 def _condition(
     context: RenderContext, at: int, condition: "Condition", y: float, width: float
 ) -> Iterator[Shape]:
-    """A tick where it holds, a cross where it does not; a dot where nobody knows, or it was not reached."""
+    """Draw a condition with a tick if it holds, a cross if it does not, or a dot if it is unknown or skipped."""
     theme, key = context.theme, f"condition {at}"
     match condition.holds:
         case True:

@@ -1,4 +1,4 @@
-"""Figures that several panels share: crown, chip, message glyphs, marks."""
+"""Symbols that several panels share: the leader's crown, node badges, message glyphs, ticks and crosses."""
 
 import math
 
@@ -19,12 +19,11 @@ CROWN: tuple[Point, ...] = (
 
 
 def scaled(corners: tuple[Point, ...], size: float) -> tuple[Point, ...]:
-    """The figure, enlarged."""
     return tuple((x * size, y * size) for x, y in corners)
 
 
 def _stroke(points: tuple[Point, ...], half: float) -> tuple[Point, ...]:
-    """A thick stroke along the points, as the corners of its outline."""
+    """Return the outline of a polyline that is `2 * half_width` thick, as the corners of a polygon."""
     there: list[Point] = []
     back: list[Point] = []
     for at, (x, y) in enumerate(points):
@@ -40,7 +39,7 @@ TICK = _stroke(((-0.62, 0.05), (-0.18, 0.48), (0.62, -0.42)), 0.17)
 
 
 def _cross(half: float) -> tuple[Point, ...]:
-    """An upright cross, turned by an eighth."""
+    """Return the corners of a diagonal cross whose arms are `2 * half_width` thick."""
     arm: list[Point] = [(half, half), (0.7, half), (0.7, -half), (half, -half)]
     corners = []
     for turn in range(4):
@@ -56,22 +55,22 @@ BARRED: tuple[Point, ...] = (
     (-1, -0.14), (-0.25, -0.14), (-0.25, -0.6), (0.45, 0), (0.45, -0.8), (0.75, -0.8),
     (0.75, 0.8), (0.45, 0.8), (0.45, 0), (-0.25, 0.6), (-0.25, 0.14), (-1, 0.14),
 )  # fmt: skip
-"""An arrow to the right that ends at a bar."""
+"""Corners of an arrow that points right and ends at a bar. It marks a link that is cut in one direction."""
 
 
 def turned(corners: tuple[Point, ...], angle: float) -> tuple[Point, ...]:
-    """The figure, turned clockwise by the angle, as screens have it."""
+    """Rotate a polygon's corners about the origin by `angle` radians, clockwise on the screen."""
     cos, sin = math.cos(angle), math.sin(angle)
     return tuple((round(x * cos - y * sin, 3), round(x * sin + y * cos, 3)) for x, y in corners)
 
 
 def crown(key: str, x: float, y: float, size: float, colour: str, layer: int = Layer.TOP) -> Polygon:
-    """A leader's mark; `size` is half its width."""
+    """Draw the crown that marks a leader. `size` is half its width."""
     return Polygon(key, x, y, scaled(CROWN, size), fill=colour, layer=layer)
 
 
 def chip(key: str, x: float, y: float, id: int, term: int, theme: Theme) -> tuple[Shape, Shape]:
-    """A node's name on the colour of its term, (x, y) its left middle."""
+    """Draw a node's name on a badge tinted with its term's colour. (x, y) is the middle of the left edge."""
     return (
         Rect(f"{key} chip", x, y - 10, x + 31, y + 10, fill=theme.tint(term, 0.2), radius=4),
         Text(f"{key} name", x + 15.5, y, f"n{id}", theme.ink, "strong", "center"),
@@ -79,7 +78,7 @@ def chip(key: str, x: float, y: float, id: int, term: int, theme: Theme) -> tupl
 
 
 def vote_request(key: str, x: float, y: float, colour: str, ink: str) -> tuple[Shape, ...]:
-    """RequestVote: a filled diamond with a question mark."""
+    """Draw a RequestVote request as a filled diamond with a question mark."""
     return (
         Polygon(key, x, y, scaled(DIAMOND, 11), fill=colour, layer=Layer.MESSAGES),
         Text(f"{key} text", x, y, "?", ink, "cell", "center", layer=Layer.MESSAGE_TEXT),
@@ -87,7 +86,7 @@ def vote_request(key: str, x: float, y: float, colour: str, ink: str) -> tuple[S
 
 
 def vote_reply(key: str, x: float, y: float, colour: str, granted: bool, ground: str) -> tuple[Shape, ...]:
-    """RequestVoteReply: an outlined diamond with a tick or a cross."""
+    """Draw a RequestVote reply as an outlined diamond with a tick or a cross."""
     mark = TICK if granted else CROSS
     return (
         Polygon(key, x, y, scaled(DIAMOND, 11), ground, colour, 2, layer=Layer.MESSAGES),
@@ -96,7 +95,7 @@ def vote_reply(key: str, x: float, y: float, colour: str, granted: bool, ground:
 
 
 def append_request(key: str, x: float, y: float, colour: str, ink: str, count: int) -> tuple[Shape, ...]:
-    """AppendEntries with entries: a filled label with their number."""
+    """Draw an AppendEntries request as a filled label that shows the number of entries."""
     text = f"+{count}"
     half = 15 if len(text) <= 3 else 18
     return (
@@ -106,7 +105,7 @@ def append_request(key: str, x: float, y: float, colour: str, ink: str, count: i
 
 
 def snapshot_chunk(key: str, x: float, y: float, colour: str, ink: str, share: float) -> tuple[Shape, ...]:
-    """InstallSnapshot: a filled box, with how much of the snapshot has been sent with it."""
+    """Draw an InstallSnapshot request as a filled box that shows the percentage of the snapshot sent."""
     return (
         Rect(key, x - 18, y - 11, x + 18, y + 11, fill=colour, layer=Layer.MESSAGES),
         Text(f"{key} text", x, y, f"{share:.0%}", ink, "cell", "center", layer=Layer.MESSAGE_TEXT),
@@ -114,7 +113,7 @@ def snapshot_chunk(key: str, x: float, y: float, colour: str, ink: str, share: f
 
 
 def timeout_request(key: str, x: float, y: float, colour: str, ink: str) -> tuple[Shape, ...]:
-    """TimeoutNow: a filled disc with a crown, since the leader offers its own."""
+    """Draw a TimeoutNow request as a filled disc with a crown, because it offers leadership."""
     return (
         Circle(key, x, y, 11, fill=colour, layer=Layer.MESSAGES),
         crown(f"{key} mark", x, y, 6, ink, Layer.MESSAGE_TEXT),
@@ -122,7 +121,7 @@ def timeout_request(key: str, x: float, y: float, colour: str, ink: str) -> tupl
 
 
 def timeout_reply(key: str, x: float, y: float, colour: str, ground: str) -> tuple[Shape, ...]:
-    """The answer to TimeoutNow: a ring with a crown."""
+    """Draw a TimeoutNow reply as a ring with a crown."""
     return (
         Circle(key, x, y, 10, ground, colour, 2, layer=Layer.MESSAGES),
         crown(f"{key} mark", x, y, 5.5, colour, Layer.MESSAGE_TEXT),
@@ -130,17 +129,17 @@ def timeout_reply(key: str, x: float, y: float, colour: str, ground: str) -> tup
 
 
 def heartbeat(key: str, x: float, y: float, colour: str) -> tuple[Shape, ...]:
-    """AppendEntries without entries: a small disc."""
+    """Draw a heartbeat (an AppendEntries request without entries) as a small disc."""
     return (Circle(key, x, y, 4.5, fill=colour, layer=Layer.MESSAGES),)
 
 
 def heartbeat_reply(key: str, x: float, y: float, colour: str, ground: str) -> tuple[Shape, ...]:
-    """The answer to a heartbeat: a small ring."""
+    """Draw a heartbeat reply as a small ring."""
     return (Circle(key, x, y, 5.5, ground, colour, 2, layer=Layer.MESSAGES),)
 
 
 def append_reply(key: str, x: float, y: float, colour: str, success: bool, ground: str) -> tuple[Shape, ...]:
-    """The answer to entries: a ring with a tick, or with a cross for a refusal."""
+    """Draw an AppendEntries reply as a ring with a tick, or with a cross for a rejection."""
     mark = TICK if success else CROSS
     return (
         Circle(key, x, y, 8.5, ground, colour, 2, layer=Layer.MESSAGES),

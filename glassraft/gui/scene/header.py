@@ -1,4 +1,4 @@
-"""The header: who leads, how far things are, how fast they go, and whether all is well; and what can be begun."""
+"""The header: leader, term, commit index, throughput, the status of the invariants and the action buttons."""
 
 from collections.abc import Iterator, Sequence
 
@@ -17,17 +17,17 @@ MIDDLE = 29.0
 PADDING = 12.0
 MORE = "More ▾"
 SIGN_GAP = 16.0
-"""Behind the sign of the invariants."""
+"""Gap to the right of the invariants badge."""
 
 LOST = "no quorum:"
 COMMIT_TIME = "commit p50"
 
 WIDEST = {"leader": "none", "commit": "100,000", "jobs": "1,000/s", COMMIT_TIME: "10.0 ms"}
-"""While a cluster runs each number has the room for this: what stands behind it stays where it is clicked."""
+"""Sample values that reserve each statistic's width in a live cluster, so that click targets do not shift."""
 
 
 def picture(context: RenderContext) -> DisplayList:
-    """The header."""
+    """Draw the header, and store each node's commit index in the view so that the other panels agree with it."""
     context.view.commits = {id: node.commit_index for id, node in context.model.fold.nodes.items()}
     theme, right = context.theme, context.width - 25
     shapes: list[Shape] = [Text("brand", 20, MIDDLE - 1, "Glassraft", theme.ink, "brand")]
@@ -69,7 +69,7 @@ def picture(context: RenderContext) -> DisplayList:
 
 
 def _buttons(context: RenderContext) -> Sequence[tuple[str, str]]:
-    """What is offered, the most used first, by its key."""
+    """Return the shortcut key and label of each available button, the most frequently used first."""
     offer = context.offer
     offered = (
         ("s", "Submit jobs", offer.submit),
@@ -86,7 +86,7 @@ def _width(context: RenderContext, words: str) -> float:
 
 
 def _least(context: RenderContext, buttons: Sequence[tuple[str, str]], sign: float) -> float:
-    """What the sign of the invariants and the first button need, and the one that has the others."""
+    """Return the width needed for the invariants badge, the first button and, if there are others, "More"."""
     words = [words for _, words in buttons[:1]] + [MORE] * (len(buttons) > 1)
     return sign + sum(_width(context, each) + 8 for each in words)
 
@@ -94,7 +94,7 @@ def _least(context: RenderContext, buttons: Sequence[tuple[str, str]], sign: flo
 def _that_fit(
     context: RenderContext, buttons: Sequence[tuple[str, str]], room: float
 ) -> Sequence[tuple[What, str]]:
-    """The buttons from the right; those that have no room stand in the menu of one more."""
+    """Return the buttons to draw, from right to left. Those that do not fit move into a "More" menu."""
     widths = [_width(context, words) + 8 for _, words in buttons]
     fits = len(buttons)
     while fits and sum(widths[:fits]) + (_width(context, MORE) + 8 if fits < len(buttons) else 0) > room:
@@ -106,7 +106,7 @@ def _that_fit(
 
 
 def facts(context: RenderContext) -> Iterator[tuple[str, str]]:
-    """What the header tells, as (name, value)."""
+    """Yield the name and the formatted value of each statistic in the header."""
     model = context.model
     leader, lost = model.leader, quorum(model)
     if lost.is_lost:
@@ -117,24 +117,25 @@ def facts(context: RenderContext) -> Iterator[tuple[str, str]]:
     yield "term", str(leader.term if leader else highest)
     yield "commit", f"{model.commit_index:,}"
     if lost.is_lost:
-        return  # nothing is committed, so nothing has a speed
+        return  # Omit throughput and latency: nothing commits without a quorum.
     if context.offer.live:
         yield "jobs", f"{rate(max(model.measures.rates(model.now)))}/s"
     p50 = model.measures.commit_p50_ms()
-    if p50 is not None and p50 >= 0.05:  # no disk is as quick as that: there time stood still
+    # No disk is faster than 0.05 ms: a lower value means that simulated time did not advance.
+    if p50 is not None and p50 >= 0.05:
         yield COMMIT_TIME, f"{p50:.1f} ms"
     elif context.offer.live:
         yield COMMIT_TIME, "-"
 
 
 def _words_of_invariants(context: RenderContext) -> str:
-    """Whether Raft's invariants held so far, or the first that did not."""
+    """Return a label that reports that all invariants hold, or names the first violated one."""
     broken = context.broken
     return f"{broken[0]} is broken" if broken else f"{len(INVARIANTS)} invariants hold"
 
 
 def _room_for_invariants(context: RenderContext) -> float:
-    """What their sign takes, with the gap behind it; 0 where nothing is known yet."""
+    """Return the width of the invariants badge and the gap after it, or 0 if no node is known yet."""
     return (
         context.measure(_words_of_invariants(context), "strong") + 44 + SIGN_GAP
         if context.model.fold.nodes
@@ -143,7 +144,7 @@ def _room_for_invariants(context: RenderContext) -> float:
 
 
 def _invariants(context: RenderContext, box: Box) -> DisplayList:
-    """Green while all hold; the first that does not, in the colour that is for this alone."""
+    """Draw the invariants badge: green while all invariants hold, and red after a violation."""
     theme, words = context.theme, _words_of_invariants(context)
     colour = theme.alarm if context.broken else theme.live
     ground = mix(colour, theme.window, 0.22 if context.view.over == ("invariants",) else 0.13)

@@ -1,4 +1,4 @@
-"""The messages of a playground: each waits on its way until somebody lets it arrive."""
+"""Drawing of a playground's messages, each of which is held on its link until the user delivers it."""
 
 import math
 from collections import Counter
@@ -18,14 +18,14 @@ if TYPE_CHECKING:
     from glassraft.playground.history_tree import Waiting
 
 SHARES = (0.44, 0.3, 0.58, 0.72, 0.17, 0.37, 0.51, 0.65, 0.24, 0.81)
-"""So much of its way a message may have behind it; the first place at which it covers no other."""
+"""Candidate positions for a held message, as fractions of its path, in order of preference."""
 
 APART = 27.0
 REACH = 13.0
 
 
 def places(context: RenderContext, ring: Ring) -> "Iterator[tuple[int, Waiting, float, float]]":
-    """Each with its place in the row of all, and where it is drawn; it stays there as long as it waits."""
+    """Yield (index, message, x, y) for each held message. A message keeps its position unless it gets hidden."""
     waiting = context.here.waiting if context.here else ()
     copies: Counter[str] = Counter()
     keys = []
@@ -50,7 +50,7 @@ def places(context: RenderContext, ring: Ring) -> "Iterator[tuple[int, Waiting, 
 
 
 def _best(way: messages.Ends, taken: list[tuple[float, float]], hiding: Sequence[Box]) -> float:
-    """The first place on its way with enough room around it, or that with the most."""
+    """Return the first candidate fraction of a path that is clear of other messages, or else the least crowded."""
     places = [messages.along(way, share) for share in SHARES]
     rooms = [0.0 if any(box.holds(*place) for box in hiding) else _room(place, taken) for place in places]
     at = next((at for at, room in enumerate(rooms) if room >= APART), rooms.index(max(rooms)))
@@ -58,17 +58,16 @@ def _best(way: messages.Ends, taken: list[tuple[float, float]], hiding: Sequence
 
 
 def _room(place: tuple[float, float], taken: list[tuple[float, float]]) -> float:
-    """How far the nearest other message is."""
     return min((math.dist(place, other) for other in taken), default=math.inf)
 
 
 def picture(context: RenderContext, ring: Ring) -> DisplayList:
-    """The messages, each of which can be clicked; one that was put aside is in a ring."""
+    """Draw the held messages, each with a hit area. A message that was set aside or is hovered has a dashed ring."""
     shapes: list[Shape] = []
     spots: list[Spot] = []
     for at, each, x, y in places(context, ring):
         if context.view.eyes not in (None, each.sender):
-            continue  # a node knows only of what it sent itself
+            continue  # A node knows only about the messages that it sent.
         spots.append(Spot(("message", at), Box(x - REACH, y - REACH, x + REACH, y + REACH)))
         flight = context.model.fold.messages.get(each.id)
         if flight is None:
@@ -82,7 +81,7 @@ def picture(context: RenderContext, ring: Ring) -> DisplayList:
 
 
 def hint(context: RenderContext, what: str, at: int) -> str:
-    """What a click does there."""
+    """Return the hint for a hovered timer (`index` is the node's ID) or held message (`index` is its position)."""
     if what == "timer":
         return f"click: {timer(context.model, at)}"
     assert context.here is not None
@@ -90,14 +89,14 @@ def hint(context: RenderContext, what: str, at: int) -> str:
 
 
 def timer(model: Model, id: int) -> str:
-    """What comes of it when a node's timer runs out."""
+    """Describe what happens when a node's timer expires: a heartbeat or an election timeout."""
     if model.node(id).role == "leader":
         return f"n{id} sends a heartbeat"
     return f"n{id}'s election timer runs out; each heartbeat restarts it"
 
 
 def arguments(model: Model, message: "Waiting") -> str:
-    """What a message carries, by the names of the paper's Figure 2."""
+    """Format a message's arguments with the names from Figure 2 of the Raft paper."""
     flight = model.fold.messages.get(message.id)
     if flight is None:
         return ""
@@ -114,11 +113,11 @@ def arguments(model: Model, message: "Waiting") -> str:
 
 _POSITIONS = {"last": ("lastLogTerm", "lastLogIndex"), "prev": ("prevLogTerm", "prevLogIndex")}
 _NAMES = {"count": "entries", "commit": "leaderCommit", "granted": "voteGranted", "success": "success"}
-"""The events' names of arguments, and the paper's."""
+"""The Raft paper's name for each RPC argument, by its field name in events."""
 
 
 def words(model: Model, message: "Waiting") -> str:
-    """What it says: "AppendEntries n1 → n3: entry 3 of term 4, after 2 of term 2"."""
+    """Summarise a held message, as in "AppendEntries n1 → n3: entry 3, after 2 of term 2"."""
     flight = model.fold.messages.get(message.id)
     fields = {} if flight is None else flight.fields
     term = 0 if flight is None else flight.term

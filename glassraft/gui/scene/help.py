@@ -1,4 +1,4 @@
-"""What is laid over the window: the keys or the invariants, a long list in two columns; and lines of source."""
+"""Popups that list the keyboard shortcuts or the invariants, or show an excerpt of source code."""
 
 import math
 from collections.abc import Collection, Sequence
@@ -10,23 +10,21 @@ from glassraft.gui.scene.context import RenderContext
 ROW = 22.0
 WIDTH = 400.0
 MOST_ROWS = 16
-"""Of a column."""
 
 WORDS = 96.0
-"""Where they begin, behind the keys."""
+"""Offset of the descriptions from the left edge of a column, which leaves space for the keys."""
 
 
 LINE: Final = 17.0
 
 
 def source_size(title: str, lines: Sequence[str], measure: Measure) -> tuple[float, float]:
-    """How much room lines of source take."""
     widest = max(measure(line, "mono") for line in lines)
     return max(measure(title, "panel"), widest) + 44, 52 + len(lines) * LINE
 
 
 def source(context: RenderContext, title: str, lines: Sequence[str]) -> DisplayList:
-    """Lines of source, under where they stand."""
+    """Draw lines of source code below a title. Comments and the first lines of docstrings are muted."""
     shapes: list[Shape] = [Text("title", 22, 24, title, context.theme.ink, "panel")]
     for row, line in enumerate(lines):
         ink = context.theme.muted if line.lstrip().startswith(('"""', "#")) else context.theme.ink
@@ -35,20 +33,18 @@ def source(context: RenderContext, title: str, lines: Sequence[str]) -> DisplayL
 
 
 def size(rows: Sequence[tuple[str, str]], measure: Measure) -> tuple[float, float]:
-    """The list's width and height."""
     columns = math.ceil(len(rows) / MOST_ROWS)
     return columns * _column(rows, measure), 62 + math.ceil(len(rows) / columns) * ROW
 
 
 def _column(rows: Sequence[tuple[str, str]], measure: Measure) -> float:
-    """How wide a column is."""
     return max(WIDTH, WORDS + max(measure(words, "body") for _, words in rows) + 24)
 
 
 def picture(
     context: RenderContext, title: str, keys: Sequence[tuple[str, str]], alarms: Collection[str] = ()
 ) -> DisplayList:
-    """Every key with what it does, or whatever else comes in such pairs; `alarms` are words that must be seen."""
+    """Draw (key, description) rows in columns. Descriptions that are in `alarms` use the alarm colour."""
     shapes: list[Shape] = [Text("title", 22, 26, title, context.theme.ink, "panel")]
     column = math.ceil(len(keys) / math.ceil(len(keys) / MOST_ROWS))
     for row, (key, words) in enumerate(keys):

@@ -1,7 +1,7 @@
-"""The runs of a playground, as a tree: what was done in the past has begun a branch, and none is lost.
+"""The Runs panel of a playground: a tree in which acting on an earlier step starts a new branch.
 
-A run is a line from left to right, a step after the other; who leads, dies or returns is written above. The run
-that one stands in is dark, with a mark at the step that is shown.
+Each run is a row of steps from left to right, with labels for new leaders, crashes and restarts. The path to the
+displayed step is dark, and that step has a marker.
 """
 
 import math
@@ -20,32 +20,31 @@ if TYPE_CHECKING:
 
 LEFT, RIGHT, TOP = 36.0, 36.0, 40.0
 PITCH: Final = 46.0
-"""From one run down to the next, where there is room."""
+"""Vertical distance between runs if the panel is high enough."""
 
 TIGHT: Final = 26.0
-"""Closer they are not: of more runs, those around the one that is shown are drawn."""
+"""Minimum vertical distance between runs. If not all runs fit, those around the displayed one are drawn."""
 
 WIDEST_STEP: Final = 58.0
 LEAST_NAMES: Final = 90.0
 MOST_NAMES: Final = 260.0
-"""So much room behind the longest run is for the names of runs."""
+"""Maximum width reserved for the names of runs, to the right of the longest run."""
 
 BEND: Final = 12
-"""Of so many strokes is the bend by which a run leaves another."""
+"""Number of line segments in the curve that connects a run to its parent."""
 
 REACH: Final = 9.0
-"""So near to a step the pointer means it."""
+"""Maximum horizontal distance in pixels at which the pointer selects a step."""
 
 
 class Mark(NamedTuple):
-    """What a step is known by: a few words, and the term of who leads from then on, or 0."""
+    """The label of a notable step. `term` is the term of the leader elected in that step, or 0."""
 
     words: str
     term: int = 0
 
 
 def picture(context: RenderContext, here: "Step") -> DisplayList:
-    """The panel of runs."""
     rows = runs(here.path[0])
     on_path = {step.serial for step in here.path}
     current = next(at for at, row in enumerate(rows) if here in row.steps)
@@ -73,11 +72,11 @@ def picture(context: RenderContext, here: "Step") -> DisplayList:
 
 
 CONTROLS: Final = ((",", "◀"), (".", "▶"), (" ", "Next message"), ("f", "All messages"), ("g", "Lose them"))
-"""What can be clicked above the runs, by its key."""
+"""The shortcut key and label of each button above the tree of runs."""
 
 
 def _title(context: RenderContext, here: "Step", count: str) -> DisplayList:
-    """What can be done, and how far one is from what a lesson asks for."""
+    """Draw the title, the buttons, and either a hint or the progress towards the lesson's goal."""
     theme = context.theme
     shapes: list[Shape] = [Text("title", 20, 22, "Runs", theme.ink, "panel")]
     spots, x = [], 70.0
@@ -109,11 +108,11 @@ SAID: Final = {
     "pause": "paused",
     "cut": "cut off",
 }
-"""What became of the nodes that a line names."""
+"""The label for a step that affects a node, by scenario command."""
 
 
 def mark(step: "Step") -> Mark | None:
-    """What is worth a word: a new leader, a node that comes or goes."""
+    """Return a label if the step elects a leader, stops or restarts a node, or cuts links; otherwise None."""
     for event in reversed(step.events):
         if event["event"] == "role" and event["role"] == "leader":
             return Mark(f"n{event['node']} leads", event["term"])
@@ -126,7 +125,7 @@ def mark(step: "Step") -> Mark | None:
 
 
 def _links_cut(links: Sequence[str]) -> str:
-    """ "n1 n2 cut off" for all links between those two and the others."""
+    """Summarise a step's cut links, as in "n1 n2 cut off" if they separate those two nodes from the rest."""
     if len(links) == 1:
         return f"{links[0]} cut" if "|" in links[0] or "->" in links[0] else f"{links[0]} cut off"
     ends = [link.replace("->", "|").partition("|") for link in links]
@@ -136,7 +135,7 @@ def _links_cut(links: Sequence[str]) -> str:
 
 
 class _Run:
-    """One row."""
+    """One run of a playground, drawn as a row of steps."""
 
     def __init__(
         self, context: RenderContext, steps: "Sequence[Step]", y: float, step_px: float, on_path: set[int]
@@ -144,13 +143,13 @@ class _Run:
         self._context, self._steps, self._y, self._px = context, steps, round(y), step_px
         self._first = len(steps[0].path) - 1
         self._done = sum(step.serial in on_path for step in steps)
-        """How many of them lead to what is shown."""
+        """Number of this run's steps that are on the path to the displayed step."""
 
     def _x(self, at: int) -> float:
         return round(LEFT + (self._first + at) * self._px)
 
     def line(self, parent_y: float | None) -> Iterator[Shape]:
-        """From where it left the other run; dark as far as one has come."""
+        """Draw the run's line, starting at its parent run. The part that leads to the displayed step is dark."""
         theme, y, key = self._context.theme, self._y, f"run {self._steps[0].serial}"
         last = len(self._steps) - 1
         if self._first:
@@ -170,7 +169,7 @@ class _Run:
             yield Line(f"{key} done", ((self._x(0), y), (self._x(self._done - 1), y)), theme.ink, 3)
 
     def steps_and_words(self, here: "Step") -> Iterator[Shape]:
-        """A dot a step, larger where something took a turn; the words where they have room."""
+        """Draw a dot per step, a larger mark for notable steps, the labels that fit, and the run's name."""
         context, theme, y = self._context, self._context.theme, self._y
         free = 6.0
         stands = next((at for at, step in enumerate(self._steps) if step is here), None)
@@ -190,7 +189,7 @@ class _Run:
                 continue
             width = context.measure(told.words, "label")
             left = max(6.0, x - width / 2)
-            if stands is not None:  # beside the mark of where one stands
+            if stands is not None:  # Keep the label clear of the displayed step's marker.
                 middle = self._x(stands)
                 left = min(left, middle - 10 - width) if at < stands else max(left, middle + 10)
             if left >= free:
@@ -210,7 +209,6 @@ class _Run:
             )
 
     def spots(self) -> Iterator[Spot]:
-        """A click goes to a step."""
         reach = max(2.0, min(REACH, self._px / 2))
         for at, step in enumerate(self._steps):
             x = self._x(at)

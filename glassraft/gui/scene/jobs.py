@@ -1,4 +1,4 @@
-"""The jobs: how many are in each state, how fast they come and go, and the newest of them."""
+"""The Jobs tab: the number of jobs in each state, submission and completion rates, and the newest jobs."""
 
 from collections.abc import Iterator, Sequence
 
@@ -11,14 +11,14 @@ from glassraft.gui.state.metrics import FINISHED, RecentJob, duration
 SHOWN = ("ready", "running", "scheduled", "succeeded", "dead")
 RARE = ("waiting", "cancelled")
 ROOMY = 76
-"""A column of counts needs so much."""
+"""Minimum width of a column of counts. The rates are omitted if they would make the columns narrower."""
 
 ROW = 22.0
 TOP = 41.0
 
 
 def picture(context: RenderContext) -> DisplayList:
-    """The counts above, the newest jobs below. Each can be clicked, to ask why it waits."""
+    """Draw the job counts above the newest jobs. Clicking a job explains why it is waiting."""
     if context.here is not None:
         return DisplayList((*_counts(context), *playground_jobs.shapes(context, TOP + 64)))
     shown = _shown(context)
@@ -73,7 +73,6 @@ def _newest(context: RenderContext, shown: Sequence[RecentJob]) -> Iterator[Shap
 
 
 def _shown(context: RenderContext) -> Sequence[RecentJob]:
-    """Those in sight."""
     first = min(context.view.jobs_down, most_down(context))
     return context.model.measures.newest()[first : first + _fits(context)]
 
@@ -83,7 +82,7 @@ def _fits(context: RenderContext) -> int:
 
 
 def most_down(context: RenderContext) -> int:
-    """How far the list can be scrolled down: until the oldest that is known is in sight."""
+    """Return the number of rows by which the job list can be scrolled down."""
     return max(0, len(context.model.measures.jobs) - _fits(context))
 
 
@@ -94,5 +93,5 @@ def _when(context: RenderContext, job: RecentJob) -> str:
 
 
 def rate(value: float) -> str:
-    """A number a second, no more exact than it is steady."""
+    """Format a rate per second, with one decimal place only if it is between 0 and 10."""
     return f"{value:,.0f}" if value >= 10 or value == 0 else f"{value:.1f}"

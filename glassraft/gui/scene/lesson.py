@@ -1,4 +1,4 @@
-"""The tab of a lesson: what is said and asked, the answers to choose from, and the way on, always in one place."""
+"""The Lesson tab: the current step's text, its multiple-choice answers and the navigation buttons."""
 
 import math
 from collections.abc import Iterator
@@ -17,13 +17,13 @@ if TYPE_CHECKING:
 TOP: Final = 56.0
 EDGE: Final = 16.0
 BUTTONS: Final = 44.0
-"""Above the panel's lower edge they begin."""
+"""Distance from the top of the navigation buttons to the bottom of the panel."""
 
 MOST_DOTS: Final = 24
 
 
 class Type(NamedTuple):
-    """How large a lesson is set: its fonts, and from one line, or answer, to the next."""
+    """The fonts, line height and height of an answer row for one size of lesson text."""
 
     plain: str
     strong: str
@@ -32,16 +32,15 @@ class Type(NamedTuple):
 
 
 SIZES: Final = (Type("lesson", "lesson strong", 20.0, 28.0), Type("body", "strong", 16.0, 23.0))
-"""The larger, where it has room."""
+"""The sizes of lesson text, largest first. The first that fits the panel is used."""
 
 
 def picture(context: RenderContext) -> DisplayList:
-    """What the guide says now."""
     guide, theme = context.guide, context.theme
     if guide is None:
         return DisplayList(())
     room, ways = context.width - 2 * EDGE, _ways(context, guide)
-    title = guide.title.rpartition(": ")[2]  # its number and section stand on the page that one came from
+    title = guide.title.rpartition(": ")[2]  # The course page already shows the lesson's number and section.
     head = (
         Text("lesson title", EDGE, TOP, title, theme.ink, "panel", max_width=room - 170),
         Text("lesson place", EDGE + room, TOP, _place(guide), theme.muted, "label", "e"),
@@ -55,7 +54,7 @@ def picture(context: RenderContext) -> DisplayList:
 
 
 def _body(context: RenderContext, guide: "Way", size: Type) -> tuple[DisplayList, float]:
-    """What is said and asked, and how far down it goes."""
+    """Draw the step's text, choices and outcome. Return the display list and the y coordinate of its bottom."""
     room, ink = context.width - 2 * EDGE, context.theme.ink
     shapes: list[Shape] = []
     spots: list[Spot] = []
@@ -69,7 +68,7 @@ def _body(context: RenderContext, guide: "Way", size: Type) -> tuple[DisplayList
     is_shown = _is_shown(context, guide)
     for at in range(len(guide.step.choices)):
         if is_shown and at not in (guide.guess, guide.right):
-            continue  # nobody asks about it any more
+            continue  # Keep only the chosen and the correct answer.
         box = Box(EDGE, y - 6, EDGE + room, y - 6 + size.row - 4)
         shapes += _choice(context, guide, at, box)
         spots.append(Spot(("choice", at), box))
@@ -83,7 +82,7 @@ def _body(context: RenderContext, guide: "Way", size: Type) -> tuple[DisplayList
 
 
 def _is_shown(context: RenderContext, guide: "Way") -> bool:
-    """Whether it has happened, and has been seen: until then the run gives no answer."""
+    """Return whether the step has run and its animation has finished, so that its answer can be revealed."""
     return guide.has_happened and (context.playback is None or not context.playback.plays)
 
 
@@ -108,7 +107,7 @@ def _said(guide: "Way") -> str:
 
 
 def _choice(context: RenderContext, guide: "Way", at: int, box: Box) -> Iterator[Shape]:
-    """An answer: the one that was chosen is framed; once it has happened the right one has a tick."""
+    """Draw one multiple-choice answer. The chosen one is outlined, and the correct one is ticked once revealed."""
     theme, is_chosen = context.theme, guide.guess == at
     right = guide.right if _is_shown(context, guide) else None
     is_over = context.view.over == ("choice", at) and right is None
@@ -131,7 +130,7 @@ def _choice(context: RenderContext, guide: "Way", at: int, box: Box) -> Iterator
 
 
 def _dots(context: RenderContext, guide: "Way") -> Iterator[Shape]:
-    """One a step: full where one has been."""
+    """Draw one dot per lesson step, filled up to the current step."""
     if guide.count > MOST_DOTS:
         return
     theme, y = context.theme, context.height - BUTTONS + 14
@@ -141,7 +140,7 @@ def _dots(context: RenderContext, guide: "Way") -> Iterator[Shape]:
 
 
 def _ways(context: RenderContext, guide: "Way") -> DisplayList:
-    """Back, and on: both always where they were."""
+    """Draw the back and continue buttons, whose positions do not depend on their current labels."""
     theme, y, say = context.theme, context.height - BUTTONS, guide.say
     on = ui_strings.TO_LESSON if guide.is_off else ui_strings.CLOSE if guide.is_over else ui_strings.GO_ON
     if guide.is_happening:

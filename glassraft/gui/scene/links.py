@@ -1,4 +1,4 @@
-"""Links between nodes: what is in force on them on purpose, how to end it, and the line that is drawn around nodes."""
+"""Drawing of the links between nodes, their injected faults, and the lasso that partitions the network."""
 
 import math
 from collections.abc import Iterator, Sequence
@@ -13,17 +13,17 @@ from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.context import RenderContext
 
 ASIDE = 0.13
-"""What befalls messages one way stands so far, of the link's length, towards who receives them."""
+"""Offset of a one-directional fault's marker towards the receiver, as a fraction of the link's length."""
 
 TRIED = (0.0, 0.06, -0.06, 0.12, -0.12, 0.18, -0.18)
-"""Where a mark may stand beside its place, of the link's length."""
+"""Shifts to try when a caption would hide a fault marker, as fractions of the link's length."""
 
 LEFT, MIDDLE = 15.0, 45.0
-"""Where the line begins that says what is in force."""
+"""Position of the line of text that summarises the active link faults."""
 
 
 def shapes(context: RenderContext, places: Ring, link: tuple[int, int]) -> Iterator[Shape]:
-    """A line; with a cross where the link is cut, a barred arrow where it is one way, and its delay and loss."""
+    """Draw a link with its faults: a cross if cut, a blocked arrow if cut one way, or its delay and loss."""
     theme, key, model = context.theme, f"link {link[0]} {link[1]}", context.model
     (x0, y0), (x1, y1) = (places.centres[id] for id in link)
     points = ((round(x0), round(y0)), (round(x1), round(y1)))
@@ -44,17 +44,18 @@ def shapes(context: RenderContext, places: Ring, link: tuple[int, int]) -> Itera
 
 
 def marks(context: RenderContext, places: Ring) -> list[tuple[float, float]]:
-    """Where something stands on a link that is not whole."""
+    """Return the position of the marker on each faulty link."""
     disturbed = (link for link in combinations(places.centres, 2) if context.model.is_disturbed(*link))
     return [_clear_place(places, link, 0.0) for link in disturbed]
 
 
 def _clear_place(places: Ring, link: tuple[int, int], aside: float) -> tuple[float, float]:
-    """As near to the link's middle as no caption stands, nor all other marks."""
+    """Return a point near the middle of a link for its fault marker, avoiding the nodes' captions."""
     (x0, y0), (x1, y1) = (places.centres[id] for id in link)
     ids = tuple(places.centres)
     is_across = 2 * (ids.index(link[1]) - ids.index(link[0])) == len(ids)
-    middle = (0.38 if is_across else 0.5) + aside  # in the middle of the ring, all that go across would meet
+    # Links between opposite nodes all cross at the centre, where their markers would overlap.
+    middle = (0.38 if is_across else 0.5) + aside
     found = [(x0 + (x1 - x0) * share, y0 + (y1 - y0) * share) for share in (middle + by for by in TRIED)]
     captions = [(x, y + places.caption_drop) for x, y in places.centres.values()]
     clear = (
@@ -66,7 +67,7 @@ def _clear_place(places: Ring, link: tuple[int, int], aside: float) -> tuple[flo
 def _mark(
     context: RenderContext, key: str, way: LinkFault, x: float, y: float, colour: str, direction: float | None
 ) -> Iterator[Shape]:
-    """`direction`: the angle in which messages go, where it is for them alone."""
+    """Draw the marker for a link fault. `direction` is the affected direction's angle, or None for both."""
     x, y, ground = round(x), round(y), context.theme.panel
     if way.is_cut:
         yield Circle(f"{key} ring", x, y, 10, ground, colour, 1.5, layer=Layer.TOP)
@@ -81,7 +82,7 @@ def _mark(
 
 
 def in_force(context: RenderContext) -> tuple[Sequence[Shape], Sequence[Spot]]:
-    """One line for all that is in force, and the button that ends it."""
+    """Draw the summary of the active link faults and, if faults can be changed, the "Heal all" button."""
     theme, model = context.theme, context.model
     said = summary((model.way(a, b), model.way(b, a)) for a, b in combinations(model.ids, 2))
     if not said:
@@ -100,12 +101,12 @@ def in_force(context: RenderContext) -> tuple[Sequence[Shape], Sequence[Spot]]:
 
 
 def _room(context: RenderContext, left: float) -> float:
-    """Up to the first node's crown."""
+    """Return the width available for the fault summary, from `left` to the top node's crown."""
     return context.width / 2 - 22 - left
 
 
 def drawn(context: RenderContext, places: Ring) -> Iterator[Shape]:
-    """The line that is being drawn, and the nodes within it."""
+    """Draw the lasso that the user is dragging, and circle the nodes inside it."""
     line, ink = context.view.line, context.theme.ink
     if len(line) > 1:
         yield Line("drawn", (*line, line[0]), ink, 1.5, (4, 3), layer=Layer.TOP)
@@ -115,13 +116,13 @@ def drawn(context: RenderContext, places: Ring) -> Iterator[Shape]:
 
 
 def drawn_around(context: RenderContext) -> Sequence[int]:
-    """The nodes within the line that is being drawn."""
+    """Return the IDs of the nodes inside the lasso that the user is dragging."""
     centres = ring(context.width, context.height, context.model.ids).centres
     return [id for id, place in centres.items() if encloses(context.view.line, *place)]
 
 
 def hint(context: RenderContext) -> str:
-    """What comes of letting go, while a line is drawn; what a click does to the link that is pointed at."""
+    """Return the hint for the lasso being dragged or the link under the pointer, or "" if there is neither."""
     if len(context.view.line) > 1:
         within = drawn_around(context)
         return f"let go: {phrases.names(within)} parted from the others" if within else "draw around nodes"

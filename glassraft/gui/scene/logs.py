@@ -1,4 +1,7 @@
-"""The log grid: a row a node, a column an index; filled when that node has committed it, else outlined."""
+"""The Logs panel: a grid with one row per node and one column per log index.
+
+An entry is filled if its node knows that it is committed, and outlined otherwise.
+"""
 
 import math
 from collections.abc import Iterator
@@ -15,18 +18,17 @@ from glassraft.gui.scene.context import RenderContext
 HINTS = ("hover an entry to read its command", "hover to read an entry")
 
 FADED = 0.42
-"""How much is left of the colours of a node that does not run."""
+"""Opacity of the entries of a node that is down, and of entries that a node knows a peer to have."""
 
 UNSEEN = 0.15
-"""And of an entry that the node as which one looks cannot know of."""
+"""Opacity of the entries that are unknown to the node whose perspective is shown."""
 
 
 def picture(context: RenderContext) -> DisplayList:
-    """The Logs panel."""
     ids = context.model.ids
     cells = grid(context.width, context.height, len(ids))
     last = max((context.model.node(id).last_index for id in ids), default=0)
-    first = _first(context, last, cells.columns - 1)  # with room for nextIndex
+    first = _first(context, last, cells.columns - 1)  # Leave a column for nextIndex.
     shapes: list[Shape] = [Text("title", 15, 20, "Logs", context.theme.ink, "panel")]
     if first > 1:
         words = "the wheel shows earlier entries"
@@ -46,14 +48,13 @@ def picture(context: RenderContext) -> DisplayList:
 
 
 def _first(context: RenderContext, last: int, columns: int) -> int:
-    """The first index in sight."""
     window, moves = context.view.log_window, context.offer.live and context.is_present
     first = window.follow(last, columns, context.moment) if moves else window.stand(last, columns)
     return max(1, first - context.view.logs_back)
 
 
 def most_back(context: RenderContext) -> int:
-    """How far the logs can be scrolled back: until their first entries are in sight."""
+    """Return the number of entries by which the log grid can be scrolled back."""
     return context.view.log_window.first - 1
 
 
@@ -112,7 +113,7 @@ def _row(context: RenderContext, cells: Grid, row: int, id: int, first: int) -> 
 
 
 def _compacted(context: RenderContext, cells: Grid, key: str, y: float, columns: int) -> Iterator[Shape]:
-    """Where the log has forgotten its entries: a bar in their place, as far as it is in sight."""
+    """Draw a bar across the first `columns` columns of a row, whose entries have been compacted."""
     if columns <= 0:
         return
     theme, middle = context.theme, y + cells.cell / 2
@@ -129,7 +130,7 @@ def _cell(
     committed: bool,
     share: float,
 ) -> Iterator[Shape]:
-    """`entry` is its node, index and term; `share`, how much of its colours is left."""
+    """Draw one log entry. `entry` is (node ID, index, term)."""
     id, index, term = entry
     theme, (x, y) = context.theme, corner
     colour = mix(theme.term(term), theme.panel, share)
@@ -158,7 +159,6 @@ def _cell(
 
 
 def _clear(context: RenderContext, id: int, index: int, runs: bool) -> float:
-    """How much of an entry's colours is left."""
     if context.sight is not None and id in context.sight:
         known = context.sight[id]
         return FADED if known is not None and index <= known.last_index else UNSEEN
@@ -174,7 +174,7 @@ def _spots(node: NodeFold, cells: Grid, row: int, first: int) -> Iterator[Spot]:
 
 
 def _next_indexes(context: RenderContext, cells: Grid, first: int) -> Iterator[Polygon]:
-    """Under each follower's row, where its leader goes on next."""
+    """Draw a triangle below each follower's row at the leader's nextIndex for that follower."""
     leader = context.model.leader
     gap = cells.pitch - cells.cell
     if leader is None or gap < 5 or leader.id in (context.sight or ()):
@@ -185,7 +185,7 @@ def _next_indexes(context: RenderContext, cells: Grid, first: int) -> Iterator[P
             continue
         at = leader.next_index[id] - first
         figure = glyphs.TRIANGLE
-        if not 0 <= at < cells.columns:  # out of sight: it points to where it would be
+        if not 0 <= at < cells.columns:  # Off the grid: point towards the index.
             at, turn = (-1, -1) if at < 0 else (cells.columns, 1)
             figure = tuple((-turn * y, x) for x, y in figure)
         x, y = cells.column(at) + cells.cell / 2, cells.row(row) + cells.cell + min(7.0, gap * 0.52)
@@ -205,7 +205,7 @@ def _legend(context: RenderContext) -> Iterator[Shape]:
     yield Polygon("legend next", x, y, glyphs.scaled(glyphs.TRIANGLE, 6), fill=colour)
     yield Text("legend next words", x + 10, y, "nextIndex", colour, "label")
     x += 10 + context.measure("nextIndex", "label") + 16
-    if context.title:  # nobody points at anything there
+    if context.title:  # The side-by-side comparison is not interactive.
         return
     words, ink = _words(context, context.width - 17 - x)
     yield Text("hover", context.width - 17, y, words, ink, "label", "e", max_width=context.width - 17 - x)
@@ -220,13 +220,13 @@ def _words(context: RenderContext, room: float) -> tuple[str, str]:
 
 
 def entry_words(context: RenderContext, id: int, index: int) -> str:
-    """What an entry of a node's log is, and who has it committed."""
+    """Describe a log entry: its term, its command, and how many voters have stored or committed it."""
     node = context.model.node(id)
     term = node.term_at(index)
     if not term:
         return HINTS[0]
     kind, what = node.recent.get(index, ("", ""))
-    if not kind:  # another node may have told it
+    if not kind:  # Another node may have reported the same entry.
         others = (context.model.node(other) for other in context.model.ids)
         kind, what = next(
             (o.recent[index] for o in others if index in o.recent and o.term_at(index) == term), ("", "")

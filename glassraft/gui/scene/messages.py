@@ -1,4 +1,4 @@
-"""Messages on their way: recorded sends and receipts, slowed down to be seen (see traffic.py)."""
+"""Drawing of messages in flight, slowed down to be visible. state/traffic.py selects and times them."""
 
 import math
 from collections.abc import Iterator, Sequence
@@ -11,18 +11,17 @@ from glassraft.gui.scene.context import RenderContext
 from glassraft.gui.state.traffic import BURST_AT, BURST_S, Glide
 
 LANE = 8.0
-"""How far a message keeps to the right of the line between two nodes."""
+"""Offset of a message to the right of its link, which keeps the two directions apart."""
 
 WAITS_AT = 0.97
 ASIDE, FURTHEST = 0.04, 15
-"""Where time stands, a message may stand so much of its way aside, and so many times as far."""
+"""While playback is paused, a hidden message is shifted in steps of this fraction of its path, up to a limit."""
 
 WIDEST = "candidate · 1 of 5 votes"
-"""Of the words under nodes."""
+"""A sample of the widest caption below a node, used to estimate the area that captions cover."""
 
 
 def picture(context: RenderContext, ring: Ring) -> DisplayList:
-    """Every message that is shown at this moment."""
     return DisplayList(tuple(_shapes(context, ring)))
 
 
@@ -32,7 +31,7 @@ def _shapes(context: RenderContext, ring: Ring) -> Iterator[Shape]:
     hiding = what_hides(context, ring) if stands else ()
     for glide in context.model.traffic.glides.values():
         if eyes is not None and glide.flight.src != eyes:
-            continue  # it knows only of what it sent itself
+            continue  # A node knows only about the messages that it sent.
         share = glide.share(now)
         way = ends(ring, glide.flight.src, glide.flight.dst)
         if share < 0 or way is None:
@@ -40,19 +39,20 @@ def _shapes(context: RenderContext, ring: Ring) -> Iterator[Shape]:
         if glide.burst is None:
             x, y = along(way, _in_sight(hiding, way, min(share, _furthest(glide))))
             yield from glyph(context.theme, glide, x, y, f"m {glide.flight.id}")
-        elif not context.model.way(glide.flight.src, glide.flight.dst).is_cut:  # the link's own mark says so
+        # A cut link's marker already shows that its messages are lost.
+        elif not context.model.way(glide.flight.src, glide.flight.dst).is_cut:
             yield from _burst(context.theme, glide, way, (now - glide.burst) / BURST_S)
 
 
 def what_hides(context: RenderContext, ring: Ring) -> Sequence[Box]:
-    """Where a message would lie beneath the words under a node, or a mark on a link."""
+    """Return the boxes in which a node's caption or a link's fault marker would hide a message."""
     half, drop = context.measure(WIDEST, "label") / 2 + 19, ring.caption_drop
     words = [Box(x - half, y + drop - 19, x + half, y + drop + 19) for x, y in ring.centres.values()]
     return [*words, *(Box(x - 24, y - 20, x + 24, y + 20) for x, y in links.marks(context, ring))]
 
 
 def _in_sight(hiding: Sequence[Box], way: "Ends", share: float) -> float:
-    """The nearest place on its way at which nothing hides it."""
+    """Return the fraction of the path nearest to `fraction` at which no obstacle hides a message."""
     if not hiding:
         return share
     tried = (share + ASIDE * by for by in sorted(range(-FURTHEST, FURTHEST + 1), key=abs))
@@ -65,7 +65,7 @@ def _in_sight(hiding: Sequence[Box], way: "Ends", share: float) -> float:
 
 
 def _furthest(glide: Glide) -> float:
-    """What was not received waits before its receiver; what is lost comes no further than its burst."""
+    """Return how far along its path a message may move. Undelivered and lost messages stop before the receiver."""
     if glide.flight.received_ts is not None:
         return 1.0
     return WAITS_AT if glide.flight.lost is None else BURST_AT
@@ -75,7 +75,7 @@ Ends = tuple[float, float, float, float]
 
 
 def ends(ring: Ring, sender: int, receiver: int) -> Ends | None:
-    """From rim to rim, on the lane of this direction."""
+    """Return a message's path from the sender's rim to the receiver's, or None unless both are distinct nodes."""
     if sender not in ring.centres or receiver not in ring.centres or sender == receiver:
         return None
     (x0, y0), (x1, y1) = ring.centres[sender], ring.centres[receiver]
@@ -87,17 +87,17 @@ def ends(ring: Ring, sender: int, receiver: int) -> Ends | None:
 
 
 def along(ends: Ends, share: float) -> tuple[float, float]:
-    """So much of the way."""
+    """Return the point at the given fraction (0 to 1) of a message's path."""
     return ends[0] + (ends[2] - ends[0]) * share, ends[1] + (ends[3] - ends[1]) * share
 
 
 def glyph(theme: Theme, glide: Glide, x: float, y: float, key: str) -> tuple[Shape, ...]:
-    """The message's own figure, in its term's colour."""
+    """Draw the glyph for a message's kind, in the colour of the message's term."""
     flight, fields = glide.flight, glide.flight.fields
     term = flight.term
     colour, ink = theme.term(term), theme.on_term(term)
     if fields.get("pre_vote"):
-        colour, ink = theme.timer, theme.panel  # of a term in which nobody is yet
+        colour, ink = theme.timer, theme.panel  # A pre-vote's term has not started yet.
     match flight.kind:
         case "RequestVote":
             return glyphs.vote_request(key, x, y, colour, ink)
@@ -124,7 +124,7 @@ def glyph(theme: Theme, glide: Glide, x: float, y: float, key: str) -> tuple[Sha
 
 
 def _burst(theme: Theme, glide: Glide, ends: Ends, share: float) -> tuple[Shape, ...]:
-    """Lost: a cross in a ring that widens and pales, and the way that it had come."""
+    """Draw a lost message as a cross in a ring that expands and fades, with a dashed trail from the sender."""
     x, y = along(ends, BURST_AT)
     key, colour = f"m {glide.flight.id}", mix(theme.panel, theme.ink, max(0.0, share * 1.5 - 0.5))
     return (

@@ -1,4 +1,4 @@
-"""One node in full: every field of Figure 2 that its events tell, and how it is doing."""
+"""The Node tab: one node's status and the state variables from Figure 2 that its events report."""
 
 from collections.abc import Iterator
 
@@ -14,7 +14,7 @@ Facts = tuple[tuple[str, str], ...]
 
 
 def picture(context: RenderContext) -> DisplayList:
-    """The selected node; else the leader; else the first."""
+    """Draw the details of the selected node, falling back to the leader and then to the first node."""
     leader = context.model.leader
     usual = leader.id if leader else context.model.ids[0]
     return DisplayList(
@@ -29,7 +29,8 @@ def _shapes(context: RenderContext, id: int) -> Iterator[Shape]:
     state = context.model.state(id)
     words = node.role
     if state != "running":
-        words = ", ".join(dict.fromkeys((STATES[state], context.last_heard(id))))  # "not heard yet" is both
+        # Both parts can be "not heard yet", so remove the duplicate.
+        words = ", ".join(dict.fromkeys((STATES[state], context.last_heard(id))))
     yield Text("node state", 58, y, words, theme.ink, "strong")
     if context.view.selected is None:
         yield Text("node hint", context.width - 17, y, "keys 1 to 9 choose a node", theme.muted, "label", "e")
@@ -47,7 +48,6 @@ def _shapes(context: RenderContext, id: int) -> Iterator[Shape]:
 
 
 def _columns(context: RenderContext, rows: Facts, top: float, pitch: float) -> Iterator[Shape]:
-    """The facts in two columns."""
     fits, step = -(-len(rows) // 2), (context.width - 32) / 2
     for at, (name, value) in enumerate(rows):
         x, y, key = 16 + at // fits * step, top + at % fits * pitch, f"fact {at}"
@@ -56,7 +56,7 @@ def _columns(context: RenderContext, rows: Facts, top: float, pitch: float) -> I
 
 
 def facts(context: RenderContext, node: NodeFold) -> Facts:
-    """The fields as (name, value), in the paper's names."""
+    """Return a node's state as (name, value) pairs, using the Raft paper's names."""
     timer, commit, all_committed = "-", context.commit_index(node.id), context.model.commit_index
     if node.timer_duration and node.role != "leader" and context.model.runs(node.id):
         timer = f"{node.timer_duration:.2f} s"
@@ -75,7 +75,7 @@ def facts(context: RenderContext, node: NodeFold) -> Facts:
 
 
 def peers(node: NodeFold) -> Facts:
-    """A leader's view of the others; a candidate's votes."""
+    """Return a leader's nextIndex and matchIndex, or a candidate's votes, as (name, value) pairs."""
     if node.role == "candidate":
         return (("votes", " ".join(f"n{id}" for id in node.votes_granted) or "none"),)
     if not node.next_index:

@@ -1,4 +1,4 @@
-"""The others as one node can know them: by what each last told it, however long ago that was."""
+"""Drawing of the other nodes from one node's perspective, which rests on the last message from each of them."""
 
 from collections.abc import Iterator
 from typing import TYPE_CHECKING
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 FILL = 0.08
 LINE = 0.5
-"""How much is left of the colours of what was only heard of."""
+"""Opacity of the outline of a node that is known only from its messages."""
 
 LONG_S = 100.0
 
@@ -21,7 +21,7 @@ LONG_S = 100.0
 def shapes(
     context: RenderContext, places: Ring, id: int, known: "Known | None", x: float, y: float
 ) -> Iterator[Shape]:
-    """A node in the term that it told; who never told anything has none."""
+    """Draw a peer in the term of its last message, or with "?" if no message has been received from it."""
     theme, r, key = context.theme, places.node_radius, f"n{id}"
     line, fill = theme.dead_line, theme.panel
     if known is not None:
@@ -39,11 +39,11 @@ def shapes(
 
 
 def caption(context: RenderContext, known: "Known | None") -> str:
-    """How old the news is, and how far the log went by it."""
+    """Return a peer's caption: the last known end of its log, and the age of that information."""
     if known is None:
         return "never heard"
     log = f"log to {known.last_index:,}" if known.last_index else "its log unknown"
     age = max(0.0, context.model.now - known.as_of)
-    if context.here is not None or age >= LONG_S:  # in a playground time stands still
+    if context.here is not None or age >= LONG_S:  # A playground's clock advances only with its steps.
         return log
     return f"{log}, {age:.1f} s ago"

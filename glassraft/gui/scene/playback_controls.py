@@ -1,4 +1,4 @@
-"""The controls of time, above the time strip: to and fro by steps and turns, stand still, go on, how fast."""
+"""The playback controls above the timeline: step, skip to a notable event, pause, resume and set the speed."""
 
 from collections.abc import Iterator
 from typing import Final
@@ -14,7 +14,7 @@ PITCH: Final = 33.0
 HOLD_RADIUS: Final = 12.0
 
 BEHIND_S: Final = 1.5
-"""A picture that lags so far says so."""
+"""Seconds that the display may lag behind a live cluster before the lag is reported."""
 
 GLANCES: Final = "the nodes need this machine: a glance every 2 seconds, until you move the pointer"
 
@@ -28,11 +28,11 @@ CONTROLS: Final = (
     (".", _POINTS_ON, None),
     ("]", _POINTS_ON, 7.5),
 )
-"""Each by its key, with its figure, and where its bar stands, if it has one."""
+"""The shortcut key, icon and x offset of the icon's bar (or None) for each playback button."""
 
 
 def picture(context: RenderContext) -> DisplayList:
-    """The row of controls, what time it is, and what the control that is pointed at does."""
+    """Draw the playback buttons, the displayed time and the status text."""
     shapes: list[Shape] = []
     spots: list[Spot] = []
     for at, (key, figure, bar) in enumerate(CONTROLS):
@@ -69,7 +69,6 @@ def _step(
 
 
 def _hold(context: RenderContext, x: float, *, over: bool) -> Iterator[Shape]:
-    """A button that stops time, or lets it go on."""
     theme = context.theme
     fill = theme.button_over if over else theme.button
     yield Circle("time hold", x, MIDDLE, HOLD_RADIUS, fill=fill, ground=theme.panel)
@@ -91,7 +90,7 @@ def _hold(context: RenderContext, x: float, *, over: bool) -> Iterator[Shape]:
 
 
 def _where(context: RenderContext) -> tuple[str, str]:
-    """Which moment is shown, and the colour for that."""
+    """Return the label for the displayed time, such as "live" or "12.840 s", and its colour."""
     if context.is_present:
         if context.offer.live and context.model.behind_s > BEHIND_S:
             return f"{context.model.behind_s:.0f} s behind", context.theme.ink
@@ -100,7 +99,7 @@ def _where(context: RenderContext) -> tuple[str, str]:
 
 
 def _right(context: RenderContext, spots: list[Spot]) -> Iterator[Shape]:
-    """What a control does, while it is pointed at; else how much is shown, or how fast the past is played."""
+    """Draw the hovered button's hint, the time range or the playback speed, whose hit area is added to `areas`."""
     right, theme = context.width - 24, context.theme
     pointed_at = [NAMED[key] for key, _, _ in CONTROLS if context.view.over == ("key", key)]
     if pointed_at:

@@ -1,4 +1,4 @@
-"""Jobs in a playground: what clients have submitted on the way here, and what they were told of it."""
+"""The Jobs tab of a playground: the jobs submitted up to the displayed step, and the responses to them."""
 
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, NamedTuple
@@ -13,7 +13,7 @@ ROW = 22.0
 
 
 class Asked(NamedTuple):
-    """A job, to which node it was submitted, and what became of that, in words."""
+    """A job submitted in a playground, the node that received it, and a description of the response."""
 
     job: str
     node: str
@@ -21,7 +21,7 @@ class Asked(NamedTuple):
 
 
 def asked(here: "Step") -> list[Asked]:
-    """All of them, the first submitted first."""
+    """Return the jobs submitted on the path to a playground step, oldest first."""
     found: list[Asked] = []
     for step in here.path:
         for line in step.line.splitlines():
@@ -45,7 +45,7 @@ def _answered(each: Asked, told: str) -> Asked:
 
 
 def shapes(context: RenderContext, top: float) -> Iterator[Shape]:
-    """The newest of them, as many as there is room for."""
+    """Draw as many of the newest submissions as fit below `top`."""
     if context.here is None:
         return
     rows = asked(context.here)[::-1][: max(1, int((context.height - top) / ROW))]

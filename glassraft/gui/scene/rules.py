@@ -1,6 +1,6 @@
-"""The paper's Figure 2 in other words: each rule says when it decided last in this run, and with what.
+"""The Rules tab: the rules from Figure 2 of the Raft paper, and when and where each was last applied.
 
-A rule that is being used lights up; one that has decided something has a full mark. A click opens its source.
+A rule that has been applied has a filled dot, and is highlighted briefly. Clicking a rule shows its source code.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -15,17 +15,17 @@ from glassraft.gui.scene.context import RenderContext
 TOP: Final = 44.0
 MOST_ROW, LEAST_ROW = 24.0, 17.0
 FRESH_S: Final = 1.5
-"""So long a rule that has just decided something stays lit."""
+"""Seconds for which a rule stays highlighted after it was applied."""
 
 
 class Rule(NamedTuple):
-    """A sentence of the page: who goes by it, and the name by which events tell of it."""
+    """One rule from Figure 2: the role that follows it, its description and its name in events."""
 
     who: str
     words: str
     name: str
     function: str = ""
-    """Where the source has it, unless that is the name."""
+    """The name of the function that implements the rule, if it differs from `name`."""
 
 
 RULES: Final[Sequence[Rule]] = (
@@ -47,7 +47,6 @@ RULES: Final[Sequence[Rule]] = (
 
 
 def picture(context: RenderContext) -> DisplayList:
-    """All of them on one page, or as many as have room."""
     last = _last(context.sentences)
     first = min(context.view.rules_down, most_down(context))
     shown = RULES[first : first + _fits(context)]
@@ -66,7 +65,7 @@ def picture(context: RenderContext) -> DisplayList:
 
 
 def most_down(context: RenderContext) -> int:
-    """How far the page can be scrolled down."""
+    """Return the number of rows by which the list of rules can be scrolled down."""
     return len(RULES) - _fits(context)
 
 
@@ -75,7 +74,6 @@ def _fits(context: RenderContext) -> int:
 
 
 def _last(sentences: Sequence[Sentence]) -> Mapping[str, Sentence]:
-    """By rule, the last sentence that rests on it."""
     return {each.rule: each for each in sentences if each.rule}
 
 

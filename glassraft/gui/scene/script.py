@@ -1,4 +1,4 @@
-"""The script of a playground: the lines that lead to what is shown, and those that follow as it was done last."""
+"""The Script tab of a playground: the commands that led to the displayed step, and those that followed it."""
 
 from typing import TYPE_CHECKING
 
@@ -14,7 +14,7 @@ TOP = 46.0
 
 
 def picture(context: RenderContext) -> DisplayList:
-    """A line a row; what lies ahead is pale, and what could not be done says why. A click on a line goes there."""
+    """Draw one clickable row per step. Later steps are faint, and a skipped step shows the reason."""
     here, theme = context.here, context.theme
     if here is None:
         return DisplayList(())
@@ -37,7 +37,7 @@ def picture(context: RenderContext) -> DisplayList:
 
 
 def most_back(context: RenderContext) -> int:
-    """How far the list can be scrolled back: until its first line is in sight."""
+    """Return the number of rows by which the script can be scrolled back."""
     return 0 if context.here is None else max(0, len(context.here.path) - 1 - 2 * _fits(context) // 3)
 
 
@@ -46,7 +46,7 @@ def _fits(context: RenderContext) -> int:
 
 
 def _in_sight(here: "Step", fits: int, back: int) -> "list[Step]":
-    """So many steps: this one at two thirds of the height, or so many lines further back."""
+    """Return up to `max_rows` steps, with `current` two thirds of the way down before scrolling back by `scroll`."""
     steps = [*here.path, *_later(here)]
     at = steps.index(here) - back
     first = max(0, min(at - 2 * fits // 3, len(steps) - fits))

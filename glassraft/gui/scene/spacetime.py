@@ -1,6 +1,6 @@
-"""Messages over time: a line a node, and an arrow a message, from when it was sent to when it arrived.
+"""The Messages tab: a space-time diagram with a line per node and an arrow from each send to its receipt.
 
-A click on a message, or on what a node did, lights up what led to it. Next: causes.py, which finds that.
+Clicking a message or a node's event highlights its causal past, which state/causality.py computes.
 """
 
 import math
@@ -35,23 +35,23 @@ from glassraft.gui.state.view_state import LEAST_S, What
 TOP: Final = 44.0
 LEFT: Final = 46.0
 BELOW: Final = 36.0
-"""For the axis, and for the words about what is pointed at."""
+"""Height reserved below the diagram for the time axis and the status line."""
 
 MOST_THINGS: Final = 3000
 MOST_ARROWS: Final = 250
 ROOMY: Final = 90
-"""With more messages than this, they are lines alone."""
+"""Maximum number of messages that are drawn with arrowheads and glyphs. With more, only lines are drawn."""
 
 TOLD_APART: Final = 40
 USUAL_S: Final = 30.0
-"""Of so much time the messages are counted at first."""
+"""Seconds of history in which messages are counted to choose the initial zoom level."""
 
 BEYOND: Final = 0.25
 TICK_PX: Final = 80
 PALE: Final = 0.3
 REACH: Final = 4.0
 SHIFTS: Final = 4
-"""The present moves on by so many steps a span, so that the picture stands still in between."""
+"""Number of jumps in which a live diagram scrolls by its own width. It is still between jumps."""
 
 LOST_AT: Final = 0.6
 LOST_PX: Final = 40.0
@@ -61,7 +61,7 @@ DIRECTIONS: Final = 32
 
 @dataclass(frozen=True, slots=True)
 class Frame:
-    """Where moments and nodes are."""
+    """The mapping from times and node IDs to coordinates in the space-time diagram."""
 
     start: float
     end: float
@@ -70,18 +70,17 @@ class Frame:
     rows: Mapping[int, int]
 
     def x(self, moment: float) -> float:
-        """Where a moment is, also outside."""
+        """Return the x coordinate of a timestamp, which may lie outside the visible range."""
         return LEFT + (self.right - LEFT) * (moment - self.start) / (self.end - self.start)
 
     def y(self, id: int) -> float:
-        """A node's line."""
         return round(TOP + self.pitch * (self.rows[id] + 0.5))
 
 
 def picture(context: RenderContext) -> DisplayList:
-    """The tab's body."""
     frame = _frame(context)
-    beyond = frame.end + (frame.end - frame.start) * BEYOND  # where what is sent in sight may arrive
+    # Look ahead for the receipts of messages that are sent in the visible range.
+    beyond = frame.end + (frame.end - frame.start) * BEYOND
     things = _things(context, frame.start, beyond)
     messages = [each for each in arrows(things).values() if {each.src, each.dst} <= frame.rows.keys()]
     chosen = context.view.cause
@@ -104,7 +103,7 @@ def picture(context: RenderContext) -> DisplayList:
 
 
 def ended(context: RenderContext, message: str) -> float:
-    """When it was known what became of a message that is in sight: once its answer had come, if there was one."""
+    """Return when a visible message's outcome became known: when its reply arrived, if it had one."""
     frame = _frame(context)
     found = arrows(_things(context, frame.start, frame.end + (frame.end - frame.start)))
     asked = found.get(message)
@@ -137,7 +136,10 @@ def _frame(context: RenderContext) -> Frame:
 
 
 def _fitting(context: RenderContext, now: float) -> float:
-    """So much time that as many messages are in sight as can be told apart; kept once there are so many."""
+    """Return a time span in seconds that shows about `TARGET_MESSAGE_COUNT` messages.
+
+    The span is saved in the view once that many messages have been sent, or at once if the run is recorded.
+    """
     sent = [at for at, event in _things(context, now - USUAL_S, now) if _is(event, "send")][-TOLD_APART:]
     span = max(LEAST_S, (now - sent[0]) * 1.25) if sent else 1.0
     if len(sent) == TOLD_APART or not context.offer.live:
@@ -150,7 +152,7 @@ def _is(what: event_history.What, name: str) -> bool:
 
 
 def _things(context: RenderContext, start: float, end: float) -> list[Thing]:
-    """What happened in that time, the last of it where it is too much."""
+    """Return the events between `start` and `end`. Outside a playground, only the last `MAX_EVENTS` are returned."""
     if context.here is not None:
         events = (event for step in context.here.path for event in step.events)
         return [Thing(each["ts"], each) for each in events if start <= each["ts"] <= end]
@@ -158,7 +160,7 @@ def _things(context: RenderContext, start: float, end: float) -> list[Thing]:
 
 
 def _lanes(context: RenderContext, frame: Frame) -> Iterator[Shape]:
-    """Each node's line, while it was there: thick while it led."""
+    """Draw each node's line for the periods in which it ran, thicker while it was the leader."""
     theme, known = context.theme, min(context.present.now, frame.end)
     for id in frame.rows:
         y, lane = frame.y(id), context.present.lanes.get(id) or Lane()
@@ -185,7 +187,7 @@ def _axis(context: RenderContext, frame: Frame) -> Iterator[Shape]:
             yield Text(f"tick {label}", x, y, label, context.theme.muted, "mono", "center")
 
 
-# What nodes did
+# Node events
 
 
 def _event(
@@ -206,7 +208,7 @@ def _event(
 
 
 def _done(event: Event) -> str:
-    """What a node did, in words that follow its name."""
+    """Describe a node's event in a phrase that follows the node's name, such as "votes for n2"."""
     match event["event"]:
         case "role":
             return f"becomes {event['role']} in term {event['term']}"
@@ -234,14 +236,14 @@ def _is_done(what: event_history.What) -> TypeGuard[Event]:
 
 
 def _whose(arrow: Arrow) -> tuple[int, int]:
-    """The event that stands for a message: its receipt, or its sending where it did not arrive."""
+    """Return (node ID, Lamport clock) of a message's receipt, or of its sending if it was not received."""
     if arrow.received_clock is None:
         return arrow.src, arrow.sent_clock
     return arrow.dst, arrow.received_clock
 
 
 def _way(frame: Frame, arrow: Arrow) -> tuple[Point, Point] | None:
-    """From where to where it is drawn; None where that is out of sight."""
+    """Return the endpoints of a message's arrow, clipped to the visible range, or None if it lies outside."""
     x0, y0, y1 = frame.x(arrow.sent), frame.y(arrow.src), frame.y(arrow.dst)
     if arrow.ended is None:
         x1, y1 = x0 + ON_THE_WAY_PX, y0 + (y1 - y0) / 2
@@ -288,18 +290,18 @@ def _arrow(
 
 
 def _term(event: Event) -> int:
-    """A message's own."""
+    """Return the term that a message carries, which may differ from the term of its sender."""
     return int(event["msg_term"] if "msg_term" in event else event["term"])
 
 
 def _tip(turn: float) -> tuple[Point, ...]:
-    """An arrow's head, its point at the origin."""
+    """Return the corners of an arrowhead with its tip at the origin, pointing along `angle` (radians)."""
     cos, sin = math.cos(turn), math.sin(turn)
     return tuple((x * cos - y * sin, x * sin + y * cos) for x, y in ((0, 0), (-8, -3.5), (-8, 3.5)))
 
 
 def _kind(context: RenderContext, key: str, x: float, y: float, event: Event, colour: str) -> Iterator[Shape]:
-    """The figure of its kind, as in the cluster's panel but small: filled for a request, outlined for a reply."""
+    """Draw a small glyph for a message's kind: filled for a request and outlined for a reply."""
     kind, panel = event["kind"], context.theme.panel
     is_reply = kind.endswith("Reply")
     fill, outline, width = (panel, colour, 1.5) if is_reply else (colour, "", 0)
@@ -316,13 +318,13 @@ def _kind(context: RenderContext, key: str, x: float, y: float, event: Event, co
         yield Circle(key, x, y, 3, fill, outline, width, layer=Layer.MESSAGES)
 
 
-# Words
+# Status line
 
 
 def _words(
     context: RenderContext, things: list[Thing], messages: list[Arrow], is_cut: bool
 ) -> Iterator[Shape]:
-    """About what is pointed at, or chosen; else what can be done."""
+    """Draw a description of the hovered or selected event, or a usage hint if there is none."""
     over, colour = context.view.over, context.theme.ink
     text = _about(context, over[1:3], things, messages) if over is not None and over[0] == "cause" else ""
     text = text or _about(context, context.view.cause, things, messages)
@@ -337,7 +339,7 @@ def _words(
 
 
 def _about(context: RenderContext, whose: What | None, things: list[Thing], messages: list[Arrow]) -> str:
-    """What an event is, by its node and its clock; nothing where it is out of sight."""
+    """Describe the event with the given (node ID, Lamport clock), or return "" if it is not visible."""
     if whose is None:
         return ""
     for each in messages:

@@ -1,4 +1,4 @@
-"""The panel of tabs: what happened and why, the jobs, messages, one node, the rules; a lesson or a script."""
+"""The tabbed panel, which shows the event list, jobs, messages, a node, the rules, a lesson or a script."""
 
 from collections.abc import Callable, Mapping, Sequence
 
@@ -16,19 +16,19 @@ BODIES: Mapping[str, Callable[[RenderContext], DisplayList]] = {
     "rules": rules.picture,
     "script": script.picture,
 }
-"""What stands below each tab, by the tab's name."""
+"""The function that draws each tab's content, by tab name."""
 
 RULE = 38.5
 GAP = 20.0
 LEAST_GAP = 10.0
-"""Where they would come closer, the longest says less."""
+"""Minimum gap between tab labels. Below it, the longest label is shortened."""
 
 BACK = ("scrolled back: End returns", "End ↓")
-"""Of a list that is scrolled; the shorter where there is less room."""
+"""Hints for a list that is scrolled back, longest first. The first that fits is shown."""
 
 
 def picture(context: RenderContext) -> DisplayList:
-    """The tabs and the body of the chosen one."""
+    """Draw the tab bar and the content of the selected tab."""
     theme = context.theme
     shapes: list[Shape] = [Line("tabs rule", ((1, RULE), (context.width - 1, RULE)), theme.border)]
     spots: list[Spot] = []
@@ -56,6 +56,6 @@ def picture(context: RenderContext) -> DisplayList:
 
 
 def _spread(context: RenderContext, tabs: Sequence[tuple[str, str]]) -> tuple[Sequence[float], float]:
-    """How wide each is, and the gap between them; none moves when another is chosen."""
+    """Return the tab widths and the gap between tabs. The widths assume bold text, so selection moves nothing."""
     widths = [context.measure(words, "panel") for _, words in tabs]
     return widths, min(GAP, (context.width - 30 - sum(widths)) / max(1, len(widths) - 1))

@@ -1,7 +1,7 @@
-"""The time strip: a lane a node, coloured by term, full while it leads, with what happened to it.
+"""The Time panel: one lane per node, coloured by term and in full colour while the node is the leader.
 
-Below them is what clients saw meanwhile. It shows all that is known by now, with a mark at the moment that the other
-panels show.
+A further lane shows client latency. The timeline always extends to the latest event, and a playhead marks the
+time that the other panels display.
 """
 
 import math
@@ -17,7 +17,7 @@ from glassraft.gui.state.role_timeline import Lane, Mark, Span
 
 SPAN_S = 30.0
 NOW_AT = 0.96
-"""Where in the strip the present is, once so much has passed."""
+"""Position of the present as a fraction of the timeline's width, once a live timeline has started to scroll."""
 
 PALE = 0.28
 TICK_PX = 120
@@ -25,12 +25,12 @@ STEPS_S = (
     0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 30,
     60, 120, 300, 600, 1800, 3600, 7200, 21600, 86400,
 )  # fmt: skip
-"""From one tick of an axis to the next."""
+"""The allowed intervals between the ticks of a time axis, in seconds."""
 
 
 @dataclass(frozen=True, slots=True)
 class Times:
-    """The strip's edges in time and the present (wall clock, seconds), and where a moment is."""
+    """The timeline's layout, its visible time range and the current time, in wall-clock seconds."""
 
     strip: Strip
     start: float
@@ -38,12 +38,11 @@ class Times:
     now: float
 
     def x(self, time: float) -> float:
-        """Where the moment is, kept within the strip."""
+        """Return the x coordinate of a timestamp, clamped to the timeline's edges."""
         return self.strip.x(time, self.start, self.end)
 
 
 def picture(context: RenderContext) -> DisplayList:
-    """The time strip."""
     ids = context.present.ids
     times = _times(context)
     controls = playback_controls.picture(context)
@@ -66,7 +65,7 @@ def picture(context: RenderContext) -> DisplayList:
 
 
 def moment_at(context: RenderContext, x: float) -> float:
-    """The moment that is at that place of the strip (wall clock, seconds)."""
+    """Return the wall-clock time, in seconds, at an x coordinate of the timeline."""
     times = _times(context)
     share = (x - times.strip.left) / (times.strip.right - times.strip.left)
     return times.start + (times.end - times.start) * min(1.0, max(0.0, share))
@@ -79,12 +78,12 @@ def _times(context: RenderContext) -> Times:
 
 
 def _has_calls(context: RenderContext) -> bool:
-    """Whether there is a lane of clients' calls: a scenario has none."""
+    """Return whether the timeline has a lane for client requests. A scenario has none."""
     return context.offer.live or bool(context.present.calls)
 
 
 def span(context: RenderContext) -> tuple[float, float]:
-    """From when to when the strip shows: half a minute of a live run, all of a recorded one."""
+    """Return the timeline's start and end times: 30 seconds of a live run, or the whole of a recorded run."""
     now, zero = context.present.now, context.present.zero
     if not context.offer.live:
         return min(now - 1.0, now if zero is None else zero), now
@@ -134,13 +133,13 @@ def _mark(context: RenderContext, times: Times, lane: Lane, mark: Mark, id: int,
     back = next((each.start for each in lane.spans if each.start > mark.ts), times.now)
     width, left, shown = context.measure(mark.kind, "label"), x + 16, times.x(context.model.now)
     if left - 3 < shown < left + width + 3:
-        left = shown + 6  # the mark of the moment that is shown would cross it out
+        left = shown + 6  # The playhead would cross the label.
     if times.x(back) - left - 6 >= width:
         yield Text(f"{key} word", left, y, mark.kind, theme.muted, "label")
 
 
 def _calls(context: RenderContext, times: Times, y: float) -> Iterator[Shape]:
-    """How long commands took, the longest the highest, each step of ten alike; shaded while nobody was served."""
+    """Draw client latencies as bars on a logarithmic scale, and shade the periods in which no client was served."""
     theme, lanes, calls = context.theme, times.strip, context.present.calls
     yield Text("calls", 20, y, "clients", theme.muted, "label")
     half = lanes.pitch * 0.42
@@ -159,7 +158,7 @@ def _calls(context: RenderContext, times: Times, y: float) -> Iterator[Shape]:
 
 
 def _height(ms: float) -> float:
-    """Of the lane, 0 to 1: a fifth for a millisecond, and another for each step of ten, up to ten seconds."""
+    """Return a latency bar's height as a fraction of its lane: 0.2 at 1 ms, plus 0.2 per factor of ten, up to 10 s."""
     return min(1.0, max(0.1, 0.2 + 0.2 * math.log10(max(ms, 0.001))))
 
 
@@ -173,7 +172,7 @@ def _axis(context: RenderContext, times: Times) -> Iterator[Shape]:
 
 
 def _shown(context: RenderContext, times: Times) -> Iterator[Shape]:
-    """The mark of the moment that is shown; and of the present, where that is another."""
+    """Draw the playhead at the displayed time and, if that is in the past, a dashed line at the present."""
     lanes, ink = times.strip, context.theme.ink
     x = round(times.x(context.model.now))
     bottom = lanes.top + lanes.rows * lanes.pitch + 2
@@ -185,7 +184,7 @@ def _shown(context: RenderContext, times: Times) -> Iterator[Shape]:
 
 
 def ticks(start: float, end: float, zero: float, most: float) -> Iterator[tuple[float, str]]:
-    """Round moments of an axis, `most` of them or fewer, each with its label: the seconds since `zero`."""
+    """Yield (time, label) for about `max_ticks` or fewer round times. Labels count the seconds since `zero`."""
     step = nice_step((end - start) / max(2.0, most))
     decimals = max(0, math.ceil(-math.log10(step)))
     for tick in range(max(0, math.ceil((start - zero) / step)), math.floor((end - zero) / step) + 1):
@@ -193,6 +192,6 @@ def ticks(start: float, end: float, zero: float, most: float) -> Iterator[tuple[
 
 
 def nice_step(wanted: float) -> float:
-    """The next round length of time (1, 2, 5, 10 s, ... whole minutes) that is not below what is wanted."""
+    """Return the smallest round tick interval (1 s, 2 s, 5 s, 10 s and so on) that is at least `min_step_s`."""
     rounded = next((step for step in STEPS_S if step >= wanted), None)
     return float(rounded if rounded is not None else math.ceil(wanted / 86400) * 86400)
