@@ -1,4 +1,4 @@
-"""The pages to learn from, as pure pictures: each says how it looks, and what a click on it does.
+"""The pages of the course window. Each draws itself as a display list and handles clicks, without tkinter.
 
-sheet.py has what they share; page.py, beside this folder, shows them.
+Reading order: context.py, home.py, list_page.py, teaching_plan.py, comparison.py.
 """

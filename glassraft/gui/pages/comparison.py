@@ -1,4 +1,4 @@
-"""A broken rule at work: its run on the left, the same run intact on the right, and where they part."""
+"""The page that runs one scenario side by side: with a broken Raft rule on the left, and intact on the right."""
 
 import re
 from collections.abc import Callable, Iterator, Sequence
@@ -21,26 +21,26 @@ from glassraft.learning.comparison import Duel
 MARGIN: Final = 16.0
 GAP: Final = 11.0
 SAID, SAID_LOW = 150.0, 128.0
-"""So high is what is said below; the lower where there is less room than ROOMY."""
+"""Height of the commentary panel. Pages lower than `COMPACT_HEIGHT` use the compact value."""
 
 ROOMY: Final = 700.0
 LOW: Final = 560.0
-"""In a window lower than that the logs have no room."""
+"""Minimum page height at which the log grids are shown."""
 NODES: Final = re.compile(r"\bn(\d+)\b")
 
 
 class DuelPage:
-    """One broken rule."""
+    """A page that steps through the same scenario with one Raft rule broken and with all rules intact."""
 
     def __init__(self, rule: Rule, duel: Duel, opens: Opens, *, moves: bool = True) -> None:
-        """Without `moves` each step is shown as it ended."""
+        """If `animate` is false, each step jumps directly to its final state."""
         self._is_lively = moves
         self._rule, self._duel, self._opens = rule, duel, opens
         self._sides = [Watching(duel.broken), Watching(duel.intact)]
         self._views = [View(), View()]
 
     def choose(self, what: What) -> None:
-        """On, back, or to another page."""
+        """Step forwards, step back or navigate to another page."""
         match what:
             case ("on",) | ("key", " " | "\r"):
                 self.go_on()
@@ -50,7 +50,10 @@ class DuelPage:
                 self._opens.go(what)
 
     def go_on(self) -> None:
-        """The next step happens, and is seen on both sides; while something moves, be done with that first."""
+        """Run and animate the next step on both sides, or skip to the end of a running animation.
+
+        After the last step, return to the list of broken rules.
+        """
         if any(side.playback.plays for side in self._sides):
             for side in self._sides:
                 side.playback.to_present()
@@ -70,19 +73,18 @@ class DuelPage:
                 side.look()
 
     def advance(self, passed_s: float) -> bool:
-        """Let both go on."""
+        """Advance the animations of both clusters, and return whether either is still playing."""
         for side in self._sides:
             side.playback.advance(passed_s)
         return any(side.playback.plays for side in self._sides)
 
     def header(self, context: PageContext) -> DisplayList:
-        """The way back."""
         say = context.say
         place = f"{say(ui_strings.LEARN)}  /  {say(ui_strings.BREAK)}  /  {self._rule.title}"
         return header(context, place, ((("rules",), say(ui_strings.RULES_PAGE)),))
 
     def body(self, sheet: PageContext) -> tuple[DisplayList, float]:
-        """Both clusters with their logs, and below what is said."""
+        """Draw both clusters with their logs, above the commentary. Return the display list and its height."""
         width = (sheet.width - 2 * MARGIN - GAP) / 2
         nodes = len(self._sides[0].model.ids)
         said_height, row = (SAID, LOG_ROW) if sheet.height >= ROOMY else (SAID_LOW, LOG_ROW_LOW)
@@ -122,7 +124,10 @@ class DuelPage:
 
     @property
     def _contradictions(self) -> Sequence[str]:
-        """Told once they were seen; at the end also what is not wrong, but leads nowhere."""
+        """The violations to display once the animation has finished.
+
+        If the scenario ends without a safety violation, the list describes the broken rule's consequence instead.
+        """
         if self._sides[0].playback.plays:
             return []
         ended = [f"{self._rule.breaks}: {self._rule.so}"] if self._duel.step is None else []
@@ -131,7 +136,7 @@ class DuelPage:
     def _marks(
         self, context: PageContext, side: Watching, x: float, width: float, height: float
     ) -> Iterator[Shape]:
-        """A ring around the nodes that contradict each other."""
+        """Circle the nodes that the first violation names."""
         places = ring(width, height, side.model.ids)
         named = {int(id) for text in self._contradictions[:1] for id in NODES.findall(text)}
         for id in sorted(named & places.centres.keys()):
@@ -140,7 +145,7 @@ class DuelPage:
             yield Circle(f"parts {id}", at[0] + x, at[1], r, "", context.theme.alarm, 3, layer=Layer.MASKS)
 
     def _said(self, context: PageContext, box: Box) -> DisplayList:
-        """What comes next; where they part, what does not hold any more, and by which rule it would."""
+        """Draw the commentary: the first violation, the next step's text or the correct rule, and the buttons."""
         theme, x, room = context.theme, box.x0 + 18, box.width - 250
         plain, strong = ("lesson", "lesson strong") if context.height >= ROOMY else ("body", "strong")
         duel, parted, say = self._duel, self._contradictions, context.say

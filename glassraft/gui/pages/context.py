@@ -1,4 +1,4 @@
-"""What every page is drawn by, and figures that pages share."""
+"""`PageContext`, the input for drawing a page, and the header, panels and paragraphs that pages share."""
 
 from collections.abc import Iterator, Sequence
 from typing import Final, NamedTuple
@@ -16,7 +16,10 @@ MIDDLE: Final = 29.0
 
 
 class PageContext(NamedTuple):
-    """Colours, a measure and a size, the height without the header; `over` is what the pointer or the keys are on."""
+    """Everything needed to draw a page: the theme, text measurement, size and translations.
+
+    `height` excludes the header. `hovered` is the target that is under the pointer or has keyboard focus.
+    """
 
     theme: Theme
     measure: Measure
@@ -24,12 +27,12 @@ class PageContext(NamedTuple):
     height: float
     over: What | None
     notice: str = ""
-    """What could not be done, and why."""
+    """An error message to show in the page's header, or "" if there is none."""
     say: Texts = ENGLISH
 
 
 def header(context: PageContext, title: str, buttons: Sequence[tuple[What, str]]) -> DisplayList:
-    """The name, which leads back to the first page, where one is, and buttons from the right."""
+    """Draw a page's header: the product name and title, which link to the home page, and right-aligned buttons."""
     theme, right = context.theme, context.width - 26
     brand = context.measure("Glassraft", "brand")
     ink = theme.ink if context.over == ("home",) else theme.muted
@@ -47,13 +50,13 @@ def header(context: PageContext, title: str, buttons: Sequence[tuple[What, str]]
     shapes.append(
         Text("notice", left, MIDDLE, context.notice, theme.ink, "strong", max_width=right - left - 16)
     )
-    return DisplayList(tuple(shapes), (spots[0], *reversed(spots[1:])))  # as Tab goes through them
+    return DisplayList(tuple(shapes), (spots[0], *reversed(spots[1:])))  # in Tab key order
 
 
 def panel(
     context: PageContext, key: str, box: Box, *, is_marked: bool = False, is_over: bool = False
 ) -> Rect:
-    """A white field with a thin line around it; a dark line where it is marked or pointed at."""
+    """Draw a panel's background and border. The border is dark if the panel is marked or hovered."""
     theme = context.theme
     line = theme.ink if is_marked or is_over else theme.border
     return Rect(key, *box, theme.panel, line, 1.4 if is_marked else 1, 6, theme.window, Layer.GROUND)
@@ -69,14 +72,13 @@ def paragraph(
     font: str = "lesson",
     colour: str = "",
 ) -> Iterator[Text]:
-    """A text in lines of that width at most, `y` the middle of the first."""
+    """Draw text wrapped to `max_width`, with the first line vertically centred on `y`."""
     pitch = LINES[font]
     for at, line in enumerate(wrap(text, font, room, context.measure)):
         yield Text(f"{key} {at}", x, y + at * pitch, line, colour or context.theme.ink, font)
 
 
 def height(context: PageContext, text: str, room: float, font: str = "lesson") -> float:
-    """How high the paragraph is."""
     return len(wrap(text, font, room, context.measure)) * LINES[font]
 
 
@@ -88,4 +90,4 @@ LINES: Final = {
     "strong": 18.0,
     "mono": 17.0,
 }
-"""From one line to the next, by the font."""
+"""Line height in logical pixels, by font name."""

@@ -1,4 +1,4 @@
-"""The first page: lessons by chapter, rules to break, questions, and what a teacher needs."""
+"""The course's home page: lessons by chapter, broken rules, the quiz, the games and tools for teachers."""
 
 import math
 from collections.abc import Collection, Iterator, Sequence
@@ -19,44 +19,42 @@ from glassraft.learning.progress import Progress
 CARD: Final = (268.0, 104.0)
 GAP: Final = 12.0
 RIGHT: Final = 345.0
-"""So wide is the column beside the chapters at least."""
+"""Minimum width of the sidebar next to the chapters."""
 
 WIDE: Final = 350.0
-"""In a narrower column a rule's name alone has room."""
+"""Minimum width of the broken-rules list at which each row also names the violated property."""
 
 RULES_SHOWN: Final = 5
 ROW: Final = 33.0
 
 MOTION: Final = "motion"
-"""By which it is remembered whether one wants any."""
+"""The key under which `Progress` stores whether the user has turned animations off."""
 
 FIGURE_2: Final = "figure 2"
-"""By which it is noted what one has seen of it."""
+"""The key under which `Progress` stores the rules from Figure 2 that the user has seen applied."""
 
 
 class Opens(Protocol):
-    """What a click leads to."""
+    """The interface through which a page opens other pages and windows."""
 
     def go(self, what: What) -> None:
-        """Go there."""
+        """Open the page or window, or perform the action, that a clicked target represents."""
 
 
 class StillPage:
-    """A page on which nothing moves, and whatever is clicked opens something."""
+    """Base class for pages that have no animation and pass every click to the navigator."""
 
     _opens: Opens
 
     def choose(self, what: What) -> None:
-        """It opens."""
         self._opens.go(what)
 
     def advance(self, passed_s: float) -> bool:
-        """Nothing moves."""
         return False
 
 
 class LearnPage(StillPage):
-    """What there is to learn, and how far one is."""
+    """The course's home page, which lists the lessons and exercises and shows the user's progress."""
 
     def __init__(
         self,
@@ -68,19 +66,18 @@ class LearnPage(StillPage):
         live: Collection[int] = (),
         languages: Sequence[str] = (),
     ) -> None:
-        """`live` lessons are there on real processes, too; `languages` are others than the one that is spoken."""
+        """`live` lists the lessons that can also run on real processes. `languages` excludes the current one."""
         self._chapters, self._rules, self._progress = chapters, rules, progress
         self._live, self._languages, self._opens = live, languages, opens
 
     def header(self, context: PageContext) -> DisplayList:
-        """Beside the name, the ways out."""
         buttons: list[tuple[What, str]] = [(("language", name), name) for name in self._languages]
         buttons.append((("cluster",), context.say(ui_strings.MY_CLUSTER)))
         buttons.append((("playground",), context.say(ui_strings.PLAYGROUND)))
         return header(context, context.say(ui_strings.LEARN), buttons)
 
     def body(self, context: PageContext) -> tuple[DisplayList, float]:
-        """Chapters on the left, all else on the right."""
+        """Draw the chapters on the left and the sidebar on the right. Return the display list and its height."""
         theme, say, room = context.theme, context.say, context.width - 2 * EDGE
         shapes: list[Shape] = [
             Text("title", EDGE, 26, say(ui_strings.TITLE), theme.ink, "title"),
@@ -101,7 +98,7 @@ class LearnPage(StillPage):
     def _chapter(
         self, context: PageContext, chapter: Chapter, at: Box, columns: int
     ) -> tuple[DisplayList, float]:
-        """Its title, how much of it is done, and a card a lesson; and where the next one begins."""
+        """Draw a chapter's title, progress and lesson cards. Return the display list and the next chapter's y."""
         theme, say, key = context.theme, context.say, f"chapter {chapter.title}"
         done = sum(self._is_done(lesson) for lesson in chapter.lessons)
         minutes = sum(lesson.minutes for lesson in chapter.lessons if not self._is_done(lesson))
@@ -136,7 +133,7 @@ class LearnPage(StillPage):
         return self._progress.is_done(f"lesson {lesson.number}")
 
     def _card(self, context: PageContext, lesson: Lesson, box: Box) -> Iterator[Shape]:
-        """A lesson: its cluster small, its title, where the paper has it, and how far one is."""
+        """Draw a lesson's card: a thumbnail of its cluster, its title, its section of the paper and its progress."""
         theme, key = context.theme, f"lesson {lesson.number}"
         begun = self._progress.step(key) and not self._is_done(lesson)
         yield panel(
@@ -164,7 +161,7 @@ class LearnPage(StillPage):
                 "e",
             )
 
-    # What stands beside the chapters
+    # Sidebar
 
     def _others(self, context: PageContext, column: Box) -> tuple[DisplayList, float]:
         shapes: list[Shape] = []
@@ -265,7 +262,7 @@ class LearnPage(StillPage):
 def _invitation(
     context: PageContext, at: Box, title: str, right: str, about: str, buttons: Sequence[tuple[What, str]]
 ) -> tuple[DisplayList, float]:
-    """A panel with a few words and something to begin."""
+    """Draw a sidebar panel with a title, a description and buttons. Return the display list and its bottom y."""
     theme, x, room = context.theme, at.x0 + 18, at.width - 36
     y = at.y0 + 44 + height(context, about, room, "label")
     texts = [context.say(name) for _, name in buttons]
@@ -286,7 +283,7 @@ def _invitation(
 
 
 def _rows(x: float, y: float, room: float, widths: Sequence[float]) -> list[Box]:
-    """Places for buttons beside each other, the next row below where there is no more room."""
+    """Return boxes for buttons of the given widths, from left to right, wrapping to a new row at `max_width`."""
     places: list[Box] = []
     left = x
     for width in widths:
@@ -298,7 +295,7 @@ def _rows(x: float, y: float, room: float, widths: Sequence[float]) -> list[Box]
 
 
 def _ring(context: PageContext, key: str, lesson: Lesson, x: float, y: float) -> Iterator[Shape]:
-    """The nodes of its first cluster; the term of some is the next one's."""
+    """Draw a thumbnail of a lesson's first cluster, with its nodes in the colours of two consecutive terms."""
     theme = context.theme
     count = int(next((word for word in lesson.parts[0].scene[0].split()[1:] if word.isdecimal()), "3"))
     for at in range(count):

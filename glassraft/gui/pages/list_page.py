@@ -1,4 +1,4 @@
-"""A page with a list, such as all rules, or the paper's sections: each line opens something."""
+"""A page of clickable rows, used for the list of broken rules and for the sections of the Raft paper."""
 
 from collections.abc import Sequence
 from typing import Final, NamedTuple
@@ -15,7 +15,7 @@ WIDEST: Final = 1100.0
 
 
 class Row(NamedTuple):
-    """A line: what it opens, and its words from left to right."""
+    """A row of a list page: the target that a click opens, and the text of its three columns."""
 
     what: What
     title: str
@@ -24,7 +24,7 @@ class Row(NamedTuple):
 
 
 class RowsPage(StillPage):
-    """A title, a few words, and lines under headings."""
+    """A page with a title, a description and groups of clickable rows under headings."""
 
     def __init__(
         self, title: str, about: str, chapters: Sequence[tuple[str, Sequence[Row]]], opens: Opens
@@ -32,11 +32,9 @@ class RowsPage(StillPage):
         self._title, self._about, self._chapters, self._opens = title, about, chapters, opens
 
     def header(self, context: PageContext) -> DisplayList:
-        """The way back."""
         return header(context, f"{context.say(ui_strings.LEARN)}  /  {self._title}", ())
 
     def body(self, context: PageContext) -> tuple[DisplayList, float]:
-        """The lines."""
         theme, room = context.theme, min(WIDEST, context.width - 2 * EDGE)
         shapes: list[Shape] = [
             Text("title", EDGE, 26, self._title, theme.ink, "title"),

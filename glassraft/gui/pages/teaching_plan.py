@@ -1,6 +1,6 @@
-"""A plan for a teacher: what to play, what to ask besides, what people answer, and what to reply.
+"""The page with a plan for a class: which lessons to show, what to ask, likely answers and how to respond.
 
-It is the table of docs/lessons.md, so that who reads the manual and who stands in a class have the same.
+The plan is read from the table in docs/lessons.md, so the page and the manual always agree.
 """
 
 import re
@@ -23,24 +23,27 @@ MINUTES: Final = 110.0
 
 
 class Act(NamedTuple):
-    """A part of the session: when, which lesson (0 for none), what to ask, what to expect, and what to reply."""
+    """A segment of the teaching plan: its time, lesson (0 for none), question, likely answer and response."""
 
     minutes: str
     lesson: int
     part: str
-    """How much of the lesson, such as "first part"; "" for all of it."""
+    """The part of the lesson to show, such as "first part", or "" for the whole lesson."""
     ask: str
     expect: str
     reply: str
 
     @property
     def texts(self) -> Sequence[tuple[str, str]]:
-        """What is read, from top to bottom, each with its font."""
+        """The question, the likely answer and the teacher's response, each with its font."""
         return (self.ask, "lesson strong"), (f"“{self.expect}”", "lesson"), (self.reply, "lesson")
 
 
 def read_plan(file: Path) -> Sequence[Act]:
-    """The table whose first column says the minutes. Raises GlassraftError where there is none."""
+    """Parse the teaching plan from the Markdown table whose first column is headed "minutes".
+
+    Raise `GlassraftError` if the file cannot be read or has no such table.
+    """
     try:
         lines = file.read_text(encoding="utf-8").splitlines()
     except OSError as error:
@@ -63,17 +66,15 @@ def read_plan(file: Path) -> Sequence[Act]:
 
 
 class PlanPage(StillPage):
-    """The session, from top to bottom."""
+    """A page that shows the teaching plan, with one panel per segment of the class."""
 
     def __init__(self, acts: Sequence[Act], opens: Opens) -> None:
         self._acts, self._opens = acts, opens
 
     def header(self, context: PageContext) -> DisplayList:
-        """The way back."""
         return header(context, f"{context.say(ui_strings.LEARN)}  /  {context.say(ui_strings.PLAN)}", ())
 
     def body(self, context: PageContext) -> tuple[DisplayList, float]:
-        """A panel a part."""
         shapes: list[Shape] = [
             Text("title", EDGE, 26, context.say(ui_strings.PLAN), context.theme.ink, "title")
         ]
