@@ -1,7 +1,4 @@
-"""Panels' pictures as a PNG file, worked out pixel by pixel: without a display, with a font that is installed.
-
-Next: still.py.
-"""
+"""Software rendering of display lists to a PNG image. It needs an installed TrueType font, but no display."""
 
 from collections.abc import Sequence
 from typing import Final
@@ -17,13 +14,13 @@ _BOLD: Final = frozenset(("semibold", "bold"))
 
 
 def measure(text: str, font: str) -> float:
-    """The width of a text, logical pixels. Raises GlassraftError where no font is installed."""
+    """Return a string's width in logical pixels. Raise `GlassraftError` if no usable font is installed."""
     face = _face(font)
     return sum(face.width(character) for character in text) * FONTS[font].size
 
 
 def png(size: tuple[int, int], ground: str, panels: Sequence[tuple[Box, DisplayList]]) -> bytes:
-    """The whole picture, on a ground of that colour. Raises as `measure` does."""
+    """Render panels on a background colour as a PNG. Raise `GlassraftError` if no usable font is installed."""
     whole = _plain(*size, ground)
     for box, picture in panels:
         raster = _plain(round(box.width), round(box.height), ground)

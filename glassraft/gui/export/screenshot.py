@@ -1,7 +1,4 @@
-"""One moment of a finished run as a picture in a file, as the window shows it: without a window, a display or a hand.
-
-svg.py and png.py draw it. Next: visualizer.py, whose options say what is wanted.
-"""
+"""Screenshots of a recorded run at a chosen time, saved as SVG or PNG without opening a window."""
 
 import math
 from collections.abc import Callable, Sequence
@@ -26,16 +23,16 @@ from glassraft.gui.state.traffic import NOT_KNOWN, arrivals_in
 from glassraft.gui.state.view_state import Tab, View
 
 TOLERANCE_S: Final = 0.001
-"""Moments are read off the window in milliseconds."""
+"""Tolerance for a requested time, in seconds, because the window displays times rounded to milliseconds."""
 
 
 Draw = Callable[[Measure], Sequence[tuple[Box, DisplayList]]]
-"""Draws all panels, each in its place, with texts of that width."""
+"""A function that draws all panels with the given text measurement, and returns each with its box."""
 
 
 @dataclass(frozen=True, slots=True)
 class Still:
-    """What is wanted: which moment, in seconds from the run's beginning (None: its end), and how it looks."""
+    """The time, size, theme and tab of a screenshot. `at_s` is seconds from the run's start, or None for its end."""
 
     at_s: float | None = None
     size: tuple[int, int] = layout.WISHED
@@ -44,10 +41,11 @@ class Still:
 
 
 def save(folder: Path, label: str, wanted: Still, files: Sequence[Path], *, plays: bool = False) -> None:
-    """Write the picture into each of these files: an SVG or a PNG, as the name ends.
+    """Save a screenshot of the run recorded in `directory` to each file, as SVG or PNG according to its suffix.
 
-    `plays`: messages take as long as they did, as in a window that plays a scenario. Raises GlassraftError where the
-    run or the moment is not there, a file cannot be written, or a PNG lacks a font.
+    If `real_timing` is true, messages take their recorded time to travel, as in a window that plays a scenario.
+    Raise `GlassraftError` if the run or the requested time does not exist, a file cannot be written, or no font
+    is installed for a PNG.
     """
     source = RecordedSource(folder)
     try:
@@ -62,7 +60,7 @@ def save(folder: Path, label: str, wanted: Still, files: Sequence[Path], *, play
 
 
 def write(file: Path, title: str, size: tuple[int, int], theme: Theme, draw: Draw) -> None:
-    """Write a picture: an SVG or a PNG, as the name ends. Raises GlassraftError where that cannot be."""
+    """Write the drawn panels as SVG or PNG, according to the file's suffix. Raise `GlassraftError` on failure."""
     match file.suffix.lower():
         case ".png":
             data = png.png(size, theme.window, draw(png.measure))
@@ -77,7 +75,7 @@ def write(file: Path, title: str, size: tuple[int, int], theme: Theme, draw: Dra
 
 
 def _playback(source: RecordedSource, at_s: float | None, *, plays: bool) -> Playback:
-    """The run, read to its end and shown at that moment."""
+    """Load a whole recorded run and return a playback at `at_s` seconds from its start, or at its end if None."""
     history = EventHistory()
     model, events = Model(source.ids, history), source.events()
     while not model.load(events, budget_s=math.inf):

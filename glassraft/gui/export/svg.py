@@ -1,7 +1,7 @@
-"""Panels' pictures as one SVG text, which needs neither a display nor a font here.
+"""Rendering of display lists as an SVG document. It needs neither a display nor an installed font.
 
-Texts stay texts. How wide they are is taken from a table, and each is told its width, so that nothing overlaps
-whatever font the reader has. Next: still.py.
+Text is written as `<text>` elements. Widths are estimated from a table and enforced with `textLength`, so nothing
+overlaps whichever font the viewer uses.
 """
 
 import re
@@ -29,22 +29,22 @@ _WIDTHS: Final = {
     833: "Mm",
     944: "%W@…",
 }
-"""Of a common sans-serif, in thousandths of the font's size."""
+"""Characters grouped by their width in a typical sans-serif font, in thousandths of the font size."""
 
 _SANS: Final = {character: width for width, characters in _WIDTHS.items() for character in characters}
 _MEDIUM: Final = 1.07
-"""So much wider are the weights that are used here."""
+"""Factor by which the medium and semibold font weights are wider than the regular weight."""
 
 _MONO: Final = 0.6
 _NO_XML: Final = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
 _BASELINE: Final = 0.35
-"""So far under the middle of a text, in parts of the font's size."""
+"""Distance from the vertical centre of a line of text to its baseline, as a fraction of the font size."""
 
 _ANCHORS: Final = {"w": "start", "e": "end"}
 
 
 def measure(text: str, font: str) -> float:
-    """The width of a text, logical pixels."""
+    """Estimate a string's width in logical pixels."""
     size = FONTS[font].size
     if FONTS[font].family == "mono":
         return _MONO * size * len(text)
@@ -52,7 +52,7 @@ def measure(text: str, font: str) -> float:
 
 
 def svg(title: str, size: tuple[int, int], ground: str, panels: Sequence[tuple[Box, DisplayList]]) -> str:
-    """The whole picture, on a ground of that colour."""
+    """Render panels on a background colour as an SVG document."""
     width, height = size
     lines = [
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" '
@@ -99,7 +99,7 @@ def _text(shape: Text) -> str:
 
 
 def _escaped(text: str) -> str:
-    """Whatever a user wrote, as text and nothing else; what XML cannot have is shown as a gap."""
+    """Escape arbitrary text for XML, replacing the characters that XML forbids with U+FFFD."""
     return escape(_NO_XML.sub("\ufffd", text))
 
 

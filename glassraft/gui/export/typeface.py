@@ -1,7 +1,7 @@
-"""Reads a TrueType font: how wide characters are, and their outlines. So a text can be drawn without a display.
+"""A minimal TrueType reader that provides character widths and outlines, to draw text without a display.
 
-The tables are Apple's and Microsoft's: cmap (characters to glyphs), hmtx (widths), loca and glyf (outlines).
-Fonts with other outlines (CFF) are not read. Next: png.py.
+It reads the tables cmap (characters to glyphs), hmtx (widths), and loca and glyf (outlines). Fonts with CFF
+outlines are not supported.
 """
 
 import os
@@ -43,14 +43,17 @@ FILES: Final[Mapping[tuple[str, bool], Sequence[str]]] = {
         *("LiberationMono-Bold.ttf", "NotoSansMono-Bold.ttf"),
     ),
 }
-"""By family, and whether it is bold: the first that is found is used."""
+"""Candidate font files for each (family, is_bold), in order of preference. The first one found is used."""
 
 CURVE_STEPS: Final = 4
-"""Straight pieces in place of a curve."""
+"""Number of line segments that approximate one quadratic Bézier curve."""
 
 
 class Typeface:
-    """One font. Everything in parts of its size, y downwards from the baseline. Raises FontUnreadable."""
+    """A parsed TrueType font. Lengths are fractions of the font size, and y points down from the baseline.
+
+    The constructor raises `UnreadableFontError` if the data is not a supported font.
+    """
 
     def __init__(self, data: bytes) -> None:
         self._data = data
@@ -73,12 +76,12 @@ class Typeface:
         self._outlines: dict[str, Sequence[Sequence[Point]]] = {}
 
     def width(self, character: str) -> float:
-        """How far the next character is from this one."""
+        """Return the horizontal distance from a character's origin to that of the next character."""
         at = min(self._glyphs.get(ord(character), 0), self._widths - 1)
         return float(self._read(">H", self._tables[b"hmtx"] + 4 * at)[0] / self._em)
 
     def outline(self, character: str) -> Sequence[Sequence[Point]]:
-        """The character's closed curves; a box where the font does not have it."""
+        """Return a character's closed contours, or those of the missing-character glyph if the font lacks it."""
         found = self._outlines.get(character)
         if found is None:
             curves = self._curves(self._glyphs.get(ord(character), 0))
@@ -90,7 +93,7 @@ class Typeface:
         return struct.unpack_from(form, self._data, offset)
 
     def _characters(self) -> Iterator[tuple[int, int]]:
-        """(character, glyph), by the table that has most of Unicode."""
+        """Yield (code point, glyph ID) from the font's cmap table, preferring format 12 (full Unicode) to format 4."""
         cmap = self._tables[b"cmap"]
         found = {}
         for at in range(self._read(">H", cmap + 2)[0]):
@@ -105,7 +108,7 @@ class Typeface:
             yield from self._segments(found[4])
 
     def _segments(self, table: int) -> Iterator[tuple[int, int]]:
-        """The characters of a table of format 4."""
+        """Yield (code point, glyph ID) from the format 4 cmap subtable at the given file offset."""
         size = self._read(">H", table + 6)[0]
         for at in range(0, size, 2):
             last = self._read(">H", table + 14 + at)[0]
@@ -126,10 +129,10 @@ class Typeface:
         )
 
     def _curves(self, glyph: int) -> list[list[Point]]:
-        """A glyph's curves in the font's own units, y upwards."""
+        """Return a glyph's contours in font units, with y pointing up."""
         start = self._offset(glyph)
         if self._offset(glyph + 1) == start:
-            return []  # a space
+            return []  # An empty glyph, such as a space.
         at = self._tables[b"glyf"] + start
         count = self._read(">h", at)[0]
         return self._simple(at + 10, count) if count >= 0 else list(self._composed(at + 10))
@@ -137,7 +140,7 @@ class Typeface:
     def _simple(self, at: int, count: int) -> list[list[Point]]:
         ends = self._read(f">{count}H", at)
         at += 2 * count
-        at += 2 + self._read(">H", at)[0]  # the instructions
+        at += 2 + self._read(">H", at)[0]  # Skip the hinting instructions.
         flags: list[int] = []
         while len(flags) < (ends[-1] + 1 if ends else 0):
             flag = self._data[at]
@@ -151,7 +154,7 @@ class Typeface:
         return [_flat(points[start : end + 1]) for start, end in zip(starts, ends, strict=True)]
 
     def _coordinates(self, flags: Sequence[int], at: int, short: int, same: int) -> tuple[list[int], int]:
-        """Each is told as the difference to the one before; returns where the next table begins, too."""
+        """Decode a glyph's delta-encoded x or y coordinates. Return them and the offset of the following data."""
         found, value = [], 0
         for flag in flags:
             if flag & short:
@@ -164,7 +167,7 @@ class Typeface:
         return found, at
 
     def _composed(self, at: int) -> Iterator[list[Point]]:
-        """A glyph that is made of others, such as a letter with its accent."""
+        """Yield the contours of a glyph that is composed of other glyphs, such as a letter with an accent."""
         flags = 32
         while flags & 32:
             flags, glyph = self._read(">HH", at)
@@ -183,11 +186,11 @@ class Typeface:
 
 
 class FontUnreadable(GlassraftError):
-    """A file is no font that can be read here."""
+    """Raised if a file is not a TrueType font that `Typeface` can parse."""
 
 
 def _flat(points: Sequence[tuple[float, float, bool]]) -> list[Point]:
-    """A closed curve as corners. Between two points that are off the curve lies one on it."""
+    """Approximate a TrueType contour by a polygon. Two adjacent off-curve points imply an on-curve midpoint."""
     whole: list[tuple[float, float, bool]] = []
     for at, (x, y, is_on) in enumerate(points):
         before = points[at - 1]
@@ -209,7 +212,7 @@ def _flat(points: Sequence[tuple[float, float, bool]]) -> list[Point]:
 
 @cache
 def typeface(family: str, is_bold: bool) -> Typeface:
-    """An installed font, "sans" or "mono". Raises GlassraftError where there is none."""
+    """Load an installed font of the family "sans" or "mono". Raise `GlassraftError` if there is none."""
     there = _installed()
     for name in FILES[family, is_bold]:
         if name in there:
@@ -223,7 +226,7 @@ def typeface(family: str, is_bold: bool) -> Typeface:
 
 @cache
 def _installed() -> Mapping[str, Path]:
-    """Font files by their names."""
+    """Return the path of every file in the font directories, by file name."""
     return {
         name: Path(folder) / name
         for root in FOLDERS
