@@ -1,7 +1,7 @@
-"""What comes thick, drawn together: commits, what is run of them, and what a node takes over that it had missed.
+"""Summaries of frequent events: commits, applied entries, and the entries that a follower catches up on.
 
-Each is one sentence that grows with every event, and has the time of the last of them. After a while another
-begins; the busier it is, the later. Next: narrate.py, which numbers the sentences.
+A burst of such events is reported in one sentence, which is updated with each event and has the time of the
+latest. After an interval, a new sentence starts. The interval grows while the cluster stays busy.
 """
 
 from collections import Counter, deque
@@ -16,18 +16,18 @@ CALM_S = 1.0
 BUSY_S = 8.0
 
 PATIENCE_S = 0.3
-"""So long a commit waits to be told together with what is run of it."""
+"""Seconds for which a commit's report is delayed, so that it can appear together with the applied entries."""
 
 
 class Moment(NamedTuple):
-    """When something happened (wall clock, seconds), and where that stands on the tape."""
+    """An event's wall-clock time in seconds, and its position in the event history."""
 
     at: float
     position: Place
 
 
 class Said(NamedTuple):
-    """Words for a sentence. What is said of the same `burst` is one sentence, grown."""
+    """The latest text of a burst's sentence. Updates with the same `burst` replace each other."""
 
     burst: tuple[str, int, int]
     moment: Moment
@@ -36,7 +36,7 @@ class Said(NamedTuple):
     text: str
     rule: str
     entry: int
-    """The last that it tells of."""
+    """Index of the last log entry that the sentence mentions."""
 
 
 class _Commit(NamedTuple):
@@ -47,7 +47,10 @@ class _Commit(NamedTuple):
 
 
 class Work:
-    """What a leader commits and runs: two sentences that grow together, so that no entry is run before its commit."""
+    """Summariser of the entries that a leader commits and applies, in one sentence for each activity.
+
+    The two sentences are updated together, so that no entry appears to be applied before it is committed.
+    """
 
     def __init__(self) -> None:
         self._burst = 0
@@ -59,11 +62,11 @@ class Work:
         self._job: int | str = ""
 
     def end(self) -> None:
-        """What comes next is another sentence."""
+        """End the current burst, so that the next event starts a new sentence."""
         self._is_open = False
 
     def commit(self, event: Event, node: NodeFold, moment: Moment) -> list[Said]:
-        """Its first commit is told at once, the others with what is run of them."""
+        """Report the first commit of a burst immediately, and defer later ones until their entries are applied."""
         if event.get("holders") is None:
             return []
         found = self._go_on_or_begin(event, node, moment)
@@ -72,17 +75,17 @@ class Work:
         return found + (self.rest() if begins else [])
 
     def run(self, event: Event, node: NodeFold, moment: Moment) -> list[Said]:
-        """Entries were applied: the commit that covers them is told first."""
+        """Report applied entries, preceded by the deferred commit that covers them."""
         found, covering = self._go_on_or_begin(event, node, moment, patience=2), None
         while self._waiting and self._last_committed < event["last"]:
             covering = self._waiting.popleft()
             self._note(covering)
         if covering is not None:
             found.append(self._committed(covering))
-        # What changes no job goes with those that were run before it, as its commit does.
+        # Entries that change no job are reported only as part of an existing sentence, like their commit.
         if event["jobs"] or event.get("counted") or self._first_run:
             self._first_run = self._first_run or event["first"]
-            if counted := event.get("counted"):  # at a glance: which jobs these were is not known
+            if counted := event.get("counted"):  # Low-rate polling provides counts but no job IDs.
                 self._moves.update(counted)
                 self._job = ""
             for self._job, before, after in event["jobs"]:
@@ -94,11 +97,11 @@ class Work:
         return found
 
     def overdue(self, now: float) -> list[Said]:
-        """Commits of which nothing was run for a while."""
+        """Report the deferred commits if the oldest has waited longer than `MAX_COMMIT_DELAY_S`."""
         return self.rest() if self._waiting and now - self._waiting[0].moment.at > PATIENCE_S else []
 
     def rest(self) -> list[Said]:
-        """All that was not told yet."""
+        """Report all deferred commits in one update."""
         if not self._waiting:
             return []
         for commit in self._waiting:
@@ -109,7 +112,7 @@ class Work:
     def _go_on_or_begin(
         self, event: Event, node: NodeFold, moment: Moment, *, patience: int = 1
     ) -> list[Said]:
-        """Another leader, or a pause that is over, begins another pair of sentences."""
+        """Start a new burst if the leader or term changed or the interval elapsed, and flush the old one's commits."""
         who, passed = (node.id, event["term"]), moment.at - self._began
         if self._is_open and who == self._who and 0 <= passed < patience * self._pause_s:
             return []
@@ -137,37 +140,37 @@ class Work:
 
 @dataclass(slots=True)
 class _Behind:
-    """A node that may have missed entries; it `has` if it refused what came after them."""
+    """The catch-up progress of a node that may have missed entries. `is_confirmed` means that it did."""
 
     number: int
     has: bool
     first: int = 0
     wanted: int | None = None
-    """Up to where entries were committed when it got some last: the next message has at least those."""
+    """The leader's commit index when the node last received entries. The next batch should reach this index."""
 
 
 class CatchUp:
-    """Nodes that came back, and what they take over until they have all that is committed."""
+    """Summariser of the entries that a returning follower receives until it has all committed entries."""
 
     def __init__(self) -> None:
         self._behind: dict[int, _Behind] = {}
         self._count = 0
 
     def may_lack(self, node: int, *, surely: bool = False) -> None:
-        """This node was away, or surely lacks entries."""
+        """Start tracking a node that was unavailable. Pass `confirmed` if it is known to lack entries."""
         if node not in self._behind:
             self._count += 1
             self._behind[node] = _Behind(self._count, surely)
         self._behind[node].has |= surely
 
     def append(self, event: Event, node: NodeFold, leader: NodeFold | None, moment: Moment) -> list[Said]:
-        """A follower got entries."""
+        """Report the entries that a follower appended, if it is catching up."""
         behind = self._behind.get(node.id)
         if behind is None or not event["entries"] or leader is None:
             return []
         first, last = event["entries"][0][0], event["entries"][-1][0]
         if not behind.has and first > leader.commit_index:
-            del self._behind[node.id]  # it had missed nothing
+            del self._behind[node.id]  # The node had not missed any entries.
             return []
         behind.first, behind.has = behind.first or first, True
         text = f"takes {phrases.entries(behind.first, last)} over from n{leader.id}"

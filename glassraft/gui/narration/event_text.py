@@ -1,7 +1,6 @@
-"""What single events say, in words that begin with a verb, because the node's name stands before them.
+"""Descriptions of individual events. Each starts with a verb, because it is shown after the node's name.
 
-What would only be noise (heartbeats, timers, answers that went well) is left out. Next: words.py; bursts.py has
-what comes thick.
+Routine events (heartbeats, timers and successful replies) are omitted. bursts.py summarises frequent events.
 """
 
 from collections.abc import Callable, Mapping
@@ -14,31 +13,35 @@ from glassraft.gui.narration.link_text import LinkTeller
 REMEMBERED_S = 10.0
 
 PLAUSIBLE_S = (0.01, 3600.0)
-"""A wait outside this is not told: the timer's own start was not heard of in time."""
+"""Range of plausible election waits, in seconds. Outside it, the timer's start was missed and no wait is shown."""
 
 FIRST_EVENTS = 3
-"""A node's very first start is among so many of its events; any later one is a coming back."""
+"""Highest sequence number that a node's first start event can have. A later start event is a restart."""
 
 Told = tuple[str, str]
-"""The words, and the rule that they rest on, if any."""
+"""An event's description, and the name of the Raft rule behind it or ""."""
 
 
 class EventDescriber:
-    """Told of events before they are folded, in order; it remembers what it said lately."""
+    """Generator of event descriptions that suppresses recent repetitions.
+
+    Pass events in order, and before they are applied to the node's state.
+    """
 
     def __init__(self) -> None:
         self._remembered: dict[tuple[object, ...], float] = {}
         self._links_told = LinkTeller()
         self._counted = (0, 0)
-        """The leader's term, and the last entry of an older one that was told to be on a majority."""
+        """The leader's term and the index of the last entry from an older term that was reported to be on a majority.
+        """
 
     def tell(self, event: Event, node: NodeFold) -> Told | None:
-        """The words for this event of the node, if it is worth some."""
+        """Return the description of a node's event, or None if the event is not worth reporting."""
         teller = _TELLERS.get(event["event"])
         return teller(self, event, node) if teller else None
 
     def heard(self, event: Event) -> None:
-        """A message was received. Whoever answers can be reached: the next loss is news."""
+        """Record a received message. A reply shows that its sender is reachable, so the next loss is reported again."""
         if event["kind"].endswith("Reply"):
             self._remembered.pop(("lost", event["node"], event["from"]), None)
 
@@ -54,7 +57,7 @@ class EventDescriber:
         return (told, "") if told else None
 
     def _term(self, event: Event, node: NodeFold) -> Told | None:
-        """All others do the same in an election, which is told once. Who led or stood tells it by its role."""
+        """Describe only the first follower that sees a new term. Leaders and candidates report it as a role change."""
         if event.get("why") != "term_is_newer" or node.role != "follower":
             return None
         if self._said_lately(event, "newer term", event["term"]):
@@ -179,7 +182,7 @@ class EventDescriber:
 
     def _lost(self, event: Event, node: NodeFold) -> Told | None:
         to, why = event["to"], event.get("why", "").replace("_", " ") or "no answer"
-        if to == node.id:  # an answer to it was lost
+        if to == node.id:  # The lost message was a reply to this node.
             return None
         if self._said_lately(event, "lost", node.id, to):
             return None
@@ -221,7 +224,7 @@ class EventDescriber:
         return f"takes {leader} for its queue: everything up to entry {event['index']}", "snapshot_is_ahead"
 
     def _progress(self, event: Event, node: NodeFold) -> Told | None:
-        """Figure 8: an entry of an older term is on a majority, and that does not commit it (§5.4.2)."""
+        """Report an entry from an older term that is on a majority but not committed (§5.4.2, Figure 8)."""
         index = on_majority(event, node)
         if (
             index <= node.commit_index
@@ -238,7 +241,7 @@ class EventDescriber:
         return event["text"], ""
 
     def _membership(self, event: Event, node: NodeFold) -> Told | None:
-        """A leader changes who belongs to the cluster, by one server at a time."""
+        """Describe a leader's single-server membership change: adding a learner, promoting it or removing a node."""
         if node.role != "leader":
             return None
         now, was = set(event["members"]), set(node.members)
@@ -271,7 +274,7 @@ class EventDescriber:
         return f"answers {event['method']} with “no quorum”: a majority does not reply", "no_quorum"
 
     def _said_lately(self, event: Event, *what: object) -> bool:
-        """Whether the same was said a few seconds ago; says it otherwise."""
+        """Return whether `key` occurred within the last `REPEAT_WINDOW_S` seconds, and record this occurrence."""
         was_said: bool = 0 <= event["ts"] - self._remembered.get(what, float("-inf")) < REMEMBERED_S
         if not was_said and len(self._remembered) > 500:
             self._remembered.clear()
@@ -280,13 +283,13 @@ class EventDescriber:
 
 
 def on_majority(event: Event, node: NodeFold) -> int:
-    """Up to where a majority has the leader's entries, with this `progress` of one of them."""
+    """Return the highest log index stored on a majority, taking the given `progress` event into account."""
     counts = sorted(_matched(event, node).values(), reverse=True)
     return counts[len(counts) // 2] if counts else 0
 
 
 def _matched(event: Event, node: NodeFold) -> Mapping[int, int]:
-    """How far the leader knows each voter's log to be like its own, with this `progress` of one of them."""
+    """Return the leader's matchIndex for each voter, taking the given `progress` event into account."""
     match = {**node.match_index, event["peer"]: event["match"], node.id: node.last_index}
     return {id: match.get(id, 0) for id in node.members}
 

@@ -1,6 +1,6 @@
-"""Questions at the window: what is asked of the moment that is shown, and what a card offers besides the answer.
+"""The content of the cards that explain a clicked entry, node, job or message at the displayed time.
 
-The answers are glassraft.explain's; scene/card.py draws them.
+The answers come from `glassraft.explain`, and scene/explanation_card.py draws the cards.
 """
 
 from collections.abc import Callable, Sequence
@@ -31,17 +31,17 @@ Button = tuple[str, Callable[[], None]]
 
 
 class Card(NamedTuple):
-    """An answer, what else is to be said, and the buttons below it."""
+    """The content of an explanation card: an answer, an additional note and follow-up buttons."""
 
     answer: Answer
     also: str = ""
     buttons: Sequence[Button] = ()
     majorities: Majorities | None = None
-    """What is marked in the panels meanwhile."""
+    """The majorities to highlight in the panels while the card is open."""
 
 
 def moment_of(model: Model, held: Sequence[str] | None = None) -> ClusterState:
-    """What is shown. `held`: the ids of the messages that may still arrive, where somebody knows."""
+    """Build a `ClusterState` from the model. `held` lists the IDs of messages that can still arrive, if known."""
     states = {id: model.state(id) for id in model.ids}
     running = [id for id, state in states.items() if state in ("running", "outside")]
     paused = [id for id, state in states.items() if state in ("paused", "unreachable")]
@@ -49,9 +49,9 @@ def moment_of(model: Model, held: Sequence[str] | None = None) -> ClusterState:
 
 
 def of_entry(moment: ClusterState, id: int, index: int, play: Callable[[Sequence[str], str], None]) -> Card:
-    """Why the entry that this node has there is not committed, or the node does not know it; and what may come.
+    """Explain whether a node's entry is committed, whether the node knows that, and whether it can be lost.
 
-    `play` carries out a scenario's lines from this moment on, where somebody can see it, under a name.
+    The card's buttons call `play` with the lines and title of a scenario that continues from this state.
     """
     entry = index, moment.node(id).term_at(index)
     answer, fate = why_not_committed(moment, *entry, id), can_vanish(moment, *entry)
@@ -69,7 +69,7 @@ def of_entry(moment: ClusterState, id: int, index: int, play: Callable[[Sequence
 
 
 def _shared(moment: ClusterState, both: Majorities) -> str:
-    """Why the leader of a later term has a committed entry, too (§5.4.3)."""
+    """Explain why the leader of a later term has a committed entry (§5.4.3), or return "" if that does not apply."""
     leader = moment.leader
     if leader is None or both.entry[1] >= leader.term or not both.both:
         return ""
@@ -80,7 +80,7 @@ def _shared(moment: ClusterState, both: Majorities) -> str:
 
 
 def of_node(moment: ClusterState, id: int, show: Callable[[Card], None]) -> Card:
-    """Why this node does not lead, and who could; `show` shows another card in the place of this one."""
+    """Explain why a node is not the leader and which nodes could be elected. `show` opens a follow-up card."""
     return Card(
         why_not_leading(moment, id),
         _who_could_win(moment),
@@ -97,9 +97,9 @@ def _who_could_win(moment: ClusterState) -> str:
 
 
 def of_job(model: Model, id: str) -> Card:
-    """What events tell of a job: its state, and not what holds it up."""
+    """Explain a job's state. Events do not reveal what is blocking a job, so the card cannot report that."""
     job = model.measures.jobs.get(id)
-    if job is None:  # others took its place since it was drawn
+    if job is None:  # Newer jobs have displaced it since it was drawn.
         return Card(Answer(f"Why does job {id} wait?", (), "It is none of the newest jobs any more."))
     since = f"{job.state} for {duration(max(0.0, model.now - job.changed))}"
     if job.state in (WAITING, SCHEDULED, READY):
@@ -113,7 +113,7 @@ def of_job(model: Model, id: str) -> Card:
 
 
 def of_message(moment: ClusterState, message: str) -> Card | None:
-    """Why it refuses or not, or what became of a request for a vote; None where there is nothing to ask."""
+    """Explain the outcome of a vote request, a vote reply or a rejected AppendEntries; otherwise return None."""
     flight = moment.messages.get(message)
     if flight is None:
         return None
@@ -124,7 +124,7 @@ def of_message(moment: ClusterState, message: str) -> Card | None:
 
 
 def of_next_index(moment: ClusterState, id: int) -> Card:
-    """Where the leader goes on with this follower."""
+    """Explain the leader's nextIndex for a follower."""
     leader = moment.leader or moment.node(id)
     index, match = leader.next_index.get(id, 0), leader.match_index.get(id, 0)
     agrees = f"up to {match}" if match else "not known yet"

@@ -1,7 +1,4 @@
-"""Links that are slow, lossy or cut on purpose, in words: on the picture, and when that changes.
-
-Next: scene/links.py, which draws them; actions.py, which lets people change them.
-"""
+"""Text for injected link faults (delay, loss and cuts): link labels, a summary and descriptions of changes."""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping
@@ -10,16 +7,16 @@ from glassraft.events.link_faults import WHOLE, LinkFault
 from glassraft.gui.narration import phrases
 
 Ways = Mapping[tuple[int, int], LinkFault]
-"""By who sends messages to whom, what befalls them."""
+"""The fault on each link direction, by (sender ID, receiver ID)."""
 
 
 def label(way: LinkFault) -> str:
-    """ "80 ms", "30 %", or both, as it stands on a link."""
+    """Format a link fault's delay and loss as a short label, such as "80 ms", "30 %" or both."""
     return " ".join([f"{way.delay_ms} ms"] * (way.delay_ms > 0) + [f"{way.loss} %"] * (way.loss > 0))
 
 
 def summary(links: Iterable[tuple[LinkFault, LinkFault]]) -> str:
-    """All that is in force, links counted by what befalls messages there and back: "6 cut, 1 slow"."""
+    """Count the faulty links by kind, as in "6 cut, 1 slow". Each link is given as the faults of its two directions."""
     counts: Counter[str] = Counter()
     for ways in links:
         cut = sum(way.is_cut for way in ways)
@@ -32,13 +29,13 @@ def summary(links: Iterable[tuple[LinkFault, LinkFault]]) -> str:
 
 
 class LinkTeller:
-    """Tells each change once, though both ends have it in their events."""
+    """Generator of descriptions of link changes. Both ends report a change, but it is described only once."""
 
     def __init__(self) -> None:
         self._told: dict[tuple[int, int], LinkFault] = {}
 
     def tell(self, id: int, before: Ways, after: Ways) -> str:
-        """What the node `id` does from now on, as its events have it; "" where that was told."""
+        """Describe how the links of node `id` changed, or return "" if the change was already described."""
         now = {way: after.get(way, WHOLE) for way in {*before, *after}}
         peers = {
             next(peer for peer in way if peer != id) for way in now if now[way] != self._told.get(way, WHOLE)
@@ -67,7 +64,7 @@ def _verb(verb: str, way: LinkFault) -> str:
 
 
 def _how(way: LinkFault, before: str = "") -> str:
-    """How messages come that are not all lost."""
+    """Describe a fault's delay and loss after `prefix`, or return "" if the link direction is healthy or cut."""
     if way == WHOLE or way.is_cut:
         return ""
     how = [f"{way.delay_ms} ms late"] * (way.delay_ms > 0) + [f"{way.loss} % lost"] * (way.loss > 0)

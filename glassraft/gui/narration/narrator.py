@@ -1,8 +1,7 @@
-"""What happened and why, in plain English: events to sentences, each with its section of the paper.
+"""Conversion of events to the sentences of the event list, each with its section of the Raft paper.
 
-A sentence has the time of the event that it tells of. Where more of the same comes it grows, and takes the place
-of what it was. Next: tellers.py has the words of single events, bursts.py of what comes thick; scene/story.py shows
-the sentences.
+A sentence has the time of the event that it describes. A sentence that summarises a burst of events is replaced
+by a new version as more events arrive.
 """
 
 from collections import deque
@@ -20,34 +19,34 @@ from glassraft.gui.state.event_history import BEGINNING, Place
 TURNS = frozenset(("start", "stop", "role", "install", "truncate", "links", "remark"))
 
 GROWING = 100
-"""A sentence that still grows is among so many of the last."""
+"""Number of recent sentences that are searched for the previous version of an updated sentence."""
 
 
 @dataclass(frozen=True, slots=True)
 class Sentence:
-    """One thing that happened: when (wall clock, seconds), to which node, in which term, and what."""
+    """One item of the event list: its wall-clock time in seconds, node, term, text and section of the paper."""
 
     serial: int
-    """Its number; a sentence that has grown keeps it."""
+    """The sentence's serial number, which an updated version of the sentence keeps."""
     ts: float
     node: int
     term: int
     text: str
     section: str
     is_turn: bool = False
-    """Whether things took a turn: an election, a new leader, a node that comes or goes."""
+    """Whether the sentence reports a major event, such as an election or a node that starts or stops."""
     broken: str = ""
-    """The invariant that this breaks, if any."""
+    """The name of the invariant whose violation the sentence reports, or ""."""
     position: Place = BEGINNING
-    """Where it stands among all that happened."""
+    """The position of the described event in the event history."""
     rule: str = ""
-    """The rule that it rests on, by its name in the events."""
+    """The name of the Raft rule behind the described event, as it appears in events, or ""."""
     ask: Ask | None = field(default=None, compare=False)
-    """Why it happened, if that can be asked."""
+    """A function that explains why the described event happened, or None if it cannot be explained."""
 
 
 def insert(sentences: deque[Sentence], said: Sentence) -> None:
-    """Put it in the order of time, in the place of what it was before it grew."""
+    """Insert a sentence in time order, and remove its previous version if there is one."""
     for at in range(len(sentences) - 1, max(-1, len(sentences) - 1 - GROWING), -1):
         if sentences[at].serial == said.serial:
             del sentences[at]
@@ -60,22 +59,22 @@ def insert(sentences: deque[Sentence], said: Sentence) -> None:
 
 
 class Narrator:
-    """Tells what happened. Told of every event before it is folded, in order."""
+    """Generator of the event list's sentences. Pass every event in order, before it is applied to the `Fold`."""
 
     def __init__(self) -> None:
         self._serial = 0
         self._teller, self._work, self._catch_up = EventDescriber(), Work(), CatchUp()
         self._bursts: dict[tuple[str, int], tuple[int, int]] = {}
-        """By what a sentence that may grow is about: its burst, and its serial."""
+        """The burst number and serial number of each sentence that can still be updated, by (topic, node ID)."""
         self._asked: tuple[int, int, Sentence] | None = None
-        """The last sentence about a node that asks for votes, with that node and term."""
+        """The node ID, term and sentence of the most recently described vote request."""
 
     def take(
         self, event: Event, fold: Fold, at: float | None = None, position: Place = BEGINNING
     ) -> list[Sentence]:
-        """The sentences that this event brings, or lets grow. `at` is its time by this machine's clock."""
+        """Return the sentences that an event adds or updates. `ts` is the event's time on this host's clock."""
         id, name = event["node"], event["event"]
-        if name == "receive":  # as frequent as nothing else
+        if name == "receive":  # Fast path for the most frequent event.
             self._teller.heard(event)
             return []
         moment = Moment(event["ts"] if at is None else at, position)
@@ -89,7 +88,7 @@ class Narrator:
             found += self._catch_up.append(event, node, fold.nodes.get(node.leader_id or 0), moment)
         elif name == "start" and any(each.commit_index for each in fold.nodes.values()):
             self.came_back(id)
-        elif name == "membership":  # what was committed before that rests on another majority
+        elif name == "membership":  # Earlier commits were decided by a different majority.
             found += self._work.rest()
             self._work.end()
         elif name == "links" or (name == "send" and event.get("why") == "log_holds_previous_entry"):
@@ -105,19 +104,19 @@ class Narrator:
         return [*self._grown(found), said]
 
     def came_back(self, node: int) -> None:
-        """This node was away: what it takes over is told."""
+        """Record that a node was unavailable, so that its catching up is reported."""
         self._catch_up.may_lack(node)
 
     def end_sentences(self) -> None:
-        """What has been told stays as it is: what comes next is told in other sentences."""
+        """End the current burst of commits, so that later events start new sentences instead of updating old ones."""
         self._work.end()
 
     def due(self, now: float) -> list[Sentence]:
-        """What has waited long enough for what belongs to it."""
+        """Return the sentences for deferred commits that have waited too long for their entries to be applied."""
         return self._grown(self._work.overdue(now))
 
     def rest(self) -> list[Sentence]:
-        """All that was not told yet."""
+        """Return the sentences for all deferred commits."""
         return self._grown(self._work.rest())
 
     def say(
@@ -133,20 +132,19 @@ class Narrator:
         ask: Ask | None = None,
         serial: int = 0,
     ) -> Sentence:
-        """A sentence with its number, the next one unless it has grown; `rule` names what it rests on."""
+        """Create a sentence that cites the section of `rule`. Pass `serial` to update an existing sentence."""
         if not serial:
             self._serial = serial = self._serial + 1
         section = phrases.SECTIONS.get(rule, "")
         return Sentence(serial, ts, node, term, text, section, is_turn, "", position, rule, ask)
 
     def alarm(self, event: Event, violation: Violation, at: float | None = None) -> Sentence:
-        """What must never happen has."""
         name, ts = violation.invariant, event["ts"] if at is None else at
         said = self.say(ts, event["node"], event["term"], f"breaks {name}: {violation.text}", is_turn=True)
         return replace(said, section=INVARIANTS[name].section, broken=name)
 
     def _grown(self, found: Iterable[Said]) -> list[Sentence]:
-        """Each as a sentence: another, or the one of its burst as it is by now."""
+        """Convert burst updates to sentences. Updates of the same burst reuse its serial number."""
         sentences = []
         for (what, whom, burst), moment, node, term, text, rule, entry in found:
             of_burst, serial = self._bursts.get((what, whom), (burst, 0))
@@ -165,7 +163,7 @@ class Narrator:
         return sentences
 
     def _asks_more(self, event: Event, position: Place) -> list[Sentence]:
-        """A candidate asks one after the other, which is one sentence: it stands where the last was asked."""
+        """Move a candidate's vote request sentence to its latest request, since one sentence covers all of them."""
         if event["event"] != "send" or event["kind"] != "RequestVote" or self._asked is None:
             return []
         node, term, said = self._asked

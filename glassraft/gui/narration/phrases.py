@@ -1,4 +1,4 @@
-"""Nodes' states in words, what narrate.py puts sentences together from, and the rules' sections of the paper."""
+"""Phrases that the narration shares: node states, lists of nodes, job transitions and sections of the paper."""
 
 from collections import Counter
 from collections.abc import Collection, Mapping
@@ -6,7 +6,7 @@ from collections.abc import Collection, Mapping
 from glassraft.jobqueue.ids import to_text
 
 Moves = tuple[Counter[tuple[str, str]], int | str]
-"""How many jobs went from which state to which, and one of them."""
+"""The number of jobs for each (old state, new state), and the ID of one of those jobs or "" if unknown."""
 
 STATES: Mapping[str, str] = {
     "unknown": "not heard yet",
@@ -17,7 +17,7 @@ STATES: Mapping[str, str] = {
     "unreachable": "unreachable",
     "outside": "no member",
 }
-"""How people read the states in which a node does not run, or runs for nobody."""
+"""The display label for each state in which a node is not a running member of the cluster."""
 
 SECTIONS: Mapping[str, str] = {
     "term_is_stale": "§5.1",
@@ -48,7 +48,7 @@ SECTIONS: Mapping[str, str] = {
     "snapshot_is_doubted": "§7",
     "highest_compactable": "§7",
 }
-"""Which section of the paper a rule is from, by the rule's name in the events' `why`."""
+"""The section of the Raft paper or dissertation for each rule, by the rule's name in an event's `why` field."""
 
 REFUSED_VOTE: Mapping[str, str] = {
     "term_is_stale": "refuses n{candidate} its vote: that is for an older term than {term}",
@@ -68,7 +68,7 @@ WOULD_REFUSE: Mapping[str, str] = {
 
 
 def names(ids: Collection[int], self_id: int | None = None) -> str:
-    """ "n1, n2 and itself": the node itself comes last."""
+    """Format node IDs as in "n1, n2 and itself", where "itself" replaces `self_id` and comes last."""
     words = [f"n{id}" for id in sorted(ids) if id != self_id]
     if self_id is not None and self_id in ids:
         words.append("itself")
@@ -76,7 +76,7 @@ def names(ids: Collection[int], self_id: int | None = None) -> str:
 
 
 def entries(first: int, last: int) -> str:
-    """ "entry 17", "entries 17 to 19"."""
+    """Format a range of log indexes as "entry 17" or "entries 17 to 19"."""
     return f"entry {first}" if first >= last else f"entries {first} to {last}"
 
 
@@ -91,11 +91,11 @@ _MOVES: Mapping[tuple[str, str], tuple[str, str]] = {
     ("running", "dead"): ("failed for good", "failed for good"),
     ("scheduled", "ready"): ("is due", "due"),
 }
-"""What became of a job, of one by its id and of many by their number."""
+"""Two phrases for each job state transition: one that follows a job's ID, and one that follows a count."""
 
 
 def told(moves: Moves) -> str:
-    """What became of jobs, drawn together."""
+    """Describe a single job's state transition by its ID, or else count the four most common transitions."""
     counts, job = moves
     words = {move: _MOVES.get(move, (f"is {move[1] or 'removed'}", move[1] or "removed")) for move in counts}
     if counts.total() == 1 and job != "":

@@ -1,7 +1,4 @@
-"""What can be asked about a sentence of the list: an answer of glassraft.explain for the moment at which it happened.
-
-Next: narrate.py, which gives each sentence its question; asking.py, which puts the answer on a card.
-"""
+"""Selection of the `glassraft.explain` query that is answered when a sentence in the event list is clicked."""
 
 from collections.abc import Callable, Mapping
 
@@ -19,17 +16,17 @@ from glassraft.explain import (
 from glassraft.gui.narration.event_text import on_majority
 
 Ask = Callable[[ClusterState], Answer]
-"""Of the cluster as it was right after the event."""
+"""A function that explains an event, given the cluster's state immediately after that event."""
 
 
 def about(event: Event, node: NodeFold) -> Ask | None:
-    """What can be asked about this event; `node` is as it was before it."""
+    """Return a function that explains the event, or None. `node` is the node's state before the event."""
     find = _QUESTIONS.get(event["event"])
     return find(event, node) if find else None
 
 
 def of_entry(id: int, index: int, term: int = 0) -> Ask:
-    """Whether an entry of this node's log is committed; without a term, the one that it has then."""
+    """Return a function that explains whether a node's entry is committed. `term` defaults to that in its log."""
 
     def ask(moment: ClusterState) -> Answer:
         there = term or moment.node(id).term_at(index)
@@ -97,4 +94,4 @@ _QUESTIONS: Mapping[str, Callable[[Event, NodeFold], Ask]] = {
     "progress": _progress,
     "answer": _answer,
 }
-"""By the events that tellers.py has words for. Of the others there is nothing to ask."""
+"""The function that creates an explainer for each type of event. Other types have no explanation."""

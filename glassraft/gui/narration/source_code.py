@@ -1,4 +1,4 @@
-"""Where a rule stands in the source, and its lines: the page of rules shows them."""
+"""Lookup of the source code that implements a Raft rule, for display in the Rules tab."""
 
 import ast
 from functools import cache
@@ -10,11 +10,10 @@ from glassraft import raft
 
 FOLDER: Final = Path(raft.__file__).parent
 MOST: Final = 24
-"""So many lines of a function at most."""
 
 
 class Source(NamedTuple):
-    """A file, the number of the first line, and the lines."""
+    """An excerpt of source code: its file, the number of its first line, and its lines."""
 
     file: Path
     line: int
@@ -23,7 +22,7 @@ class Source(NamedTuple):
 
 @cache
 def source_of(function: str) -> Source | None:
-    """A function of the protocol's; None where its source is not there."""
+    """Return up to `MAX_EXCERPT_LINES` lines of the named function in `glassraft.raft`, or None if not found."""
     for file in sorted(FOLDER.glob("*.py")):
         text = file.read_text(encoding="utf-8")
         for found in ast.walk(ast.parse(text)):
