@@ -1,6 +1,7 @@
-"""The queue as programs use it: JobQueue (client.py) with its parts, AsyncJobQueue and workflows.
+"""The client library: `JobQueue`, `AsyncJobQueue` and workflows. Applications import these from `glassraft`.
 
-`from glassraft import JobQueue` is how it is meant; editors complete the name from here, too.
+Start with client.py and its mixins: waiting.py, bulk.py and worker_api.py. Calls pass through coalescing.py,
+session_calls.py and transport.py. batches.py, workflows.py, inline.py and async_client.py build on `JobQueue`.
 """
 
 from typing import TYPE_CHECKING, Any
@@ -21,7 +22,7 @@ __all__ = [
 
 
 def __getattr__(name: str) -> Any:
-    """Loaded when asked for, since most who need a part of this room need no client."""
+    """Import the client lazily, because most users of this package's submodules do not need it."""
     if name in __all__:
         from glassraft.client import client
 

@@ -1,4 +1,4 @@
-"""Which cluster is meant, by its config.json or any of its nodes' addresses, and who calls it."""
+"""Resolution of a cluster's addresses and credentials from an address list, a config.json or the environment."""
 
 import os
 import re
@@ -13,12 +13,12 @@ from glassraft.errors import BadArgument
 from glassraft.rpc.client_credentials import Cluster, basic
 
 CLUSTER_VARIABLE: Final = "GLASSRAFT_CLUSTER"
-"""Where nothing else is said, the environment says it, in the same words."""
+"""Environment variable that holds the default cluster, as comma-separated addresses or a config.json path."""
 
 Nodes: TypeAlias = Sequence[tuple[str, int]] | Sequence[str] | str | os.PathLike[str]
-"""(host, port) pairs, or texts HOST:PORT, or one text of these with commas; or the path of a config.json.
-
-Such a text may say more, as in https://NAME:SECRET@HOST:PORT."""
+"""A cluster's location: `(host, port)` pairs, `HOST:PORT` strings (listed or comma-separated), or a config.json
+path. A string address can include a scheme and credentials: `https://NAME:SECRET@HOST:PORT`.
+"""
 
 _ADDRESS: Final = re.compile(
     r"(?:(?P<scheme>https?)://)?(?:(?P<name>[^\s:@/]+):(?P<secret>[^\s@/]*)@)?"
@@ -27,13 +27,13 @@ _ADDRESS: Final = re.compile(
 
 
 def cluster_named(text: str) -> list[tuple[str, int]] | Path:
-    """HOST:PORT,HOST:PORT as addresses; anything else is a path."""
+    """Parse `HOST:PORT,HOST:PORT` into addresses, and treat any other string as a path."""
     matches = _matches(text)
     return [_place(match) for match in matches] if matches else Path(text)
 
 
 def _matches(text: str) -> list[re.Match[str]]:
-    """Of each address; none where the text is something else."""
+    """Return a regex match for each comma-separated address, or an empty list if any part is not an address."""
     matches = [_ADDRESS.fullmatch(part.strip()) for part in text.split(",")]
     return [match for match in matches if match] if all(matches) else []
 
@@ -43,7 +43,7 @@ def _place(match: re.Match[str]) -> tuple[str, int]:
 
 
 def named_here() -> str | Path:
-    """As the environment says, or a checkout's own config.json. Raises BadArgument where neither says anything."""
+    """Return `GLASSRAFT_CLUSTER`, or else the checkout's config.json. Raise `BadArgument` if neither exists."""
     text = os.environ.get(CLUSTER_VARIABLE)
     if text:
         return text
@@ -56,7 +56,7 @@ def named_here() -> str | Path:
 
 
 def cluster_meant(nodes: Nodes | None) -> Cluster:
-    """The cluster that is meant; None: as `named_here`. Raises BadArgument and ConfigError."""
+    """Return a cluster's addresses and credentials, or raise `BadArgument` or `ConfigError`. None is the default."""
     nodes = named_here() if nodes is None else nodes
     if isinstance(nodes, str) and not _matches(nodes):
         nodes = Path(nodes)

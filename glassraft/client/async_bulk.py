@@ -1,7 +1,6 @@
-"""The asyncio twins of client_many.py, client_batches.py and workflows.py: the same names, to be awaited.
+"""Asyncio versions of batches, bulk operations and workflows.
 
-async with await queue.batch("invoices") as batch:
-    await batch.submit(invoice, customer)
+They wrap batches.py, bulk.py and workflows.py, and keep the same names.
 """
 
 import asyncio
@@ -25,7 +24,7 @@ R = TypeVar("R")
 
 
 class AsyncBatch(str):
-    """A batch, as client_batches.Batch: its id, which jobs can come after."""
+    """Async version of `Batch`. Use it as `async with await queue.batch("invoices") as batch`."""
 
     __slots__ = ("_batch", "_queue", "name")
     _queue: "AsyncManyJobs"
@@ -34,14 +33,14 @@ class AsyncBatch(str):
 
     @classmethod
     def of(cls, queue: "AsyncManyJobs", batch: Batch) -> "AsyncBatch":
-        """The twin of a batch."""
+        """Async counterpart of `Batch.of`: wrap the synchronous `batch` for use through `queue`. Not a coroutine."""
         made = cls(batch)
         made._queue, made._batch, made.name = queue, batch, batch.name
         return made
 
     @property
     def id(self) -> str:
-        """As a job's."""
+        """The batch's ID as a plain string."""
         return str(self)
 
     async def __aenter__(self) -> "AsyncBatch":
@@ -60,28 +59,28 @@ class AsyncBatch(str):
         self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any
     ) -> "AsyncJob[Any]": ...
     async def submit(self, task: Any, /, *args: Any, **kwargs: Any) -> "AsyncJob[Any]":
-        """Submit one job into it."""
+        """Async version of `Batch.submit`."""
         return self._queue.job(await self._queue.call(lambda: self._batch.submit(task, *args, **kwargs)))
 
     async def submit_many(self, jobs: Iterable[JobSpec]) -> "list[AsyncJob[Any]]":
-        """Submit jobs into it."""
+        """Async version of `Batch.submit_many`."""
         return _twins(self._queue, await self._queue.call(lambda: self._batch.submit_many(jobs)))
 
     async def close(self) -> dict[str, int]:
-        """No further job comes into it."""
+        """Async version of `Batch.close`."""
         return await self._queue.call(self._batch.close)
 
     async def refresh(self, timeout: float = math.inf) -> dict[str, Any]:
-        """All about it now."""
+        """Async version of `Batch.refresh`."""
         return await self._queue.call(lambda: self._batch.refresh(timeout))
 
     @property
     async def counts(self) -> dict[str, int]:
-        """How many of its jobs are in which state now."""
+        """Async version of `Batch.counts`. Use it as `await batch.counts`."""
         return await self._queue.call(lambda: self._batch.counts)
 
     async def wait(self, timeout: Duration | None = None) -> dict[str, int]:
-        """Wait until it is closed and all its jobs have finished; returns its counts. Raises NotFinished."""
+        """Async version of `Batch.wait`."""
         timeout = as_seconds(timeout)
         with or_not_known(f"batch {self.name} is over", timeout):
             for patience_s, pause_s in looks(timeout):
@@ -89,12 +88,12 @@ class AsyncBatch(str):
                 if found["is_finished"]:
                     counts: dict[str, int] = found["counts"]
                     return counts
-                await asyncio.sleep(pause_s)  # not on a thread: there, waits would keep others from calling
+                await asyncio.sleep(pause_s)  # Sleeping on a pool thread would block other calls.
         raise not_over(self, timeout)
 
 
 class AsyncBulk(str):
-    """An operation on many jobs, as client_batches.Bulk."""
+    """Async version of `Bulk`."""
 
     __slots__ = ("_bulk", "_queue")
     _queue: "AsyncManyJobs"
@@ -102,27 +101,27 @@ class AsyncBulk(str):
 
     @classmethod
     def of(cls, queue: "AsyncManyJobs", bulk: Bulk) -> "AsyncBulk":
-        """The twin of an operation."""
+        """Async counterpart of `Bulk.of`: wrap the synchronous `bulk` for use through `queue`. Not a coroutine."""
         made = cls(bulk)
         made._queue, made._bulk = queue, bulk
         return made
 
     @property
     def id(self) -> str:
-        """As a job's."""
+        """The bulk operation's ID as a plain string."""
         return str(self)
 
     async def refresh(self, timeout: float = math.inf) -> dict[str, Any]:
-        """All about it now."""
+        """Async version of `Bulk.refresh`."""
         return await self._queue.call(lambda: self._bulk.refresh(timeout))
 
     @property
     async def progress(self) -> BulkProgress:
-        """How far it is now."""
+        """Async version of `Bulk.progress`. Use it as `await bulk.progress`."""
         return await self._queue.call(lambda: self._bulk.progress)
 
     async def wait(self, timeout: Duration | None = None) -> BulkProgress:
-        """Wait until it is done. Raises NotFinished."""
+        """Async version of `Bulk.wait`."""
         timeout = as_seconds(timeout)
         with or_not_known(f"the operation {self} is done", timeout):
             for patience_s, pause_s in looks(timeout):
@@ -134,7 +133,7 @@ class AsyncBulk(str):
 
 
 class AsyncGroup(NamedTuple):
-    """As workflows.Group, and with the batch as workflows.Mapped; None where there is none."""
+    """Async version of `Group` and `Mapped`. `batch` is set by `AsyncJobQueue.map` and is None for a group."""
 
     jobs: "Sequence[AsyncJob[Any]]"
     then: "AsyncJob[Any] | None"
@@ -142,24 +141,24 @@ class AsyncGroup(NamedTuple):
 
 
 class AsyncManyJobs(ABC):
-    """A part of AsyncJobQueue, which has the first three."""
+    """The methods of `AsyncJobQueue` for bulk operations, batches and workflows."""
 
     sync: "JobQueue"
 
     @abstractmethod
     async def call(self, call: Callable[[], R]) -> R:
-        """What `call` returns, on one of the queue's threads."""
+        """Run a blocking function in the client's thread pool and return its result."""
 
     @abstractmethod
     def job(self, id: str) -> "AsyncJob[Any]":
-        """The job of this id."""
+        """Return an `AsyncJob` handle for a job ID."""
 
     async def cancel_where(self, **wanted: Any) -> AsyncBulk:
-        """Cancel all jobs that a filter means."""
+        """Async version of `JobQueue.cancel_where`."""
         return AsyncBulk.of(self, await self.call(lambda: self.sync.cancel_where(**wanted)))
 
     async def retry_where(self, *, attempts: int = 0, dependents: bool = True, **wanted: Any) -> AsyncBulk:
-        """Run all dead and cancelled jobs again that a filter means."""
+        """Async version of `JobQueue.retry_where`."""
         return AsyncBulk.of(
             self,
             await self.call(
@@ -168,39 +167,39 @@ class AsyncManyJobs(ABC):
         )
 
     async def purge_where(self, **wanted: Any) -> AsyncBulk:
-        """Remove all finished jobs that a filter means."""
+        """Async version of `JobQueue.purge_where`."""
         return AsyncBulk.of(self, await self.call(lambda: self.sync.purge_where(**wanted)))
 
     def bulk(self, id: str) -> AsyncBulk:
-        """The operation of this id."""
+        """Return an `AsyncBulk` handle, like `JobQueue.bulk`. Not a coroutine."""
         return AsyncBulk.of(self, self.sync.bulk(id))
 
     async def get_bulk(self, bulk: str) -> dict[str, Any]:
-        """How far such an operation has come."""
+        """Async version of `JobQueue.get_bulk`, without the `timeout` parameter."""
         return await self.call(lambda: self.sync.get_bulk(bulk))
 
     async def batch(self, name: str = "") -> AsyncBatch:
-        """Open a batch, or go on with the open one of this name."""
+        """Async version of `JobQueue.batch`."""
         return AsyncBatch.of(self, await self.call(lambda: self.sync.batch(name)))
 
     async def close_batch(self, name: str) -> dict[str, int]:
-        """Close a batch."""
+        """Async version of `JobQueue.close_batch`."""
         return await self.call(lambda: self.sync.close_batch(name))
 
     async def get_batch(self, name: str, *, stale: bool = False) -> dict[str, Any]:
-        """A batch, with its counts."""
+        """Async version of `JobQueue.get_batch`, without the `timeout` parameter."""
         return await self.call(lambda: self.sync.get_batch(name, stale=stale))
 
     async def list_batches(self, after: str = "", *, stale: bool = False) -> dict[str, Any]:
-        """A page of batches."""
+        """Async version of `JobQueue.list_batches`."""
         return await self.call(lambda: self.sync.list_batches(after, stale=stale))
 
     async def chain(self, *jobs: JobSpec) -> "Sequence[AsyncJob[Any]]":
-        """As workflows.chain."""
+        """Async version of `glassraft.chain` that submits to this queue."""
         return _twins(self, await self.call(lambda: workflows.chain(*jobs, queue=self.sync)))
 
     async def group(self, *jobs: JobSpec, then: JobSpec | None = None) -> AsyncGroup:
-        """As workflows.group."""
+        """Async version of `glassraft.group` that submits to this queue."""
         made = await self.call(lambda: workflows.group(*jobs, then=then, queue=self.sync))
         return AsyncGroup(_twins(self, made.jobs), None if made.then is None else self.job(made.then))
 
@@ -212,13 +211,13 @@ class AsyncManyJobs(ABC):
         then: JobSpec | None = None,
         name: str = "",
     ) -> AsyncGroup:
-        """As workflows.map."""
+        """Async version of `glassraft.map` that submits to this queue and returns an `AsyncGroup`."""
         made = await self.call(lambda: workflows.map(task, items, then=then, name=name, queue=self.sync))
         last = None if made.then is None else self.job(made.then)
         return AsyncGroup(_twins(self, made.jobs), last, AsyncBatch.of(self, made.batch))
 
     async def on_success(self, jobs: str | Iterable[str], then: JobSpec) -> "AsyncJob[Any]":
-        """As workflows.on_success. on_failure needs no queue."""
+        """Async version of `glassraft.on_success` that submits to this queue."""
         return self.job(await self.call(lambda: workflows.on_success(jobs, then, queue=self.sync)))
 
 

@@ -1,11 +1,7 @@
-"""The asyncio twin of client.py: the same names, to be awaited.
+"""`AsyncJobQueue`, the asyncio client.
 
-    async with AsyncJobQueue("config.json") as queue:
-        job = await queue.submit(primes, 1, 100)
-        print(await job.result())
-
-Its calls are JobQueue's, on threads of their own: so there is one client, with one way to find the leader and
-to try again. A wait is cut into short calls, so that one that is cancelled leaves no thread behind for long.
+It runs the methods of a `JobQueue` in thread pools, so that leader discovery and retries are implemented only
+once. A long wait is split into short long polls, so that cancelling it frees its thread quickly.
 """
 
 import asyncio
@@ -38,22 +34,22 @@ R = TypeVar("R")
 R_co = TypeVar("R_co", covariant=True)
 
 THREADS: Final = 32
-"""So many calls are under way at a time, and as many that wait for jobs; further ones wait for a thread."""
+"""Size of each of the two thread pools: one for ordinary calls and one for waiting on jobs."""
 
 POLL_S: Final = 1.0
 SHORTEST_POLL_S: Final = 0.05
-"""A call that waits is answered after this, so that others get its thread: the sooner, the more there are."""
+"""Lower bound in seconds on a long poll. Polls get shorter as waiters outnumber the threads."""
 
 
 class AsyncJob(JobId, Generic[R_co]):
-    """One job, as jobqueue.tasks.job.Job: its id, which can be asked. `await job.state` is a call, too."""
+    """Async version of `Job`. Its `state` and `progress` properties must be awaited too."""
 
     __slots__ = ("_queue",)
     _queue: "AsyncJobQueue"
 
     @classmethod
     def of(cls, queue: "AsyncJobQueue", id: str) -> "AsyncJob[R_co]":
-        """The job of this id. Nobody is asked whether there is one."""
+        """Create a handle for job `id` on `queue`, like `Job.of`. If `id` is a job handle, its `how` is copied."""
         job: AsyncJob[R_co] = cls(id)
         job._queue = queue
         job.how = id.how if isinstance(id, JobId) else ""
@@ -61,41 +57,66 @@ class AsyncJob(JobId, Generic[R_co]):
 
     @property
     async def state(self) -> str:
-        """The job's state now."""
+        """Async version of `Job.state`. Use it as `await job.state`."""
         return str((await self.refresh())["state"])
 
     @property
     async def progress(self) -> Progress | None:
-        """What it told of its progress last."""
+        """Async version of `Job.progress`. Use it as `await job.progress`."""
         return progress_of(await self.refresh())
 
     async def refresh(self) -> dict[str, Any]:
-        """All about it now."""
+        """Async version of `Job.refresh`."""
         return await self._queue.get(self)
 
     async def wait(self, timeout: Duration | None = None) -> bool:
-        """Wait until it is finished, or for `timeout` seconds. Returns whether it is finished."""
+        """Async version of `Job.wait`."""
         return bool(await self._queue.wait([self], timeout))
 
     async def result(self, timeout: Duration | None = None) -> R_co:
-        """What it returned. Raises JobFailed, or NotFinished after `timeout` seconds."""
+        """Async version of `Job.result`."""
         value: R_co = await self._queue.result(self, timeout)
         return value
 
     async def cancel(self) -> str:
-        """Cancel it."""
+        """Async version of `Job.cancel`."""
         return await self._queue.cancel(self)
 
     async def retry(self, attempts: int = 0) -> str:
-        """Run it again, where it is dead or cancelled."""
+        """Async version of `Job.retry`."""
         return await self._queue.retry(self, attempts)
 
 
 class AsyncJobQueue(AsyncManyJobs):
-    """A queue for programs with asyncio. Each method is JobQueue's of that name, and raises what that does."""
+    """An asyncio client for submitting and managing jobs.
+
+    Its methods take the same arguments and raise the same errors as those of `JobQueue`. The workflow functions
+    `chain`, `group`, `map` and `on_success` are methods here. As an async context manager, it calls `close` on
+    exit.
+
+    Example:
+
+        async with AsyncJobQueue("config.json") as queue:
+            job = await queue.submit(primes, 1, 100)
+            print(await job.result())
+
+    Calls run in a thread pool. Cancelling a coroutine does not stop a call that has already started.
+
+    Attributes:
+        sync: The underlying `JobQueue`. Use it with `call` for methods that have no async version, such as `take`.
+    """
 
     def __init__(self, nodes: Nodes | Transport | JobQueue | None = None, **options: Any) -> None:
-        """As JobQueue; or around a JobQueue that is there, which this leaves open when it is closed."""
+        """Create an asyncio client for a cluster, or wrap an existing `JobQueue`.
+
+        Args:
+            nodes: The cluster, as for `JobQueue`, or a `JobQueue` to wrap. `close` leaves a wrapped queue open.
+            **options: `timeout_s` and `session_ttl_s`, as for `JobQueue`. They are ignored when wrapping a queue.
+
+        Raises:
+            BadArgument: An address or option is invalid, or no cluster is given or configured.
+            ConfigError: The config.json is missing or invalid.
+        """
         self._is_borrowed = isinstance(nodes, JobQueue)
         self.sync = nodes if isinstance(nodes, JobQueue) else JobQueue(nodes, **options)
         self._threads = ThreadPoolExecutor(THREADS, thread_name_prefix="glassraft-async")
@@ -103,20 +124,20 @@ class AsyncJobQueue(AsyncManyJobs):
         self._waiting = 0
         self._is_closed = False
         self.schedules = AsyncSchedules(self.sync.schedules, self.call)
-        """What submits jobs again and again."""
+        """Async version of `JobQueue.schedules`."""
         self.workers = AsyncWorkers(self.sync.workers, self.call)
-        """Who runs jobs, and who is to take no more."""
+        """Async version of `JobQueue.workers`."""
 
     @classmethod
     def embedded(
         cls, path: str | os.PathLike[str] | None = None, *, clock: Clock | None = None
     ) -> "AsyncJobQueue":
-        """As JobQueue.embedded."""
+        """Open an embedded queue, like `JobQueue.embedded`. Not a coroutine."""
         return cls._owning(JobQueue.embedded(path, clock=clock))
 
     @classmethod
     def inline(cls) -> "AsyncJobQueue":
-        """As JobQueue.inline; jobs are run by the thread that submits them, and the event loop goes on."""
+        """Create an inline queue, like `JobQueue.inline`, whose jobs run in the thread pool. Not a coroutine."""
         return cls._owning(JobQueue.inline())
 
     @classmethod
@@ -132,14 +153,14 @@ class AsyncJobQueue(AsyncManyJobs):
         await self.close()
 
     async def close(self) -> None:
-        """End all connections. Calls under way fail."""
+        """Async version of `JobQueue.close`. It also stops the thread pools, so the client cannot be reused."""
         self._is_closed = True
         if not self._is_borrowed:
             await asyncio.to_thread(self.sync.close)
         for threads in (self._threads, self._waits):
             await asyncio.to_thread(threads.shutdown)
 
-    # Submitting
+    # Submitting jobs
 
     @overload
     async def submit(
@@ -150,39 +171,39 @@ class AsyncJobQueue(AsyncManyJobs):
         self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any
     ) -> AsyncJob[Any]: ...
     async def submit(self, task: Any, /, *args: Any, **kwargs: Any) -> AsyncJob[Any]:
-        """Submit one job."""
+        """Async version of `JobQueue.submit`."""
         return self.job(await self.call(lambda: self.sync.submit(task, *args, **kwargs)))
 
     async def submit_many(
         self, jobs: Iterable[JobSpec], *, by: tuple[str, int] | None = None
     ) -> list[AsyncJob[Any]]:
-        """Submit many jobs."""
+        """Async version of `JobQueue.submit_many`."""
         return [self.job(job) for job in await self.call(lambda: self.sync.submit_many(jobs, by=by))]
 
-    # Asking
+    # Inspecting jobs
 
     def job(self, id: str) -> AsyncJob[Any]:
-        """The job of this id."""
+        """Return an `AsyncJob` handle, like `JobQueue.job`. Not a coroutine."""
         return AsyncJob.of(self, id)
 
     async def get(self, job: str, *, stale: bool = False) -> dict[str, Any]:
-        """All about a job."""
+        """Async version of `JobQueue.get`."""
         return await self.call(lambda: self.sync.get(job, stale=stale))
 
     async def why(self, job: str) -> Answer:
-        """Why a job waits, or that it does not."""
+        """Async version of `JobQueue.why`."""
         return await self.call(lambda: self.sync.why(job))
 
     async def list(self, *, stale: bool = False, **wanted: Any) -> dict[str, Any]:
-        """A page of jobs."""
+        """Async version of `JobQueue.list`."""
         return await self.call(lambda: self.sync.list(stale=stale, **wanted))
 
     async def stats(self, *, stale: bool = False) -> dict[str, Any]:
-        """How many jobs there are by queue and state."""
+        """Async version of `JobQueue.stats`."""
         return await self.call(lambda: self.sync.stats(stale=stale))
 
     async def wait(self, jobs: Iterable[str], timeout_s: Duration | None = None) -> dict[str, dict[str, Any]]:
-        """Wait until all these jobs are finished, or the time is over."""
+        """Async version of `JobQueue.wait`."""
         waiting = dict.fromkeys(ids.to_text(ids.from_text(job)) for job in jobs)
         finished: dict[str, dict[str, Any]] = {}
         async for outcomes in self._finished_of(waiting, as_seconds(timeout_s)):
@@ -192,7 +213,7 @@ class AsyncJobQueue(AsyncManyJobs):
     async def as_finished(
         self, jobs: Iterable[AsyncJob[R]], timeout: Duration | None = None
     ) -> AsyncIterator[AsyncJob[R]]:
-        """The jobs, each as soon as it is finished."""
+        """Async version of `JobQueue.as_finished`. Iterate over it with `async for`."""
         timeout = as_seconds(timeout)
         known = {ids.to_text(ids.from_text(job)): job for job in jobs}
         waiting = dict.fromkeys(known)
@@ -203,7 +224,7 @@ class AsyncJobQueue(AsyncManyJobs):
             raise NotFinished(f"{len(waiting)} jobs have not finished within {timeout:g} s; they go on")
 
     async def result(self, job: str, timeout_s: Duration | None = None) -> Any:
-        """The result of a job."""
+        """Async version of `JobQueue.result`."""
         timeout_s = as_seconds(timeout_s)
         with or_not_known(f"job {job} has finished", timeout_s):
             finished = await self.wait([job], timeout_s)
@@ -214,7 +235,7 @@ class AsyncJobQueue(AsyncManyJobs):
     async def _finished_of(
         self, waiting: dict[str, None], timeout_s: float | None
     ) -> AsyncIterator[Sequence[dict[str, Any]]]:
-        """What finishes of these until all are or the time is over; it is taken out of `waiting`."""
+        """Yield job outcomes and remove those jobs from `waiting`, until it is empty or the timeout expires."""
         steps = self.sync.finishing(waiting, timeout_s, self._poll_s)
         self._waiting += 1
         try:
@@ -224,67 +245,74 @@ class AsyncJobQueue(AsyncManyJobs):
             self._waiting -= 1
 
     def _poll_s(self) -> float:
-        """Each who waits has his turn within POLL_S or so."""
+        """Return a long-poll duration short enough for every waiter to get a thread within about `MAX_POLL_S`."""
         return max(SHORTEST_POLL_S, POLL_S * min(1.0, THREADS / max(1, self._waiting)))
 
-    # By hand
+    # Managing jobs, queues and the cluster
 
     async def cancel(self, job: str) -> str:
-        """Cancel a job."""
+        """Async version of `JobQueue.cancel`."""
         return await self.call(lambda: self.sync.cancel(job))
 
     async def cancel_many(self, jobs: Iterable[str]) -> Sequence[dict[str, Any]]:
-        """Cancel jobs."""
+        """Async version of `JobQueue.cancel_many`."""
         return await self.call(lambda: self.sync.cancel_many(jobs))
 
     async def retry(self, job: str, attempts: int = 0, *, dependents: bool = True) -> str:
-        """Run a dead or cancelled job again."""
+        """Async version of `JobQueue.retry`."""
         return await self.call(lambda: self.sync.retry(job, attempts, dependents=dependents))
 
     async def retry_many(
         self, jobs: Iterable[str], attempts: int = 0, *, dependents: bool = True
     ) -> Sequence[dict[str, Any]]:
-        """Run dead or cancelled jobs again."""
+        """Async version of `JobQueue.retry_many`."""
         return await self.call(lambda: self.sync.retry_many(jobs, attempts, dependents=dependents))
 
     async def purge(self, job: str) -> None:
-        """Remove a finished job."""
+        """Async version of `JobQueue.purge`."""
         await self.call(lambda: self.sync.purge(job))
 
     async def purge_many(self, jobs: Iterable[str]) -> Sequence[dict[str, Any]]:
-        """Remove finished jobs."""
+        """Async version of `JobQueue.purge_many`."""
         return await self.call(lambda: self.sync.purge_many(jobs))
 
     async def update(self, job: str, **changes: Any) -> str:
-        """Change a job that does not run yet."""
+        """Async version of `JobQueue.update`."""
         return await self.call(lambda: self.sync.update(job, **changes))
 
     async def get_queue(self, queue: str, start: str = "", *, stale: bool = False) -> dict[str, Any]:
-        """One queue with its partitions."""
+        """Async version of `JobQueue.get_queue`."""
         return await self.call(lambda: self.sync.get_queue(queue, start, stale=stale))
 
     async def drop_queue(self, queue: str) -> None:
-        """Remove a queue that has no jobs."""
+        """Async version of `JobQueue.drop_queue`."""
         await self.call(lambda: self.sync.drop_queue(queue))
 
     async def set_queue(self, queue: str, **settings: Any) -> dict[str, Any]:
-        """Change a queue's settings."""
+        """Async version of `JobQueue.set_queue`."""
         return await self.call(lambda: self.sync.set_queue(queue, **settings))
 
     async def set_cluster(self, **settings: Any) -> dict[str, Any]:
-        """Change what the whole cluster allows."""
+        """Async version of `JobQueue.set_cluster`."""
         return await self.call(lambda: self.sync.set_cluster(**settings))
 
     async def get_cluster(self, *, stale: bool = False) -> dict[str, Any]:
-        """What the cluster allows, and how its nodes are."""
+        """Async version of `JobQueue.get_cluster`."""
         return await self.call(lambda: self.sync.get_cluster(stale=stale))
 
     async def backup(self, path: str | os.PathLike[str]) -> "Backup":
-        """Write all that the cluster has committed by now to a file."""
+        """Async version of `JobQueue.backup`, without the progress callback."""
         return await self.call(lambda: self.sync.backup(path))
 
     async def call(self, call: Callable[[], R]) -> R:
-        """What `call` returns, on one of the queue's threads, in the caller's context."""
+        """Run a blocking function in the client's thread pool and return its result.
+
+        Args:
+            call: A function without parameters. It runs with a copy of the caller's context variables.
+
+        Raises:
+            Fault: `shutting_down` if the client is closed.
+        """
         return await self._on(self._threads, call)
 
     async def _on(self, threads: ThreadPoolExecutor, call: Callable[[], R]) -> R:

@@ -1,4 +1,4 @@
-"""The asyncio twins of what stands apart in a JobQueue, `schedules` and `workers`: the same names, to be awaited."""
+"""Asyncio versions of the `Schedules` and `Workers` managers."""
 
 from collections.abc import Awaitable, Callable, Sequence
 from typing import TYPE_CHECKING, Any, Protocol, TypeVar
@@ -13,14 +13,14 @@ R = TypeVar("R")
 
 
 class OnThreads(Protocol):
-    """How AsyncJobQueue calls."""
+    """The signature of `AsyncJobQueue.call`."""
 
     def __call__(self, call: Callable[[], R], /) -> Awaitable[R]:
-        """What `call` returns, on one of the queue's threads."""
+        """Run a blocking function in a thread pool and return an awaitable for its result."""
 
 
 class AsyncSchedules:
-    """As client_schedules.Schedules."""
+    """Async version of `Schedules`, available as `AsyncJobQueue.schedules`."""
 
     def __init__(self, sync: Schedules, call: OnThreads) -> None:
         self._sync, self._call = sync, call
@@ -28,40 +28,40 @@ class AsyncSchedules:
     async def set(
         self, name: str, task: "str | Submittable[..., Any]", *args: Any, **options: Any
     ) -> dict[str, Any]:
-        """Submit a job again and again, with the options of Schedules.set."""
+        """Async version of `Schedules.set`."""
         return await self._call(lambda: self._sync.set(name, task, *args, **options))
 
     async def drop(self, name: str) -> None:
-        """Remove a schedule."""
+        """Async version of `Schedules.drop`."""
         await self._call(lambda: self._sync.drop(name))
 
     async def run(self, name: str) -> dict[str, Any]:
-        """Fire now."""
+        """Async version of `Schedules.run`."""
         return await self._call(lambda: self._sync.run(name))
 
     async def list(self, *, stale: bool = False) -> Sequence[dict[str, Any]]:
-        """All schedules."""
+        """Async version of `Schedules.list`."""
         return await self._call(lambda: self._sync.list(stale=stale))
 
     async def get(self, name: str, *, stale: bool = False) -> dict[str, Any]:
-        """One schedule, with its history."""
+        """Async version of `Schedules.get`."""
         return await self._call(lambda: self._sync.get(name, stale=stale))
 
 
 class AsyncWorkers:
-    """As client_workers.Workers."""
+    """Async version of `Workers`, available as `AsyncJobQueue.workers`."""
 
     def __init__(self, sync: Workers, call: OnThreads) -> None:
         self._sync, self._call = sync, call
 
     async def list(self) -> Sequence[dict[str, Any]]:
-        """Those heard of lately."""
+        """Async version of `Workers.list`."""
         return await self._call(self._sync.list)
 
     async def quiet(self, worker: str) -> None:
-        """Have a worker take no more jobs."""
+        """Async version of `Workers.quiet`."""
         await self._call(lambda: self._sync.quiet(worker))
 
     async def resume(self, worker: str) -> None:
-        """Have it take jobs again."""
+        """Async version of `Workers.resume`."""
         await self._call(lambda: self._sync.resume(worker))

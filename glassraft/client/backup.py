@@ -1,6 +1,6 @@
-"""Taking a backup of a cluster that runs, over the wire, into a file here.
+"""Download of a backup from a running cluster into a local file.
 
-Next: backup_file.py, what the file is; service/backups.py, the other end.
+jobqueue/backup_file.py defines the file format.
 """
 
 import time
@@ -16,17 +16,17 @@ from glassraft.jobqueue.backup_file import Backup
 from glassraft.rpc.faults import Fault
 
 TRIES: Final = 3
-"""A node that stops meanwhile takes its backup with it: another makes one."""
+"""Maximum number of download attempts. If the node that made the backup stops, another node must make a new one."""
 
 READ_S: Final = 10.0
-"""How long a piece may take to come, beyond the usual patience."""
+"""Seconds allowed for reading one chunk, in addition to the client's normal timeout."""
 
 Tell = Callable[[int, int], None]
-"""Told how many bytes have come, and of how many."""
+"""A callback that receives the number of bytes downloaded and the total number of bytes."""
 
 
 def take(calls: Transport, path: Path, tell: Tell = lambda come, all: None) -> Backup:
-    """Write a backup to `path`, where it appears whole or not at all. Raises BadBackup, and what calls raise."""
+    """Download a backup and write it atomically to `path`. Raise `BadBackup` if it cannot be written."""
     for tries_left in reversed(range(TRIES)):
         made_ms = time.time_ns() // 1_000_000
         made = calls.call("MakeBackup", changes=False)["backup"]
@@ -45,7 +45,7 @@ def _pieces(calls: Transport, backup: str, tell: Tell) -> Iterator[dict[str, Any
     come = 0
     while True:
         piece = calls.call("ReadBackup", backup, come, wait_s=READ_S, changes=False)
-        if piece["size"]:  # else it is being made
+        if piece["size"]:  # The size is 0 while the node is still creating the backup.
             come += len(piece["data"])
             tell(come, piece["size"])
             yield piece

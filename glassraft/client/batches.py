@@ -1,11 +1,6 @@
-"""The user's side of batches and of operations on many jobs: what JobQueue.batch and JobQueue.retry_where return.
+"""The `Batch` and `Bulk` handles, and the polling that their `wait` methods use.
 
-    with queue.batch("invoices 2026-11") as batch:
-        for customer in customers:
-            batch.submit(invoice, customer)
-    report = queue.submit_many([total.options(after=[batch]).spec("2026-11")])
-
-Each is its id, a text, as a job is. Next: workflows.py, what is built on them.
+Like a `Job`, each handle is a string that holds its ID and queries the queue on demand.
 """
 
 import math
@@ -31,10 +26,23 @@ LONGEST_POLL_S: Final = 1.0
 
 
 class Batch(str):
-    """A named set of jobs, open until it is closed. Jobs may come after it: after=[batch].
+    """A handle for a batch: a named set of jobs that can be awaited or depended on as a whole.
 
-    As a context it is closed at the end; where the block raises it stays open, so that nobody takes a part
-    for the whole.
+    Create one with `JobQueue.batch`. The handle is a string that holds the batch's ID, so other jobs can depend
+    on it with `after=[batch]`. A batch is finished once it is closed and all its jobs have finished.
+
+    As a context manager, it closes the batch on exit. If the block raises an exception, the batch stays open, so
+    that an incomplete batch never counts as finished.
+
+    Example:
+
+        with queue.batch("invoices 2026-11") as batch:
+            for customer in customers:
+                batch.submit(invoice, customer)
+        queue.submit(total.options(after=[batch]), "2026-11")
+
+    Attributes:
+        name: Name of the batch.
     """
 
     __slots__ = ("_queue", "name")
@@ -43,7 +51,13 @@ class Batch(str):
 
     @classmethod
     def of(cls, queue: "JobQueue", id: str, name: str) -> "Batch":
-        """The batch of this id and name."""
+        """Create a handle without checking that the batch exists. Applications normally use `JobQueue.batch`.
+
+        Args:
+            queue: The client that the handle calls.
+            id: ID of the batch.
+            name: Name of the batch.
+        """
         batch = cls(id)
         batch._queue = queue
         batch.name = name
@@ -51,7 +65,7 @@ class Batch(str):
 
     @property
     def id(self) -> str:
-        """As a job's."""
+        """The batch's ID as a plain string."""
         return str(self)
 
     def __enter__(self) -> "Batch":
@@ -68,29 +82,60 @@ class Batch(str):
         self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any
     ) -> Job[Any]: ...
     def submit(self, task: Any, /, *args: Any, **kwargs: Any) -> Job[Any]:
-        """Submit one job into it, as JobQueue.submit does. Fault batch_closed where it is closed."""
+        """Submit one job to the batch and return the job.
+
+        Args:
+            task: A task or a task name, as for `JobQueue.submit`.
+            *args: Positional arguments for the task.
+            **kwargs: Keyword arguments for a task object, or job options for a task name.
+
+        Raises:
+            Fault: `batch_closed` if the batch is closed.
+        """
         return self.submit_many([spec_of(task, args, kwargs)])[0]
 
     def submit_many(self, jobs: Iterable[JobSpec]) -> list[Job[Any]]:
-        """Submit jobs into it, as JobQueue.submit_many does."""
+        """Submit several jobs to the batch and return them in order.
+
+        Args:
+            jobs: Job specs, as for `JobQueue.submit_many`.
+
+        Raises:
+            Fault: `batch_closed` if the batch is closed.
+            PartlySubmitted: Only some of the jobs were submitted.
+        """
         return self._queue.submit_many({**as_mapping(job), "batch": self.name} for job in jobs)
 
     def close(self) -> dict[str, int]:
-        """No further job comes into it: now it can be over. Returns its counts by state."""
+        """Close the batch to new jobs, so that it can finish, and return its job counts by state."""
         return self._queue.close_batch(self.name)
 
     def refresh(self, timeout: float = math.inf) -> dict[str, Any]:
-        """All about it now, as JobQueue.get_batch tells it."""
+        """Fetch the batch's current details, as `JobQueue.get_batch` does.
+
+        Args:
+            timeout: Seconds to wait for a response, capped at the client's `timeout_s`.
+        """
         return self._queue.get_batch(self.name, timeout=timeout)
 
     @property
     def counts(self) -> dict[str, int]:
-        """How many of its jobs are in which state now."""
+        """The number of the batch's jobs in each state. Each access queries the queue."""
         counts: dict[str, int] = self.refresh()["counts"]
         return counts
 
     def wait(self, timeout: Duration | None = None) -> dict[str, int]:
-        """Wait until it is closed and all its jobs have finished; returns its counts. Raises NotFinished."""
+        """Wait until the batch is closed and all its jobs have finished, successfully or not.
+
+        Args:
+            timeout: Seconds or another duration to wait, or None to wait indefinitely.
+
+        Returns:
+            The number of jobs in each state.
+
+        Raises:
+            NotFinished: The timeout expired first. The jobs keep running.
+        """
         timeout = as_seconds(timeout)
         with or_not_known(f"batch {self.name} is over", timeout):
             for found in polled(self.refresh, timeout):
@@ -101,45 +146,72 @@ class Batch(str):
 
 
 class BulkProgress(NamedTuple):
-    """How far an operation on many jobs has come: the part of the ids that it has looked at, and what it did."""
+    """The progress of a bulk operation.
+
+    Attributes:
+        is_done: Whether the operation has finished.
+        fraction: Fraction of the candidate jobs examined so far, from 0 to 1.
+        changed: Number of jobs that were cancelled (or asked to stop), retried or purged.
+        refused: Number of matching jobs that could not be changed, such as a job that cannot be purged because an
+            unfinished job depends on it.
+    """
 
     is_done: bool
     fraction: float
     changed: int
-    """Jobs that were cancelled (or told to stop), retried or purged."""
     refused: int
-    """Jobs of the filter with which that could not be done, such as one that an unfinished job comes after."""
 
 
 class Bulk(str):
-    """An operation on all jobs of a filter. The nodes go on with it also when nobody waits."""
+    """A handle for a bulk operation, which cancels, retries or purges all jobs that match a filter.
+
+    `JobQueue.cancel_where`, `retry_where` and `purge_where` return one. The handle is a string that holds the
+    operation's ID. The queue performs the operation in small steps, whether or not a client waits for it, and
+    keeps its status for a day after it finishes.
+    """
 
     __slots__ = ("_queue",)
     _queue: "JobQueue"
 
     @classmethod
     def of(cls, queue: "JobQueue", id: str) -> "Bulk":
-        """The operation of this id."""
+        """Create a handle without checking that the operation exists. Applications normally use `JobQueue.bulk`.
+
+        Args:
+            queue: The client that the handle calls.
+            id: ID of the bulk operation.
+        """
         bulk = cls(id)
         bulk._queue = queue
         return bulk
 
     @property
     def id(self) -> str:
-        """By which JobQueue.get_bulk knows it for a day after it is done."""
+        """The bulk operation's ID as a plain string."""
         return str(self)
 
     def refresh(self, timeout: float = math.inf) -> dict[str, Any]:
-        """All about it now, as JobQueue.get_bulk tells it."""
+        """Fetch the bulk operation's current details, as `JobQueue.get_bulk` does.
+
+        Args:
+            timeout: Seconds to wait for a response, capped at the client's `timeout_s`.
+        """
         return self._queue.get_bulk(self, timeout=timeout)
 
     @property
     def progress(self) -> BulkProgress:
-        """How far it is now."""
+        """The bulk operation's current progress. Each access queries the queue."""
         return progress_of(self.refresh())
 
     def wait(self, timeout: Duration | None = None) -> BulkProgress:
-        """Wait until it is done. Raises NotFinished after `timeout` seconds."""
+        """Wait for the bulk operation to finish and return its final progress.
+
+        Args:
+            timeout: Seconds or another duration to wait, or None to wait indefinitely.
+
+        Raises:
+            NotFinished: The timeout expired first. The operation continues.
+        """
         timeout = as_seconds(timeout)
         with or_not_known(f"the operation {self} is done", timeout):
             for found in polled(self.refresh, timeout):
@@ -149,12 +221,12 @@ class Bulk(str):
 
 
 def progress_of(found: Mapping[str, Any]) -> BulkProgress:
-    """What GetBulk answers, as users see it."""
+    """Convert a GetBulk response to a `BulkProgress`."""
     return BulkProgress(found["is_done"], found["done"] / 1_000, found["changed"], found["refused"])
 
 
 def filter_as_wire(wanted: Mapping[str, Any]) -> dict[str, Any]:
-    """A filter as the nodes take it: `before` and `since`, moments, become milliseconds since the epoch."""
+    """Convert a job filter to wire format: drop None values, and convert `before` and `since` to epoch milliseconds."""
     wire = {name: value for name, value in wanted.items() if value is not None}
     for name in ("before", "since"):
         if name in wire:
@@ -163,24 +235,22 @@ def filter_as_wire(wanted: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def not_over(batch: str, timeout: float | None) -> NotFinished:
-    """A batch is waited for no longer."""
     return NotFinished(f"batch {batch} is not over within {timeout:g} s; it goes on")
 
 
 def not_done(bulk: str, timeout: float | None) -> NotFinished:
-    """An operation is waited for no longer."""
     return NotFinished(f"the operation {bulk} is not done within {timeout:g} s; it goes on")
 
 
 def polled(ask: Callable[[float], T], timeout: float | None) -> Iterator[T]:
-    """What `ask` answers, again and again, less and less often, until the time is over."""
+    """Yield the result of `fetch(call_timeout_s)` at increasing intervals until the timeout expires."""
     for patience_s, pause_s in looks(timeout):
         yield ask(patience_s)
         time.sleep(pause_s)
 
 
 def looks(timeout: float | None) -> Iterator[tuple[float, float]]:
-    """How many seconds each look may take, and how many to sleep after it: more and more, and 0 after the last one."""
+    """Yield each poll's call timeout and the pause after it, in seconds. Pauses double, and the last is 0."""
     deadline = math.inf if timeout is None else time.monotonic() + timeout
     pause_s = FIRST_POLL_S
     while (left_s := deadline - time.monotonic()) > 0:

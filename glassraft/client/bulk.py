@@ -1,6 +1,6 @@
-"""What JobQueue can do with many jobs at once: operations on all that a filter means, and batches.
+"""The `JobQueue` methods for batches and for bulk operations on all jobs that match a filter.
 
-What it returns is in client_batches.py. Next: client.py, the rest of the queue.
+batches.py defines the handles that they return.
 """
 
 import json
@@ -19,44 +19,90 @@ if TYPE_CHECKING:
 
 
 def submitted_by(answer: Mapping[str, Any], queue: "JobQueue") -> Sequence[Job[Any]]:
-    """The jobs in SubmitMany's answer, in order."""
+    """Return handles for the jobs in a SubmitMany response, in order."""
     jobs = json.loads(answer["jobs"])
     hows = json.loads(answer["how"]) if "how" in answer else repeat("new")
     return [Job.of(queue, job, how) for job, how in zip(jobs, hows, strict=False)]
 
 
 class ManyJobs:
-    """A part of JobQueue, which has the calls that this makes."""
+    """The methods of `JobQueue` for bulk operations and batches."""
 
     _calls: Transport
     _in_session: Callable[..., dict[str, Any]]
     _read: Callable[..., dict[str, Any]]
 
     def submit_command(self, jobs: str, session: str, number: int) -> Sequence[Job[Any]]:
-        """Submit one command's jobs, a JSON list, under a session whose numbers the caller keeps, one at a time.
+        """Send one SubmitMany command under a session that the caller manages.
 
-        Asked again while the session lives, also by another process, it is the same jobs.
+        This low-level method makes a submission resumable. While the session is alive, repeating the call with
+        the same arguments returns the same jobs, even from another process. Send one command at a time per
+        session.
+
+        Args:
+            jobs: A JSON array of up to 1,000 jobs in wire format (see docs/wire.md).
+            session: The session ID: 32 random hex digits, optionally followed by `-` and a time to live in seconds.
+            number: The command's sequence number, which starts at 1 and increases by 1 with each new command.
+
+        Returns:
+            The submitted jobs, in order.
+
+        Raises:
+            Fault: `session_expired` if the session is unknown and `number` is above 1, `stale_number` if the
+                number is outdated or belongs to another command, or any fault of `submit`.
         """
         answer = self._calls.call("SubmitMany", session, number, number, jobs)
         return submitted_by(answer, cast("JobQueue", self))
 
     def cluster_id(self) -> str:
-        """Which cluster this is, whatever its addresses."""
+        """Return the cluster's ID, which does not depend on its addresses. Not available for an in-process queue."""
         return str(self._calls.call("Ping", changes=False)["cluster"])
 
     def cancel_where(self, **wanted: Any) -> Bulk:
-        """Cancel all jobs that are there now and have in common what is `wanted`, in steps: see Bulk.
+        """Start cancelling all existing jobs that match a filter.
 
-        Any of state, queue, task, tag, batch, partition and before (submitted earlier, seconds since the epoch).
+        Args:
+            **wanted: At least one of the filters `state`, `queue`, `task`, `tag`, `batch` (a name), `partition`
+                and `before` (submitted before this time, such as seconds since the epoch). A job must match all
+                that are given.
+
+        Returns:
+            A handle for the operation, which continues in the background.
+
+        Raises:
+            Fault: `bad_argument` if the filter is empty or invalid, or `full` if the queue already tracks 1,000
+                bulk operations.
         """
         return self._in_bulk("Cancel", wanted)
 
     def retry_where(self, *, attempts: int = 0, dependents: bool = True, **wanted: Any) -> Bulk:
-        """Run all those dead and cancelled jobs again, as `retry` does; `wanted` as cancel_where's."""
+        """Start retrying all dead and cancelled jobs that match a filter.
+
+        Args:
+            attempts: Number of new attempts to allow each job, or 0 for its original `max_attempts`.
+            dependents: Also restore the jobs that were cancelled because they depend on these jobs.
+            **wanted: Filters, as for `cancel_where`.
+
+        Returns:
+            A handle for the operation, which continues in the background.
+
+        Raises:
+            Fault: `bad_argument` or `full`, as for `cancel_where`.
+        """
         return self._in_bulk("Retry", wanted, attempts, dependents)
 
     def purge_where(self, **wanted: Any) -> Bulk:
-        """Remove all those finished jobs; `wanted` as cancel_where's."""
+        """Start deleting all finished jobs that match a filter.
+
+        Args:
+            **wanted: Filters, as for `cancel_where`.
+
+        Returns:
+            A handle for the operation, which continues in the background.
+
+        Raises:
+            Fault: `bad_argument` or `full`, as for `cancel_where`.
+        """
         return self._in_bulk("Purge", wanted)
 
     def _in_bulk(self, method: str, wanted: Mapping[str, Any], *params: Any) -> Bulk:
@@ -66,13 +112,22 @@ class ManyJobs:
         )
 
     def bulk(self, id: str) -> Bulk:
-        """The operation of this id; nobody is asked yet whether there is one."""
+        """Return a handle for a bulk operation without checking that the operation exists.
+
+        Args:
+            id: ID of the bulk operation.
+        """
         return Bulk.of(cast("JobQueue", self), id)
 
     def get_bulk(self, bulk: str, *, timeout: float = math.inf) -> dict[str, Any]:
-        """How far such an operation has come: see wire.md's GetBulk. It is known for a day once it is done.
+        """Return a bulk operation's details, including its filter and progress.
 
-        NoQuorum where nobody has answered after `timeout` seconds, or after those of all calls.
+        Args:
+            bulk: ID of the bulk operation.
+            timeout: Seconds to wait for a response, capped at the client's `timeout_s`.
+
+        Raises:
+            Fault: `not_found` if the operation does not exist or finished more than a day ago.
         """
         found: dict[str, Any] = json.loads(self._read("GetBulk", str(bulk), within_s=timeout)["bulk"])
         return found
@@ -80,28 +135,58 @@ class ManyJobs:
     # Batches
 
     def batch(self, name: str = "") -> Batch:
-        """Open a batch, or go on with the open one of this name; "" for one that is named by its id.
+        """Open a new batch, or return the open batch that has the given name.
 
-        Fault batch_closed where there was one of this name, as long as it is known.
+        Args:
+            name: Name of the batch, or `""` for a new batch that is named after its ID. A finished batch normally
+                keeps its name for at least a week, so include a date in the names of recurring batches.
+
+        Raises:
+            Fault: `batch_closed` if a closed batch has this name, or `full` if the limit of 100,000 batches is
+                reached.
         """
         answer = self._in_session("OpenBatch", name)
         return Batch.of(cast("JobQueue", self), answer["batch"], answer["name"])
 
     def close_batch(self, name: str) -> dict[str, int]:
-        """Close a batch, so that no further job comes into it. Returns its counts by state."""
+        """Close a batch to new jobs, so that it can finish. Closing it again has no effect.
+
+        Args:
+            name: Name of the batch.
+
+        Returns:
+            The number of the batch's jobs in each state.
+
+        Raises:
+            Fault: `not_found` if the batch does not exist.
+        """
         counts: dict[str, int] = json.loads(self._in_session("CloseBatch", name)["counts"])
         return counts
 
     def get_batch(self, name: str, *, stale: bool = False, timeout: float = math.inf) -> dict[str, Any]:
-        """A batch, by its name or id: its counts, whether it is_open or is_finished, and times.
+        """Return a batch's details, including its job counts and whether it is open or finished.
 
-        `timeout` as get_bulk's.
+        Args:
+            name: Name or ID of the batch.
+            stale: Allow a possibly outdated response from any node, as in `get`.
+            timeout: Seconds to wait for a response, capped at the client's `timeout_s`.
+
+        Raises:
+            Fault: `not_found` if the batch does not exist.
         """
         answer = self._read("GetBatch", str(name), stale, within_s=timeout)
         found: dict[str, Any] = json.loads(answer["batch"])
         return found
 
     def list_batches(self, after: str = "", *, stale: bool = False) -> dict[str, Any]:
-        """A page of batches, newest first: {"batches": [...], "next": ""}; `next` is the next `after`."""
+        """Return one page of up to 1,000 batches, newest first.
+
+        Args:
+            after: The cursor `next` from the previous page, or `""` for the first page.
+            stale: Allow a possibly outdated response from any node, as in `get`.
+
+        Returns:
+            A dictionary with `batches` and the cursor `next`, which is empty on the last page.
+        """
         answer = self._read("ListBatches", after, stale)
         return {"batches": json.loads(answer["batches"]), "next": answer["next"]}

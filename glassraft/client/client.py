@@ -1,9 +1,8 @@
-"""The user's side of the queue: submit jobs, ask for them, wait for them, and change them by hand.
+"""`JobQueue`, the synchronous client for submitting, inspecting and managing jobs.
 
-Every submission carries a session and a number (diss. §6.3), so that trying again after a lost
-answer never submits twice; leader changes are waited out. Times are seconds here, milliseconds
-on the wire. Numbers are numbered_calls.py's, finding the leader rpc/leader_client.py's; what a command
-may hold, commands.py's. Next: client_attempts.py, what workers take and tell.
+Every submission carries a session ID and a sequence number (diss. §6.3), so the client can retry after a lost
+response or a leader change without submitting twice. Times are in seconds in this API and in milliseconds on the
+wire. session_calls.py assigns the sequence numbers, and rpc/leader_client.py finds the leader.
 """
 
 import json
@@ -76,17 +75,38 @@ __all__ = [
 
 TIMEOUT_S: Final = 15.0
 TAKERS: Final = 64
-"""For so many workers is known who of their threads take jobs at the same time."""
+"""Maximum number of cached Take coalescers, one per combination of worker, queues and job lease."""
 
 P = ParamSpec("P")
 R = TypeVar("R")
 
 
 class JobQueue(Waits, ManyJobs, AttemptCalls):
-    """A queue, for any number of threads: a cluster's, where each has connections of its own, or one in this process.
+    """A thread-safe client for submitting and managing jobs.
 
-    What can go wrong is a GlassraftError: BadArgument and Fault (refused), NoQuorum and NoCluster
-    (surely nothing was done), OutcomeUnknown (it may be done; it is never tried again by itself).
+    It talks to a cluster, using separate connections for each thread and forked process, or to a queue in the
+    current process (see `embedded` and `inline`). As a context manager, it calls `close` on exit.
+
+    Example:
+
+        with JobQueue("n1:7401,n2:7401,n3:7401") as queue:
+            job = queue.submit(send_welcome, "ada@example.org")
+            print(job.result(timeout=30))
+
+    The client finds the leader and retries across leader changes without applying a command twice. Reads are
+    linearizable unless you pass `stale=True`.
+
+    Any call that reaches the queue, including calls through a `Job`, `Batch` or `Bulk`, can raise the following
+    subclasses of `GlassraftError`. Individual methods list only the errors specific to them.
+
+    - `BadArgument`: The client found an invalid argument and did not send it.
+    - `Fault`: The queue rejected the request. `Fault.name` gives the reason, such as `bad_argument`, `too_large`,
+      `not_found`, `full` or `unauthorised`; docs/wire.md lists all names.
+    - `NoQuorum`: No leader could serve the call within `timeout_s`, and it had no effect. The subclass
+      `NoCluster` means that no node responded at all.
+    - `OutcomeUnknown`: A command was sent, but no response arrived within `timeout_s`, so it may or may not take
+      effect. The client does not send it again after that.
+    - `StorageError`: An embedded queue could not read or write its file.
     """
 
     _submissions: RequestCoalescer[str, Job[Any]] | None = None
@@ -98,51 +118,78 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         timeout_s: float = TIMEOUT_S,
         session_ttl_s: int = SESSION_TTL_S,
     ) -> None:
-        """`nodes`: "HOST:PORT,HOST:PORT" or (host, port) pairs of any of its nodes, or the path of its config.json.
+        """Create a client for a cluster. No connection is opened until the first call.
 
-        None: what GLASSRAFT_CLUSTER says, or a checkout's own config.json. Or whatever takes calls.
+        Args:
+            nodes: The addresses of one or more nodes, or the path of the cluster's config.json. Addresses are a
+                comma-separated string of `HOST:PORT`, a sequence of such strings, or a sequence of `(host, port)`
+                pairs. A string address can include a scheme and credentials: `https://NAME:SECRET@HOST:PORT`.
+                None uses the `GLASSRAFT_CLUSTER` environment variable, or else the config.json of the Glassraft
+                checkout. Another client's `cluster` and a custom `Transport` are also accepted.
+            timeout_s: Seconds that each call may spend finding the leader and getting a response.
+            session_ttl_s: Seconds, from 60 to 86,400, after which the cluster expires an idle session. The client
+                then starts a new session automatically.
 
-        `timeout_s` is how long a call looks for a leader and an answer before it fails. Sessions
-        unused for `session_ttl_s` (60 s to a day) are forgotten by the nodes, and begun anew.
+        Raises:
+            BadArgument: An address or `session_ttl_s` is invalid, or no cluster is given or configured.
+            ConfigError: The config.json is missing or invalid, or `nodes` is an empty sequence.
         """
         if not 60 <= session_ttl_s <= 86_400:
             raise BadArgument(f"session_ttl_s must be from 60 to 86400, not {session_ttl_s}")
         self._calls = _calls_to(nodes, timeout_s)
         self._numbered = SessionClient(self._calls, session_ttl_s)
-        if isinstance(self._calls, LeaderClient):  # a queue in this process may run jobs within a call
+        # Coalesce only for a cluster: an in-process queue may run jobs during a call.
+        if isinstance(self._calls, LeaderClient):
             self._submissions = RequestCoalescer(self._submit_one, self._submit_some)
             self._completions = RequestCoalescer(self._complete_one, self._complete_some)
             self._takes = lru_cache(maxsize=TAKERS)(self._taking_together)
         self.schedules = Schedules(self._in_session, self._read)
-        """What submits jobs again and again."""
+        """Manager for periodic jobs. See `Schedules`."""
         self.workers = Workers(self._calls)
-        """Who runs jobs, and who is to take no more."""
+        """Manager for listing, quieting and resuming workers. See `Workers`."""
 
     @classmethod
     def from_config(cls, path: str | os.PathLike[str] = DEFAULT_PATH, **options: Any) -> "JobQueue":
-        """The queue of the cluster that a config.json describes; `options` as for JobQueue."""
+        """Create a client for the cluster described by a config.json file.
+
+        Args:
+            path: Path of the file. The default is the config.json of the Glassraft checkout.
+            **options: `timeout_s` and `session_ttl_s`, as for the `JobQueue` constructor.
+
+        Raises:
+            ConfigError: The file is missing or invalid.
+        """
         return cls(path, **options)
 
     @classmethod
     def embedded(
         cls, path: str | os.PathLike[str] | None = None, *, clock: Clock | None = None
     ) -> "JobQueue":
-        """A queue in this process, without servers: the same machine on one SQLite file, synced with each command.
+        """Open a queue in the current process, backed by one SQLite file instead of a cluster.
 
-        One process at a time may have the file open; workers are started in it. Without a path
-        the queue ends with `close`. `clock`: for tests. Raises StorageError where the file cannot be used.
+        It uses the same state machine as a cluster. Only one process can have the file open, so workers must run
+        in this process, and forked children cannot use the queue.
+
+        Args:
+            path: The queue file, which is created if it does not exist and synced to disk after each command.
+                None uses a temporary file that `close` deletes.
+            clock: The time source, such as a `ManualClock` in tests. None uses the system clock.
+
+        Raises:
+            StorageError: The file is already open, is corrupt, belongs to a cluster node or cannot be created.
         """
         from glassraft.embedded.transport import (
-            EmbeddedTransport,  # servers' code: a cluster's client needs none
+            EmbeddedTransport,  # Imported lazily because it loads server code.
         )
 
         return cls(EmbeddedTransport(path, clock))
 
     @classmethod
     def inline(cls) -> "JobQueue":
-        """A queue for unit tests, whose jobs are run at once by whoever submits them, in the same thread.
+        """Create a temporary queue for unit tests that runs jobs immediately, in the submitting thread.
 
-        Its time is what its jobs need: delays and backoffs are over at once. It is gone with `close`.
+        The queue's clock skips over delays and backoffs, so retries also run before `submit` returns. Job
+        timeouts are not enforced. `close` discards the queue.
         """
         from glassraft.client.inline import InlineJobQueue
         from glassraft.embedded.transport import EmbeddedTransport
@@ -152,12 +199,12 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
 
     @property
     def nodes(self) -> Sequence[tuple[str, int]]:
-        """The cluster's addresses, as far as they are known; none of a queue in this process."""
+        """The known `(host, port)` addresses of the cluster's nodes. Empty for an embedded or inline queue."""
         return tuple(self._calls.known.nodes) if isinstance(self._calls, LeaderClient) else ()
 
     @property
     def cluster(self) -> Cluster | None:
-        """What another process needs to use the same cluster; None of a queue in this process."""
+        """The cluster's addresses and credentials, for use by another process. None for an in-process queue."""
         return Cluster(self.nodes, self._calls.access) if isinstance(self._calls, LeaderClient) else None
 
     def __enter__(self) -> "JobQueue":
@@ -167,10 +214,10 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         self.close()
 
     def close(self) -> None:
-        """End all threads' connections. Calls under way fail."""
+        """Close the connections of all threads, or the file of an embedded queue. Calls in progress fail."""
         self._calls.close()
 
-    # Submitting
+    # Submitting jobs
 
     @overload
     def submit(self, task: "Submittable[P, R]", /, *args: P.args, **kwargs: P.kwargs) -> Job[R]: ...
@@ -179,20 +226,68 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any
     ) -> Job[Any]: ...
     def submit(self, task: Any, /, *args: Any, **kwargs: Any) -> Job[Any]:
-        """Submit one job: when this returns it is durable on a majority of the nodes, exactly once.
+        """Submit one job.
 
-        A task takes its own arguments, and its options from `task.options(...)`. A task of another program
-        is named: submit("name", 1, kwargs={"by": 2}, delay=60). Its own options count where this program knows
-        it, too. What is given by name then are
+        When this method returns, the job is stored exactly once and is durable on a majority of the nodes.
 
-        options: queue, priority, delay (seconds) or at (seconds since the epoch), timeout (seconds
-        an attempt may run), max_attempts, backoff ({"base": s, "factor": x, "cap": s} or {"delays": [s, ...]}),
-        lease (s), deadline (since the epoch) or start_within (s): no attempt starts later, retention (s, once over),
-        key (unique in its queue), on_conflict ("return" the job that holds the key, "replace" it, "refuse"),
-        unique_for (s that a finished job still holds its key), after (ids of jobs that must succeed first; in
-        submit_many also positions of earlier ones), on_dependency ("cancel" where one does not, or "run" still),
-        tags (names to find it by), batch (the name of an open one), on_dead (a task that is submitted with the
-        job's id if it dies), trace (texts by name: the trace context of its task, instead of the current one).
+        Example:
+
+            queue.submit(resize, "cat.png", width=200)
+            queue.submit(resize.options(delay="10m"), "cat.png", width=200)
+            queue.submit("resize", "cat.png", kwargs={"width": 200}, delay="10m")
+
+        The job options are listed below. A duration is a number of seconds, a string such as `"1h30m"`, or a
+        `timedelta`. A time is seconds since the epoch, a string such as `"2026-12-24 18:00"`, or a `datetime`; it
+        is local time unless it has an offset. A name has 1 to 200 characters.
+
+        - `queue`: Name of the queue, which is created on first use. Default: `"default"`.
+        - `priority`: From -1000 to 1000. Higher priorities run first, and equal ones in submission order. Default: 0.
+        - `delay` or `at`: Earliest start, as a duration or a time. With `after`, a delay counts from when the
+          last dependency finishes. Default: immediately.
+        - `start_within` or `deadline`: Latest start of any attempt, as a duration from submission or a time. An
+          attempt that is already running continues. Default: no limit.
+        - `timeout`: Maximum duration of one attempt, from 1 second to 30 days. Default: no limit.
+        - `max_attempts`: Number of failed attempts, from 1 to 10,000, after which the job is dead. Default: 10.
+        - `backoff`: Delay before a retry. With the default, `{"base": 2, "factor": 3, "cap": 3600}`, the delay
+          after the nth failure is `min(cap, base * factor ** (n - 1))` seconds plus up to 25% jitter.
+          Alternatively, `{"delays": [1, 60]}` gives up to 100 exact durations, the last of which repeats.
+        - `lease`: Duration, from 1 second to 1 hour, for which an unresponsive worker keeps the job. Default: the
+          worker's setting, normally 30 seconds.
+        - `after`: IDs of up to 1,000 jobs and batches that must succeed first. In `submit_many`, an integer
+          refers to an earlier job of the same call by its zero-based position.
+        - `on_dependency`: What happens if a dependency is dead or cancelled. `"cancel"` (the default) cancels
+          this job; `"run"` runs it once all dependencies have finished.
+        - `key`: A name that makes the job unique within its queue until it finishes.
+        - `unique_for`: Duration for which the job keeps its `key` after finishing. Default: 0.
+        - `on_conflict`: What happens if another job holds the `key`. `"return"` (the default) returns that job.
+          `"replace"` also replaces its arguments, priority, start time and deadline if no worker has ever claimed
+          it. `"refuse"` rejects the submission. `Job.how` reports the outcome.
+        - `partition`: Name of the job's queue partition, such as a tenant, for limits and fairness (see `set_queue`).
+        - `retention`: Duration, from 10 minutes to 10 years, for which the finished job is kept. Default: the
+          cluster's settings, normally 7 days if the job succeeded and 30 days otherwise.
+        - `tags`: Up to 20 names by which filters can find the job.
+        - `batch`: Name of an open batch to add the job to.
+        - `on_dead`: A task, task name or job spec that is submitted if this job dies. It receives the dead job's
+          ID before its own arguments, and cannot use `after`, `on_dependency`, `batch` or `on_dead`.
+        - `trace`: Trace context in which the task runs, as a mapping of strings of up to 1,024 characters of
+          JSON. Default: the current OpenTelemetry context, if any.
+
+        Args:
+            task: A task, the result of `task.options(...)`, or a task name. For a name, the options given to
+                `@task` apply only if the task is registered in this process.
+            *args: Positional arguments for the task. They must be JSON-serializable.
+            **kwargs: If `task` is a task object, its keyword arguments. If it is a name, job options; pass the
+                task's keyword arguments as `kwargs={...}`.
+
+        Returns:
+            The new job, or the existing job that holds the `key`.
+
+        Raises:
+            BadArgument: The arguments do not fit the task's signature or are not JSON-serializable, or an option
+                is unknown.
+            Fault: `too_large` if `args` or `kwargs` exceeds the cluster's `payload_bytes` (normally 256 KiB),
+                `key_held` if the key conflict is rejected, `not_found` if a dependency or the batch does not
+                exist, `batch_closed` if the batch is closed, or `full` if a cluster limit is reached.
         """
         [spec] = traced([spec_of(task, args, kwargs)])
         text = job_text(spec)
@@ -208,12 +303,24 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         return submitted_by(self._in_session("SubmitMany", "[" + ",".join(jobs) + "]", *by), self)
 
     def submit_many(self, jobs: Iterable[JobSpec], *, by: tuple[str, int] | None = None) -> list[Job[Any]]:
-        """Submit many jobs and return them in order.
+        """Submit several jobs with as few commands as possible.
 
-        A job is `task.spec(...)`, or a dict of task, args, kwargs and submit's options, or (task, args),
-        or (task, args, kwargs). They are split into commands of at most 1,000 jobs and 4 MiB; each command is all
-        or none. Raises PartlySubmitted where a later command fails than the first. `by` is a job and its
-        token, of whoever runs it: Fault stale_token where that is no longer valid, and nothing is submitted.
+        The jobs are split into commands of at most 1,000 jobs and 4 MiB. Each command is atomic, but a call that
+        needs several commands is not. See `submit` for the job options and the faults.
+
+        Args:
+            jobs: Job specs. Each is `task.spec(...)`, `(name, args)`, `(name, args, kwargs)`, or a dictionary of
+                `task`, `args`, `kwargs` and job options.
+            by: Job ID and fencing token of the attempt that is submitting. If given, a command is accepted only
+                while the token is valid.
+
+        Returns:
+            The jobs, in the order given.
+
+        Raises:
+            BadArgument: A spec is malformed, or jobs use positions in `after` but do not fit into one command.
+            Fault: `stale_token` if the token in `by` is no longer valid.
+            PartlySubmitted: A command other than the first failed. The jobs of earlier commands remain submitted.
         """
         more = () if by is None else (str(by[0]), by[1])
         listed = traced([as_mapping(job) for job in jobs])
@@ -231,25 +338,43 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
                 raise
         return submitted
 
-    # Asking
+    # Inspecting jobs
 
     def job(self, id: str) -> Job[Any]:
-        """The job of this id, to be asked; nobody is asked yet whether there is one."""
+        """Return a handle for a job without checking that the job exists.
+
+        Args:
+            id: ID of the job.
+        """
         return Job.of(self, id)
 
     def get(self, job: str, *, stale: bool = False) -> dict[str, Any]:
-        """All about a job, with its history. Fault not_found where there is none.
+        """Return a job's details, including its state, arguments, result and history.
 
-        `stale` takes any node's word, also without a quorum; so for list and stats. Where a follower answers,
-        `stale_ms` says how long ago it last had all that its leader had.
+        Args:
+            job: ID of the job.
+            stale: Let any node respond from its local state, even without a quorum. If a follower responds, the
+                result includes `stale_ms`, the milliseconds since it was last up to date with its leader.
+
+        Raises:
+            Fault: `not_found` if the job does not exist.
         """
         answer = self._read("Get", str(job), stale)
         return _aged(json.loads(answer["job"]), answer)
 
     def why(self, job: str) -> Answer:
-        """Why a job waits: what must hold before it is taken, and the first of it that does not. Fault not_found.
+        """Explain why a job is not running yet.
 
-        Or that it does not wait: since when, and who has it. Its `conclusion` says it in a sentence.
+        Args:
+            job: ID of the job.
+
+        Returns:
+            The conditions that must hold before a worker can claim the job. `reason` is the first one that fails,
+            and `conclusion` is a one-sentence summary. For a running or finished job, `conclusion` states since
+            when, and on which worker.
+
+        Raises:
+            Fault: `not_found` if the job does not exist, or `unknown_method` if the nodes are too old for this call.
         """
         try:
             found = self._read("Why", str(job))
@@ -264,105 +389,244 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         return Answer(found["question"], tuple(conditions), found["conclusion"])
 
     def list(self, *, stale: bool = False, **wanted: Any) -> dict[str, Any]:
-        """A page of jobs, newest first: {"jobs": [...], "next": ""}; a non-empty `next` is the next `after`.
+        """Return one page of jobs, newest first.
 
-        `wanted`: state, queue, task, tag, batch, partition, since and before (submitted then, seconds since the epoch),
-        limit (100), after; `whole`: all about each job, as get() tells it.
+        Args:
+            stale: Allow a possibly outdated response from any node, as in `get`.
+            **wanted: Filters and paging options. `state`, `queue`, `task`, `tag`, `batch` (a name) and
+                `partition` each match one value. `since` and `before` bound the submission time. `limit` is the
+                page size (default 100, at most 1,000), and `after` is the cursor from the previous page.
+                `whole=True` returns each job as `get` does instead of a summary.
+
+        Returns:
+            A dictionary with `jobs` and the cursor `next`, which is empty on the last page. Any page may be
+            shorter than `limit`.
         """
         answer = self._read("List", canonical(filter_as_wire(wanted)), stale)
         return _aged({"jobs": json.loads(answer["jobs"]), "next": answer["next"]}, answer)
 
     def stats(self, *, stale: bool = False) -> dict[str, Any]:
-        """How many jobs there are by queue and state, and totals."""
+        """Return job counts by queue and state, with totals and recent rates.
+
+        Args:
+            stale: Allow a possibly outdated response from any node, as in `get`.
+        """
         answer = self._read("Stats", stale)
         return _aged(json.loads(answer["stats"]), answer)
 
-    # By hand
+    # Managing jobs, queues and the cluster
 
     def cancel(self, job: str) -> str:
-        """Cancel a job. Returns "cancelled", or "running" where it runs and was told to stop.
+        """Cancel a job.
 
-        Fault wrong_state where it has finished otherwise, not_found where there is none.
+        A job that is not running is cancelled immediately. A running job is asked to stop, and its attempt is
+        ended after the cluster's `cancel_grace` (normally 30 seconds). It can still succeed until then.
+
+        Args:
+            job: ID of the job.
+
+        Returns:
+            `"cancelled"`, or `"running"` if the job was asked to stop.
+
+        Raises:
+            Fault: `wrong_state` if the job has succeeded or is dead, or `not_found` if it does not exist.
         """
         return str(_only(self.cancel_many([job]))["state"])
 
     def cancel_many(self, jobs: Iterable[str]) -> Sequence[dict[str, Any]]:
-        """Cancel jobs, a thousand a command. An answer for each: {"job", "ok", "state"}, or why not."""
+        """Cancel several jobs as `cancel` does, up to 1,000 per command.
+
+        Args:
+            jobs: IDs of the jobs.
+
+        Returns:
+            One dictionary per job, in order, with `job`, `ok` and `state`. A rejected job does not raise an
+            error: its `ok` is False, `why` is the fault name and `message` explains it.
+        """
         return self._by_hand("Cancel", jobs)
 
     def retry(self, job: str, attempts: int = 0, *, dependents: bool = True) -> str:
-        """Run a dead or cancelled job again, with `attempts`; 0: as many as it was submitted with.
+        """Run a dead or cancelled job again.
 
-        `dependents`: jobs that were cancelled because of it run again after it.
+        Args:
+            job: ID of the job.
+            attempts: Number of new attempts to allow, up to 10,000, or 0 for the job's original `max_attempts`.
+            dependents: Also restore the jobs that were cancelled because they depend on this job.
+
+        Returns:
+            The job's new state.
+
+        Raises:
+            Fault: `wrong_state` if the job is neither dead nor cancelled, `not_found` if it does not exist,
+                `key_held` if another job holds its key, or `full` if its queue is full.
         """
         return str(_only(self.retry_many([job], attempts, dependents=dependents))["state"])
 
     def retry_many(
         self, jobs: Iterable[str], attempts: int = 0, *, dependents: bool = True
     ) -> Sequence[dict[str, Any]]:
-        """Run dead or cancelled jobs again. An answer for each, as cancel_many's."""
+        """Run several dead or cancelled jobs again, as `retry` does.
+
+        Args:
+            jobs: IDs of the jobs.
+            attempts: Number of new attempts to allow each job, or 0 for its original `max_attempts`.
+            dependents: Also restore the jobs that were cancelled because they depend on these jobs.
+
+        Returns:
+            One dictionary per job, as for `cancel_many`.
+        """
         return self._by_hand("Retry", jobs, attempts, dependents)
 
     def purge(self, job: str) -> None:
-        """Remove a finished job, with its result and history. Fault wrong_state where it has not finished."""
+        """Delete a finished job, including its result and history.
+
+        Args:
+            job: ID of the job.
+
+        Raises:
+            Fault: `wrong_state` if the job is unfinished or an unfinished job depends on it, or `not_found` if it
+                does not exist.
+        """
         _only(self.purge_many([job]))
 
     def purge_many(self, jobs: Iterable[str]) -> Sequence[dict[str, Any]]:
-        """Remove finished jobs. An answer for each, as cancel_many's."""
+        """Delete several finished jobs, as `purge` does.
+
+        Args:
+            jobs: IDs of the jobs.
+
+        Returns:
+            One dictionary per job, as for `cancel_many`.
+        """
         return self._by_hand("Purge", jobs)
 
     def set_queue(self, queue: str, **settings: Any) -> dict[str, Any]:
-        """Change what is given of a queue's settings, and return them all.
+        """Change the given settings of a queue and leave the others as they are.
 
-        paused (True stops only takes), max_running (jobs at a time; None: no limit), rate ((starts,
-        seconds): so many starts in so many seconds; None: no limit); fair (True: takes go round the partitions),
-        partition_max_running and partition_rate (for each partition), and partitions: exceptions by name, such
-        as {"ada": {"max_running": 5, "rate": None}, "bob": None}; None: the default holds again.
+        Limits apply across all workers. Setting a limit to None removes it. The settings are:
+
+        - `paused`: If True, workers get no jobs from the queue. Submissions, delays and deadlines are unaffected.
+        - `max_running`: Maximum number of jobs that run at the same time.
+        - `rate`: Rate limit as `(starts, seconds)`, such as `(100, 60)`. It is a token bucket, so up to twice as
+          many jobs can start in one period after an idle time.
+        - `fair`: If True, queue partitions are served round-robin, and priority applies within each.
+        - `partition_max_running`, `partition_rate`: Default limits for each queue partition.
+        - `partitions`: Overrides by partition name, such as `{"ada": {"max_running": 5, "rate": None}}`. Mapping
+          a name to None removes its override.
+
+        Args:
+            queue: Name of the queue.
+            **settings: The settings to change.
+
+        Returns:
+            All settings of the queue, but only the partition overrides named in this call. Rates are returned as
+            `[starts, milliseconds]`, in a list subclass that can be passed back unchanged.
+
+        Raises:
+            Fault: `full` if more than 1,000 queues would have settings, or the queue more than 1,000 overrides.
         """
         answer = self._in_session("SetQueue", queue, canonical(settings_in_ms(settings)))
         return as_told(json.loads(answer["settings"]))
 
     def get_queue(self, queue: str, start: str = "", *, stale: bool = False) -> dict[str, Any]:
-        """One queue: jobs (counts), settings, exceptions, and up to 1,000 partitions that have work.
+        """Return a queue's job counts, settings and active partitions.
 
-        A non-empty `next` is the next `start`. Fault not_found where there is no such queue.
+        Args:
+            queue: Name of the queue.
+            start: The cursor `next` from the previous page of up to 1,000 partitions, or `""` for the first page.
+            stale: Allow a possibly outdated response from any node, as in `get`.
+
+        Returns:
+            A dictionary in which `exceptions` holds the partition overrides, and `next` is empty on the last
+            page. Rates are represented as in the result of `set_queue`.
+
+        Raises:
+            Fault: `not_found` if the queue does not exist.
         """
         found: dict[str, Any] = json.loads(self._read("GetQueue", queue, start, stale)["queue"])
         exceptions = {partition: as_told(limits) for partition, limits in found["exceptions"].items()}
         return found | {"settings": as_told(found["settings"]), "exceptions": exceptions}
 
     def drop_queue(self, queue: str) -> None:
-        """Remove a queue that has no jobs, with its settings and counts. Fault not_empty where it has some."""
+        """Delete an empty queue, including its settings and counters.
+
+        Args:
+            queue: Name of the queue.
+
+        Raises:
+            Fault: `not_empty` if the queue has any jobs, even finished ones, or `not_found` if it does not exist.
+        """
         self._in_session("DropQueue", queue)
 
     def set_cluster(self, **settings: Any) -> dict[str, Any]:
-        """Change what the whole cluster allows; None brings a default back. Returns all settings, as get_cluster.
+        """Change the given cluster-wide settings and leave the others as they are.
 
-        payload_bytes, max_unfinished (jobs a queue), max_queues, max_sessions, max_bytes (of a node's queue file),
-        unknown_task_for and cancel_grace (seconds), retention_ and kept_ of succeeded, dead and cancelled
-        (seconds; jobs a queue), paused (1: no job starts, and schedules pass over their times; 0).
+        Passing None restores a setting's default. docs/reference.md lists the defaults and ranges. The settings are:
+
+        - `payload_bytes`: Maximum size of each of a job's `args`, `kwargs` and result, as JSON.
+        - `max_unfinished`: Maximum number of unfinished jobs per queue.
+        - `max_queues`, `max_sessions`: Maximum number of queues and of client sessions.
+        - `max_bytes`: Amount of data in a node's queue file above which new jobs are rejected.
+        - `unknown_task_for`: Duration after which a job is dead if no worker knows its task.
+        - `cancel_grace`: Duration for which a running job may continue after it is asked to stop.
+        - `retention_succeeded`, `retention_dead`, `retention_cancelled`: Default duration for which a job in that
+          state is kept.
+        - `kept_succeeded`, `kept_dead`, `kept_cancelled`: Maximum number of jobs kept in that state, per queue.
+        - `paused`: If True or 1, no job starts, and schedules skip their due times.
+
+        Args:
+            **settings: The settings to change.
+
+        Returns:
+            All cluster settings, with durations in seconds.
         """
         answer = self._in_session("SetCluster", canonical(settings_as_wire(settings)))
         return settings_in_seconds(json.loads(answer["settings"]))
 
     def get_cluster(self, *, stale: bool = False) -> dict[str, Any]:
-        """{"settings": as set_cluster takes them, "machine_version"} and how the nodes are."""
+        """Return the cluster's settings (with durations in seconds), state machine version and node health.
+
+        Args:
+            stale: Allow a possibly outdated response from any node. Only the leader reports node health.
+        """
         found: dict[str, Any] = json.loads(self._read("GetCluster", stale)["cluster"])
         return found | {"settings": settings_in_seconds(found["settings"])}
 
     def backup(self, path: str | os.PathLike[str], tell: "Tell" = lambda come, size: None) -> "Backup":
-        """Write all that the cluster has committed by now to a file, whole or not at all, while its nodes go on.
+        """Write a backup of all committed state to a local file while the cluster keeps running.
 
-        `tell` hears how many bytes have come, and of how many. Raises BadBackup where it cannot be written.
+        The file is written atomically. This method is not available for embedded and inline queues.
+
+        Args:
+            path: The destination. An existing backup is replaced, but any other existing file is not.
+            tell: Progress callback, called with the number of bytes received and the total number of bytes.
+
+        Returns:
+            The backup's metadata, including its path, size and SHA-256 checksum.
+
+        Raises:
+            StorageError: The file cannot be written, `path` is an existing file that is not a backup, or the
+                download fails its checksum.
         """
-        from glassraft.client.backup import take  # needs SQLite, which else only nodes do
+        # Imported lazily because it needs SQLite, which a cluster client otherwise does not.
+        from glassraft.client.backup import take
 
         return take(self._calls, Path(path), tell)
 
     def update(self, job: str, **changes: Any) -> str:
-        """Change a job that does not run yet: any of args, kwargs, priority, delay or at, queue. Returns its state.
+        """Change a job that is waiting, scheduled or ready.
 
-        Fault wrong_state where it runs or has finished, key_held where its key is taken in that queue.
+        Args:
+            job: ID of the job.
+            **changes: At least one of `args`, `kwargs`, `priority`, `queue`, and either `delay` or `at`. See
+                `submit` for their values.
+
+        Returns:
+            The job's state after the change.
+
+        Raises:
+            Fault: `wrong_state` if the job is running or finished, `not_found` if it does not exist, `key_held`
+                if its key is taken in the new queue, or `full` if the new queue is full.
         """
         wire = canonical([{"job": job, **as_wire(changes)}])
         return str(_only(json.loads(self._in_session("Update", wire)["jobs"]))["state"])
@@ -374,12 +638,12 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
             some = list(islice(asked, LIMITS.max_items))
             answer = self._in_session(method, canonical([asked[place] for place in some]), *params)
             for place, item in zip(some, json.loads(answer["jobs"]), strict=True):
-                if item.get("why") != "busy":  # those are for another command
+                if item.get("why") != "busy":  # Busy jobs are sent again in the next command.
                     answers[place] = item
                     del asked[place]
         return [answers[place] for place in sorted(answers)]
 
-    # Calls
+    # Transport
 
     def _read(self, method: str, *params: Any, within_s: float = math.inf) -> dict[str, Any]:
         patience_s = min(within_s, self._calls.timeout_s)
@@ -398,12 +662,12 @@ def _calls_to(nodes: Nodes | Transport | Cluster | None, timeout_s: float) -> Tr
 
 
 def _aged(found: dict[str, Any], answer: Mapping[str, Any]) -> dict[str, Any]:
-    """What was found, with how old it may be where the answer says so."""
+    """Return the result with the response's `stale_ms` added, if it has one."""
     return found | {"stale_ms": answer["stale_ms"]} if "stale_ms" in answer else found
 
 
 def _only(answers: Sequence[dict[str, Any]]) -> dict[str, Any]:
-    """The one job's answer; a refusal is raised."""
+    """Return the only item of a per-job response, or raise its `Fault` if the job was rejected."""
     [answer] = answers
     if not answer["ok"]:
         raise refusal(answer)

@@ -1,6 +1,6 @@
-"""A cluster's settings as users write them, in seconds, put as they travel, in milliseconds. Pure.
+"""Conversion of cluster settings between the API's seconds and the wire format's milliseconds.
 
-The nodes check them (cluster_settings.py); here is only what units need. Next: client.py.
+The nodes validate the values (see jobqueue/commands/cluster_settings.py).
 """
 
 from collections.abc import Mapping
@@ -11,11 +11,11 @@ from glassraft.tasks.job_specs import time_ms
 
 _MS: Final = "_ms"
 TIMES: Final = frozenset(name.removesuffix(_MS) for name in RANGES if name.endswith(_MS))
-"""The settings that are times."""
+"""Names of the cluster settings that are durations."""
 
 
 def settings_as_wire(settings: Mapping[str, Any]) -> dict[str, Any]:
-    """Times become milliseconds. None, which brings a default back, stays; raises BadArgument."""
+    """Convert durations to milliseconds, keeping None, which restores a default. May raise `BadArgument`."""
     wire = {}
     for name, value in settings.items():
         if name in TIMES:
@@ -26,7 +26,7 @@ def settings_as_wire(settings: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def settings_in_seconds(settings: Mapping[str, int]) -> dict[str, float]:
-    """A node's answer as users see it."""
+    """Convert the durations in a node's cluster settings to seconds, and drop their `_ms` suffix."""
     return {
         name.removesuffix(_MS): value / 1_000 if name.endswith(_MS) else value
         for name, value in settings.items()

@@ -1,9 +1,10 @@
-"""What threads of one process ask for at the same time travels together: one command, and one answer for each.
+"""Coalescing of concurrent requests from several threads into one RPC.
 
-Who comes alone is served at once. While a call is under way the next ones gather, and go once it is answered and
-those whom it was for had a moment to come again, as threads that submit one job after another do.
-Nobody waits long for another: a call that takes its time has a reason, and then each goes by himself, as does each of
-those whose common call was refused, so that everybody gets his own refusal.
+A lone request is sent immediately. Requests that arrive during a call are queued, and the first of their threads
+becomes the next sender. It briefly lingers for the previous callers, which often return with another request.
+
+If a call is slow or a combined call is rejected, threads send their requests individually for a while. No thread
+therefore waits long for another, and each receives its own rejection.
 """
 
 import threading
@@ -18,23 +19,24 @@ from glassraft.util.at_fork import begin_in_each_process
 
 MOST: Final = 64
 MOST_BYTES: Final = 256 * 1024
-"""So much travels together: a refusal, or an answer that is lost, concerns few."""
+"""Maximum size of a combined call. Small calls limit how many requests one rejection or lost response affects."""
 
 PATIENCE_S: Final = 0.2
-"""So long somebody waits for others' calls, and so long each goes by himself where that did not go well."""
+"""Seconds that a request waits for other calls, and that coalescing is suspended after a timeout or rejection."""
 
 COMES_AGAIN: Final = 0.25
-"""For so much of the time that a call took, the next one waits for those whom it was for: else they would always be
-under way while the others wait, and those while they are, in twice as many calls."""
+"""Fraction of the previous call's duration for which the next sender waits for that call's threads to return.
+Otherwise the threads would split into two alternating groups and need twice as many calls.
+"""
 COMES_AGAIN_S: Final = 0.005
-"""And never longer, however long a call took."""
+"""Maximum number of seconds that a sender waits for the previous call's threads to return."""
 
 Item = TypeVar("Item")
 Answer = TypeVar("Answer")
 
 
 class _Wish(Generic[Item, Answer]):
-    """One caller's: he waits at the gate until it is answered, or until he `leads`, and calls for all who wait."""
+    """One thread's pending request. The thread blocks on `gate` until it has a response or becomes the sender."""
 
     __slots__ = ("answer", "error", "gate", "item", "leads", "size")
 
@@ -48,33 +50,34 @@ class _Wish(Generic[Item, Answer]):
 
 
 class RequestCoalescer(Generic[Item, Answer]):
-    """The calls of one method, for any number of threads."""
+    """A thread-safe combiner of concurrent calls to one RPC method."""
 
     def __init__(
         self,
         one: Callable[[Item], Answer],
         some: Callable[[Sequence[Item]], Sequence[Answer | GlassraftError | None]],
     ) -> None:
-        """`one` calls for a single item; `some` for several, with an answer or an error for each, or none is done.
+        """Create a coalescer that sends a single item with `send_one` and several items with `send_many`.
 
-        With None instead, its caller goes by himself.
+        `send_many` returns, per item, a response, an error, or None to have the item sent individually. If it
+        raises a `Fault`, it must not have processed any item.
         """
         self._one, self._some = one, some
         begin_in_each_process(self)
 
     def begin(self) -> None:
-        """In each process: nobody answers those who waited before it was forked off."""
+        """Initialise the state, also after a fork, because the parent's waiting threads do not exist in the child."""
         self._lock = threading.Lock()
         self._waiting: list[_Wish[Item, Answer]] = []
         self._is_under_way = False
         self._expected = 1
-        """So many were there when the last call ended."""
+        """Number of requests that were in flight or queued when the previous call ended."""
         self._expected_until = 0.0
         self._are_here = threading.Event()
         self._alone_until = 0.0
 
     def ask(self, item: Item, size: int) -> Answer:
-        """The answer to this one, of so many bytes; what it is refused with is raised."""
+        """Send an item of `size` bytes, possibly combined with others, and return its response or raise its error."""
         if size > MOST_BYTES // 2 or time.monotonic() < self._alone_until:
             return self._one(item)
         wish: _Wish[Item, Answer] = _Wish(item, size)
@@ -94,22 +97,22 @@ class RequestCoalescer(Generic[Item, Answer]):
         return self._one(item) if wish.answer is None else wish.answer
 
     def _is_reached(self, wish: _Wish[Item, Answer]) -> bool:
-        """Whether it was called for, or its caller is to do that now; False where that takes too long."""
+        """Wait until the request has been sent or its thread becomes the sender. Return False on timeout."""
         try:
             if wish.gate.acquire(timeout=PATIENCE_S):
                 return True
             if self._withdraws(wish):
                 self._alone_until = time.monotonic() + PATIENCE_S
                 return False
-            wish.gate.acquire()  # it is under way
+            wish.gate.acquire()  # The request is already in flight.
             return True
-        except BaseException:  # such as Ctrl-C: the others go on
+        except BaseException:  # For example Ctrl-C, which must not leave other threads blocked.
             if not self._withdraws(wish) and wish.leads:
                 self._leave([wish])
             raise
 
     def _withdraws(self, wish: _Wish[Item, Answer]) -> bool:
-        """Whether nobody has called for it yet; then nobody will."""
+        """Remove the request from the queue and return True, or return False if it has already been dequeued."""
         with self._lock:
             if wish not in self._waiting:
                 return False
@@ -117,7 +120,7 @@ class RequestCoalescer(Generic[Item, Answer]):
             return True
 
     def _gathered(self, leader: _Wish[Item, Answer]) -> Sequence[_Wish[Item, Answer]]:
-        """Him and those who go with him, once all are here who are expected, or had their time."""
+        """Linger for the expected requests, then dequeue those that fit into one call with the sender's."""
         if self._expected > 1 and (patience_s := self._expected_until - time.monotonic()) > 0:
             with self._lock:
                 self._are_here.clear()
@@ -135,7 +138,7 @@ class RequestCoalescer(Generic[Item, Answer]):
         return together
 
     def _call(self, leader: _Wish[Item, Answer]) -> None:
-        """Call for all who are there, and give each what is his."""
+        """Send the queued requests in one call, and store each response or error in its request."""
         together: Sequence[_Wish[Item, Answer]] = [leader]
         began = time.monotonic()
         error: GlassraftError | None = OutcomeUnknown("whoever called for this one, too, was interrupted")
@@ -153,7 +156,8 @@ class RequestCoalescer(Generic[Item, Answer]):
                         wish.answer = answer
             error = None
         except Fault as fault:
-            is_of_one = len(together) == 1 or fault.name == "internal"  # after a bug, who knows what was done
+            # After an internal error the outcome is unknown, so the items must not be sent again.
+            is_of_one = len(together) == 1 or fault.name == "internal"
             error = fault if is_of_one else None
             self._alone_until = time.monotonic() + PATIENCE_S
         except GlassraftError as failure:
@@ -166,13 +170,14 @@ class RequestCoalescer(Generic[Item, Answer]):
             self._leave(together)
 
     def _leave(self, together: Sequence[_Wish[Item, Answer]]) -> None:
-        """These have what they get; the next one who waits leads."""
+        """Wake the threads of the completed requests, and make the first queued thread the next sender."""
         with self._lock:
             self._expected = len(together) + len(self._waiting)
             following = self._waiting.pop(0) if self._waiting else None
             self._is_under_way = following is not None
             if following is not None:
-                following.leads = True  # by now: if he is interrupted, he has to choose another
+                # Set under the lock, so that an interrupted sender knows it must choose a successor.
+                following.leads = True
         if following is not None:
             following.gate.release()
         for wish in together[1:]:

@@ -1,8 +1,7 @@
-"""Jobs that are run here: by whoever submits them (JobQueue.inline), or by a test (testing.drain).
+"""Execution of jobs in the calling thread, for `JobQueue.inline` and `testing.drain`.
 
-The queue is a real one: a job is taken under a lease, its task called in this thread, and reported, as a
-worker does. So states, histories, progress, keys, limits and what comes after what are the same; processes, time limits
-and cancelling what runs are not. Next: calling.py, which calls a task.
+Each job is claimed, run and reported as a worker would do it, so states, history, progress, keys, limits and
+dependencies behave normally. Unlike in a worker, a running job cannot time out or be stopped.
 """
 
 from collections.abc import Sequence
@@ -25,11 +24,11 @@ from glassraft.tasks.job_specs import JobSpec
 
 WORKER: Final = "in this thread"
 LEASE_S: Final = HOUR_MS / SECOND_MS
-"""Nobody extends it: the longest there is."""
+"""Duration of an inline job's lease in seconds. It is the maximum, because no thread renews the lease."""
 
 
 def run_ready(queue: JobQueue) -> Sequence[str]:
-    """Runs all jobs that are ready, in every queue, and those that become ready meanwhile. Returns their ids."""
+    """Run jobs from all queues in the calling thread until none is ready, and return their IDs."""
     ran = []
     while (job := _take_one(queue)) is not None:
         done = invocation.call(job, _Progress(queue, job))
@@ -42,7 +41,7 @@ def run_ready(queue: JobQueue) -> Sequence[str]:
 
 
 class _Progress(NoChannel):
-    """What a job tells is in the queue at once."""
+    """A worker channel that writes a job's progress directly to the queue."""
 
     def __init__(self, queue: JobQueue, job: dict[str, Any]) -> None:
         self.queue: JobQueue = queue
@@ -53,7 +52,7 @@ class _Progress(NoChannel):
         self.queue.extend(WORKER, [item], lease=LEASE_S)
 
     def wait(self, is_waiting: bool) -> None:
-        """Nobody else would run what the job waits for."""
+        """Run ready jobs when the task starts waiting, because no worker exists to run the awaited job."""
         if is_waiting:
             run_ready(self.queue)
 
@@ -65,7 +64,7 @@ def _take_one(queue: JobQueue) -> dict[str, Any] | None:
 
 
 def report_finished(queue: JobQueue, job: dict[str, Any], result: Any, submit: Sequence[JobSpec]) -> None:
-    """Tells the queue of an attempt's result; where that, or what it hands on, is refused, the attempt has failed."""
+    """Complete the job, or fail the attempt if the queue rejects its result or its follow-up jobs."""
     try:
         queue.complete(job["id"], job["token"], result, submit)
     except GlassraftError as error:
@@ -74,7 +73,7 @@ def report_finished(queue: JobQueue, job: dict[str, Any], result: Any, submit: S
 
 
 def report_unfinished(queue: JobQueue, job: dict[str, Any], done: Done) -> None:
-    """Tells the queue of an attempt that ended without a result."""
+    """Report an attempt that snoozed, cancelled its job or failed."""
     if done.snooze_s is not None:
         queue.release(job["id"], job["token"], done.snooze_s, done.error)
     elif done.cancel:
@@ -84,7 +83,7 @@ def report_unfinished(queue: JobQueue, job: dict[str, Any], done: Done) -> None:
 
 
 def next_scheduled_ms(queue: JobQueue) -> int | None:
-    """When the first of the jobs whose time has not come is due; None where there is none."""
+    """Return when the earliest scheduled job is due, in epoch milliseconds, or None if no job is scheduled."""
     earliest: int | None = None
     after = ""
     while True:
@@ -97,13 +96,13 @@ def next_scheduled_ms(queue: JobQueue) -> int | None:
 
 
 class InlineJobQueue(JobQueue):
-    """A queue in this process; after each command that is given here, what can be run is run, in the caller.
+    """An in-process queue that runs all runnable jobs in the calling thread after each command.
 
-    After its answer, and not within the call: what a job submits itself is under the same session.
+    Jobs run after the command has returned, because jobs that they submit may use the same session.
     """
 
     def __init__(self, calls: Transport, clock: ManualClock) -> None:
-        """`clock` is the time of what `calls` go to."""
+        """Wrap an embedded transport, which must use `clock` as its time source."""
         super().__init__(calls)
         self._plain = JobQueue(calls)
         self._clock = clock

@@ -1,4 +1,4 @@
-"""Queues as users write them, with rates in seconds, put as they travel, in milliseconds. Pure."""
+"""Conversion of queue settings between the API, with rates in seconds, and the wire format, in milliseconds."""
 
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
@@ -8,19 +8,19 @@ from glassraft.tasks.job_specs import in_ms
 
 
 def as_queues(queues: Sequence[str] | Mapping[str, int]) -> Sequence[str] | Mapping[str, int]:
-    """The queues of a Take as they travel: names in order, or a weight for each."""
+    """Return a Take request's queues as a JSON-serializable list of names or dictionary of weights."""
     return dict(queues) if isinstance(queues, Mapping) else list(queues)
 
 
 class WireRate(list[int]):
-    """[starts, milliseconds], as nodes tell a rate. Given back as it is, it means the same."""
+    """A rate limit as `[starts, milliseconds]`, marked so that `JobQueue.set_queue` does not convert it again."""
 
 
 RATES: Final = ("rate", "partition_rate")
 
 
 def as_told(settings: Mapping[str, Any]) -> dict[str, Any]:
-    """A queue's settings as nodes tell them, which `settings_in_ms` takes back."""
+    """Wrap the rates in a node's queue settings in `WireRate`, so that they can be passed back unchanged."""
     found: dict[str, Any] = {
         name: WireRate(value) if name in RATES and value is not None else value
         for name, value in settings.items()
@@ -33,7 +33,7 @@ def as_told(settings: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def settings_in_ms(settings: Mapping[str, Any]) -> dict[str, Any]:
-    """A queue's settings as the nodes take them: each rate is (starts, seconds) here, [starts, ms] there."""
+    """Convert each rate in a queue's settings from `(starts, seconds)` to `[starts, milliseconds]`."""
     wire = dict(settings)
     for name in RATES:
         if wire.get(name) is not None and not isinstance(wire[name], WireRate):

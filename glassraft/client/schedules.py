@@ -1,7 +1,4 @@
-"""The user's side of schedules: `queue.schedules`. Times are seconds here, milliseconds on the wire.
-
-client.py makes one for each queue, and makes its calls. What a schedule does is in docs/reference.md.
-"""
+"""`Schedules`, the client API for periodic jobs. docs/reference.md describes how schedules behave."""
 
 import json
 from collections.abc import Callable, Mapping, Sequence
@@ -22,17 +19,25 @@ NICKNAMES: Final = {
     "@midnight": "0 0 * * *",
     "@hourly": "0 * * * *",
 }
-"""What cron(5) calls some lines. Nodes know the five fields alone."""
+"""The cron(5) aliases and their five-field expressions. The nodes accept only the expressions."""
 
 Ask = Callable[..., dict[str, Any]]
-"""A call by its method's name and parameters."""
+"""A function that takes an RPC's method name and parameters and returns its response."""
 
 
 class Schedules:
-    """A queue's schedules, for any number of threads. Fault not_found where there is none of the name."""
+    """A thread-safe manager for periodic jobs, available as `JobQueue.schedules`.
+
+    Its methods can raise the errors listed on `JobQueue`.
+    """
 
     def __init__(self, change: Ask, read: Ask) -> None:
-        """`change` calls under a session, so that asking again after a lost answer does nothing twice."""
+        """Create the manager. `JobQueue` calls this constructor; applications do not need to.
+
+        Args:
+            change: Function that sends a command under a session, so that a retry is not applied twice.
+            read: Function that sends a read-only request.
+        """
         self._change = change
         self._read = read
 
@@ -49,12 +54,31 @@ class Schedules:
         catch_up: str | None = None,
         **options: Any,
     ) -> dict[str, Any]:
-        """Submit a job each `every` seconds, or when `cron` says in the time zone (UTC). {"version", "due_ms"}.
+        """Create or replace a schedule that submits a job periodically.
 
-        A schedule of this name is changed; where its times stay the same, so does when it is due. `overlap`:
-        "skip" a time while the last job is unfinished (the default), "allow" it, or "cancel" that job first.
-        `catch_up`: of what was due while no node led, "one" job (the default), "none", or "all" up to 100.
-        The job takes `submit`'s options, but neither `at` nor `deadline`.
+        If a schedule with this name exists and its timing is unchanged, it keeps its next due time. An
+        application can therefore set its schedules at every start.
+
+        Args:
+            name: Name of the schedule.
+            task: A task or a task name.
+            *args: Positional arguments for the task.
+            kwargs: Keyword arguments for the task.
+            every: Interval between jobs, as seconds or another duration, from 1 second to 10 years. Give exactly
+                one of `every` and `cron`.
+            cron: A five-field cron expression, or an alias such as `"@daily"`.
+            zone: Time zone of `cron`, such as `"Europe/Berlin"`. Default: UTC.
+            overlap: What happens if the previous job is unfinished. `"skip"` (the default) skips this run,
+                `"allow"` submits the job anyway, and `"cancel"` cancels the previous job first.
+            catch_up: How many jobs are submitted for runs missed while the cluster had no leader: `"one"` (the
+                default), `"none"`, or `"all"`, up to the last 100. `"all"` usually needs `overlap="allow"`.
+            **options: Job options, as for `JobQueue.submit`, except `at` and `deadline`.
+
+        Returns:
+            A dictionary with the schedule's `version` and its next due time, `due_ms`, in epoch milliseconds.
+
+        Raises:
+            Fault: `bad_argument` if the timing is invalid, or `full` if the limit of 10,000 schedules is reached.
         """
         by_name = {"kwargs": kwargs, **options} if isinstance(task, str) else kwargs or {}
         job = spec_of(task, args, by_name)
@@ -72,18 +96,37 @@ class Schedules:
         return found
 
     def drop(self, name: str) -> None:
-        """The schedule is there no more, nor its history; the jobs that it submitted stay."""
+        """Delete a schedule and its history. Jobs that it has submitted are not affected.
+
+        Args:
+            name: Name of the schedule.
+
+        Raises:
+            Fault: `not_found` if the schedule does not exist.
+        """
         self._change("DropSchedule", name)
 
     def run(self, name: str) -> dict[str, Any]:
-        """Fire now, whenever it is due: {"event": "fired", "skipped" or "refused", "job": id or "", "reason"}."""
+        """Fire a schedule immediately, without changing its next due time. Its `overlap` policy applies.
+
+        Args:
+            name: Name of the schedule.
+
+        Returns:
+            A dictionary in which `event` is `"fired"`, with the new job's ID in `job`, or `"skipped"` or
+            `"refused"`, with a `reason`.
+
+        Raises:
+            Fault: `not_found` if the schedule does not exist.
+        """
         answer = self._change("RunSchedule", name)
         return {key: answer[key] for key in ("event", "job", "reason")}
 
     def list(self, *, stale: bool = False) -> Sequence[dict[str, Any]]:
-        """All schedules, by name: name, every_ms or cron and zone, overlap, catch_up, due_ms, last_job, task, queue.
+        """Return a summary of every schedule, sorted by name.
 
-        `stale` takes any node's word, also without a quorum; so for get.
+        Args:
+            stale: Allow a possibly outdated response from any node, as in `JobQueue.get`.
         """
         listed: list[dict[str, Any]] = []
         after = ""
@@ -95,6 +138,14 @@ class Schedules:
                 return listed
 
     def get(self, name: str, *, stale: bool = False) -> dict[str, Any]:
-        """One schedule with its job, and its history: the last 50 times that it fired, skipped or was refused."""
+        """Return a schedule's details, including its job and the outcomes of its last 50 runs.
+
+        Args:
+            name: Name of the schedule.
+            stale: Allow a possibly outdated response from any node, as in `JobQueue.get`.
+
+        Raises:
+            Fault: `not_found` if the schedule does not exist.
+        """
         found: dict[str, Any] = json.loads(self._read("GetSchedule", name, stale)["schedule"])
         return found

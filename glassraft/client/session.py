@@ -1,6 +1,6 @@
-"""A client's session (diss. §6.3): the numbers of its commands, for any number of threads.
+"""The client's side of a session (diss. §6.3): thread-safe allocation of sequence numbers.
 
-sessions.py is what the nodes keep of it. Next: client.py, whose calls carry the numbers.
+The nodes store the response to each number, which lets them deduplicate retries.
 """
 
 import secrets
@@ -16,9 +16,9 @@ SESSION_TTL_S: Final = HOUR_MS // SECOND_MS
 
 
 class Session:
-    """One session: its numbers, and which of them are open.
+    """A client session's ID and its outstanding sequence numbers.
 
-    A session begins on the nodes with its number 1, so until that has its answer, others wait.
+    Command 1 creates the session on the nodes, so later commands wait until it has a response.
     """
 
     def __init__(self, ttl_s: int) -> None:
@@ -29,12 +29,13 @@ class Session:
         self._open: set[int] = set()
         self._lock = threading.RLock()
         self._changed = threading.Condition(self._lock)
-        """Only to wait and to notify. `with` takes the lock itself: a Condition is written in Python, and an interrupt
-        right after it took its lock leaves it taken."""
+        """Condition used only to wait and notify. `with` statements use `_lock` directly, because `Condition` is
+        written in Python, and an interrupt just after it acquires the lock would leave the lock held.
+        """
 
     @contextmanager
     def number(self, timeout_s: float) -> Iterator[tuple[int, int] | None]:
-        """A number and the lowest one still waited for; None where there is none in time, or ever."""
+        """Reserve a sequence number and yield it with the lowest outstanding one, or None on timeout or session end."""
         number, taken = 0, None
         try:
             with self._lock:
@@ -54,7 +55,7 @@ class Session:
                     self._changed.notify_all()
 
     def end(self) -> None:
-        """The nodes know it no longer."""
+        """Mark the session as ended, and wake the threads that are waiting for a sequence number."""
         with self._lock:
             self.is_over = True
             self._changed.notify_all()

@@ -1,6 +1,6 @@
-"""Calls under a client's sessions, each with its number, so that trying again never does anything twice (diss. §6.3).
+"""RPCs that carry a session ID and a sequence number, so that a retry is never applied twice (diss. §6.3).
 
-client_session.py counts the numbers; sessions.py is what the nodes keep of them. Next: client.py, who calls.
+session.py allocates the numbers. This module chooses the session and replaces it when it expires.
 """
 
 import threading
@@ -16,27 +16,28 @@ from glassraft.util.at_fork import begin_in_each_process
 _NOTHING: Final = "[]"
 
 SURE_SHARE: Final = 0.9
-"""Of a session's time to live: so long its first command is sent again. Later the nodes may have forgotten the session,
-and would take that for the beginning of another."""
+"""Fraction of a session's time to live during which its first command may be retried. After that, the nodes may
+have expired the session, and would apply the retry as the first command of a new one.
+"""
 
 
 class SessionClient:
-    """One client's, for any number of threads."""
+    """A thread-safe transport wrapper that adds a session ID and a sequence number to each call."""
 
     def __init__(self, calls: Transport, ttl_s: int) -> None:
-        """A session that is unused for `ttl_s` is forgotten by the nodes, and begun anew here."""
+        """Wrap a transport, using sessions that expire after `ttl_s` seconds without use."""
         self._calls = calls
         self._ttl_s = ttl_s
         begin_in_each_process(self)
 
     def begin(self) -> None:
-        """In each process: two under one session would get each other's answers, and one's jobs never come to be."""
+        """Create new sessions, also after a fork: processes that shared one would get each other's responses."""
         self._lock = threading.Lock()
         self._submits = Session(self._ttl_s)
         self._local = threading.local()
 
     def call(self, method: str, *params: Any, wait_s: float = 0.0) -> dict[str, Any]:
-        """Call under a session's next number; with a new session where the nodes know the old one no more."""
+        """Send a command with the next sequence number, and start a new session if the current one has expired."""
         deadline = time.monotonic() + self._calls.timeout_s
         while True:
             session = self._session_for(method)
@@ -45,8 +46,8 @@ class SessionClient:
                 if taken is None:
                     if left_s > 0:
                         continue
-                    session.end()  # whoever was interrupted may never give its numbers back
-                # Where no time is left, nothing is sent: the call fails, and says why.
+                    session.end()  # An interrupted thread may never release its number.
+                # With no time left, the transport sends nothing and raises a descriptive error.
                 number, low = taken or (0, 0)
                 now = time.monotonic()
                 until = min(deadline, now + SURE_SHARE * self._ttl_s) if number == 1 else deadline
@@ -56,23 +57,24 @@ class SessionClient:
                         method, session.id, number, low, *params, timeout_s=timeout_s, wait_s=wait_s
                     )
                 except NoQuorum:
-                    if until <= time.monotonic() < deadline:  # nothing was done
+                    # The call had no effect, so it is safe to retry.
+                    if until <= time.monotonic() < deadline:
                         continue
                     raise
                 except Fault as fault:
-                    if fault.name == "session_expired" and number > 1:  # it says that this was not run
+                    if fault.name == "session_expired" and number > 1:  # The command was not applied.
                         session.end()
                         continue
-                    # A refusal is an answer under the session, too. Where it came before anything was logged, the next
-                    # number is told so; a session for each refusal would soon be more than there may be.
+                    # Treat a rejection as establishing the session, because one new session per rejection would
+                    # soon exceed the limit. If nothing was logged, the next command gets `session_expired`.
                     session.has_begun = True
                     raise
-                if answer.get("jobs") != _NOTHING:  # a Take that got nothing was not logged
+                if answer.get("jobs") != _NOTHING:  # A Take request that claimed no jobs is not logged.
                     session.has_begun = True
                 return answer
 
     def _session_for(self, method: str) -> Session:
-        """One for all submissions; for Takes one a thread, as a waiting one would hold the others up."""
+        """Return the shared session, or a per-thread one for Take requests, whose long polls would block others."""
         if method == "Take":
             mine: Session | None = getattr(self._local, "takes", None)
             if mine is None or mine.is_over:

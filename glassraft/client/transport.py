@@ -1,7 +1,7 @@
-"""What JobQueue, its asyncio twin and workers need of a queue: a call of one of docs/wire.md's methods.
+"""The interface through which clients and workers call the RPC methods in docs/wire.md.
 
-A cluster (rpc/leader_client.py) and a queue in this process (embedded/transport.py) take the same methods with the same
-parameters, so whoever calls knows nothing else of them. inline.py runs the jobs of the second in their caller.
+rpc/leader_client.py implements it for a cluster, and embedded/transport.py for an in-process queue. Both accept
+the same methods and parameters.
 """
 
 from typing import Any, Protocol, runtime_checkable
@@ -9,10 +9,10 @@ from typing import Any, Protocol, runtime_checkable
 
 @runtime_checkable
 class Transport(Protocol):
-    """Any thread may call."""
+    """A thread-safe connection to a cluster or an embedded queue."""
 
     timeout_s: float
-    """How long a call may look for an answer, where it does not say itself."""
+    """Default number of seconds that a call may take to get a response."""
 
     def call(
         self,
@@ -22,11 +22,11 @@ class Transport(Protocol):
         wait_s: float = 0.0,
         changes: bool = True,
     ) -> Any:
-        """The method's answer; a refusal is raised as a Fault.
+        """Call an RPC method and return its response. Raise `Fault` if the request is rejected.
 
-        `wait_s` is how long the method itself may wait before it answers; `changes` says whether it
-        has an effect: then calling it again must be harmless, as its session makes it.
+        `wait_s` is the extra time that a long poll may block on the server. `changes` indicates that the method
+        modifies state; the caller must then make retries safe, for example with a session.
         """
 
     def close(self) -> None:
-        """Nothing is called any more."""
+        """Release the transport's connections or files."""

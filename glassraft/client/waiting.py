@@ -1,7 +1,7 @@
-"""Waiting until jobs are finished: for some of them, for each as it comes, and for the result of one.
+"""The `JobQueue` methods that wait for jobs to finish.
 
-A wait is told when a job ends, and lasts no longer than it was asked for, also where nobody answers.
-Next: client.py, the rest of the queue.
+They use long polls, so they return as soon as a job finishes. They honour their timeout even if the cluster does
+not respond.
 """
 
 import json
@@ -28,34 +28,54 @@ if TYPE_CHECKING:
 R = TypeVar("R")
 
 LONGEST_POLL_S: Final = 20.0
-"""Wait asks again after so long at most, so that a leader that vanished is noticed."""
+"""Maximum duration of one Wait request in seconds, so that the client notices a leader that has disappeared."""
 
 LAST_LOOK_S: Final = 1.0
-"""Once the time is over, a cluster that gives no answer is asked for so long yet."""
+"""Minimum number of seconds that a poll may take to get a response, even after the caller's timeout."""
 
 SHORT_POLL_S: Final = 1.0
 WAIT_AT_ONCE: Final = 100
-"""How many jobs one call waits for: their results have to fit into one answer."""
+"""Maximum number of jobs in one Wait request, so that their results fit into one response."""
 
 
 class Waits:
-    """A part of JobQueue, which has the calls that this makes."""
+    """The methods of `JobQueue` that wait for jobs to finish."""
 
     _calls: Transport
     _in_session: Callable[..., dict[str, Any]]
 
     def wait(self, jobs: Iterable[str], timeout_s: Duration | None = None) -> dict[str, dict[str, Any]]:
-        """Wait until all these jobs are finished, or the time is over (None: for ever).
+        """Wait until all the given jobs have finished or the timeout expires.
 
-        Returns those that are finished, by id: {"id", "state"} and "result" or "error". Leader
-        changes are waited out.
+        If a task calls this method, the awaited jobs are raised to the highest priority, and the worker may run
+        another job in the task's slot while it waits.
+
+        Args:
+            jobs: IDs of the jobs.
+            timeout_s: Seconds or another duration to wait, or None to wait indefinitely.
+
+        Returns:
+            The outcome of each finished job by ID, as a dictionary of `id`, `state`, and `result` or `error`.
+            Jobs that are unfinished when the timeout expires are omitted.
+
+        Raises:
+            Fault: `not_found` if one of the jobs does not exist.
         """
         waiting = dict.fromkeys(ids.to_text(ids.from_text(job)) for job in jobs)
         finishing = self.finishing(waiting, as_seconds(timeout_s))
         return {outcome["id"]: outcome for some in finishing for outcome in some}
 
     def as_finished(self, jobs: Iterable[Job[R]], timeout: Duration | None = None) -> Iterator[Job[R]]:
-        """The jobs, each as soon as it is finished. Raises NotFinished when `timeout` seconds are over first."""
+        """Yield each of the given jobs as soon as it finishes, successfully or not.
+
+        Args:
+            jobs: The jobs to wait for.
+            timeout: Seconds or another duration to wait in total, or None to wait indefinitely.
+
+        Raises:
+            NotFinished: The timeout expired first. The remaining jobs keep running.
+            Fault: `not_found` if one of the jobs does not exist.
+        """
         timeout = as_seconds(timeout)
         known = {ids.to_text(ids.from_text(job)): job for job in jobs}
         waiting = dict.fromkeys(known)
@@ -70,11 +90,21 @@ class Waits:
         timeout_s: float | None,
         poll_s: float | Callable[[], float] = LONGEST_POLL_S,
     ) -> Iterator[Sequence[dict[str, Any]]]:
-        """What finishes of these, some at a time, until all have or the time is over; it is taken out of `waiting`.
+        """Poll for finished jobs. This is the low-level generator behind `wait` and `as_finished`.
 
-        A hundred are asked about in turn, for `poll_s` at most (or what that says each time), and none may be what an
-        answer brings. When the time is over, all are asked about once more: what has finished by then is told, however
-        long its taker took.
+        Jobs are polled round-robin, up to 100 per request. After the timeout, every remaining job is checked once
+        more, so that a slow consumer does not miss jobs that have finished.
+
+        Args:
+            waiting: A dictionary whose keys are canonical job IDs. Finished jobs are removed from it.
+            timeout_s: Seconds to wait in total, or None to wait indefinitely.
+            poll_s: Maximum duration of one long poll in seconds, or a function that returns it.
+
+        Yields:
+            The outcomes from each request, in the format of `wait`. The sequence may be empty.
+
+        Raises:
+            Fault: `not_found` if one of the jobs does not exist.
         """
         deadline = float("inf") if timeout_s is None else time.monotonic() + timeout_s
         forward = awaited_first(waiting) if timeout_s != 0 else ()
@@ -83,7 +113,7 @@ class Waits:
         while waiting:
             left_s = max(0.0, deadline - time.monotonic())
             part = [line.popleft() for _ in range(min(WAIT_AT_ONCE, len(line)))]
-            # Half of what is left, since another leader may have to be asked for as long again.
+            # Use half of the remaining time, because a leader change may repeat the whole long poll.
             wait_s = left_s if left_s <= LAST_LOOK_S else left_s / 2
             if line:
                 wait_s = min(wait_s, SHORT_POLL_S * len(part) / len(waiting))
@@ -96,26 +126,26 @@ class Waits:
             if forward:
                 self._bring_forward([job for job in forward if job in waiting])
                 forward = ()
-            # In a row, once the time is over: an answer may not have room for all that have finished.
+            # After the timeout, count only consecutive empty polls: a response may omit finished jobs for size.
             looked_at_last = 0 if outcomes or left_s else looked_at_last + len(part)
             yield outcomes
             if looked_at_last >= len(waiting):
                 return
 
     def _bring_forward(self, jobs: Sequence[str]) -> None:
-        """What a task waits for comes before all else in its queue.
+        """Give the highest priority to jobs that the current task is waiting for.
 
-        The slot that is lent meanwhile is for that: many of these tasks would else take it for one another.
+        Otherwise the slot that the task lends out could go to more tasks that only wait.
         """
         for start in range(0, len(jobs), LIMITS.max_items):
             some = [{"job": job, "priority": HIGHEST} for job in jobs[start : start + LIMITS.max_items]]
-            with suppress(GlassraftError):  # whoever waits is told
+            with suppress(GlassraftError):  # The Wait request reports any real problem.
                 self._in_session("Update", canonical(some))
 
     def _finished_of(self, jobs: Sequence[str], wait_s: float, left_s: float) -> Sequence[dict[str, Any]]:
-        """Those that are finished, as soon as one is; no more than fit into an answer.
+        """Send one Wait request, and return the outcomes of as many finished jobs as fit into the response.
 
-        Whoever leads in the end has the time to wait as long, even where that is more than the `left_s` in all.
+        The call's timeout lets a new leader repeat the full `wait_s`, even if that exceeds `remaining_s`.
         """
         timeout_s = max(min(self._calls.timeout_s, left_s - wait_s), wait_s, LAST_LOOK_S)
         with lending() if wait_s else nullcontext():
@@ -126,7 +156,18 @@ class Waits:
         return found
 
     def result(self, job: str, timeout_s: Duration | None = None) -> Any:
-        """The result of a job, once it has succeeded. Raises JobFailed, or NotFinished after `timeout_s`."""
+        """Wait for a job to finish and return its result.
+
+        Args:
+            job: ID of the job.
+            timeout_s: Seconds or another duration to wait, or None to wait indefinitely. The job keeps running
+                after a timeout.
+
+        Raises:
+            JobFailed: The job is dead or was cancelled.
+            NotFinished: The timeout expired before the job was seen to finish.
+            Fault: `not_found` if the job does not exist.
+        """
         timeout_s = as_seconds(timeout_s)
         with or_not_known(f"job {job} has finished", timeout_s):
             finished = self.wait([job], timeout_s)
@@ -135,21 +176,21 @@ class Waits:
 
 
 def as_seconds(timeout: Duration | None) -> float | None:
-    """How long to wait, as users write times. Raises BadArgument."""
+    """Convert a timeout to seconds, keeping None. Raise `BadArgument` if it is not a duration."""
     return timeout if timeout is None or isinstance(timeout, int | float) else in_ms(timeout) / 1_000
 
 
 def value_of(outcome: Mapping[str, Any]) -> Any:
-    """The result in what `wait` returned for a job. Raises JobFailed."""
+    """Return the result in a job's outcome, or raise `JobFailed` if the job did not succeed."""
     if outcome["state"] == SUCCEEDED:
         return outcome["result"]
     raise JobFailed(outcome["id"], outcome["state"], outcome.get("error", ""))
 
 
 def finished_since(queue: "JobQueue", job: str, timeout_s: float | None) -> Mapping[str, Any]:
-    """What came of a job right after it was waited for.
+    """Fetch a job once more after a wait has timed out, and return its details if it has finished.
 
-    Else raises NotFinished, with what it is waiting for itself, or what its history tells.
+    Otherwise raise `NotFinished` with the reason why the job is waiting, or with its last error.
     """
     shown = queue.get(job)
     if shown["state"] in FINISHED:
@@ -165,7 +206,7 @@ def finished_since(queue: "JobQueue", job: str, timeout_s: float | None) -> Mapp
 
 @contextmanager
 def or_not_known(what: str, timeout_s: float | None) -> Iterator[None]:
-    """Whether that is so is waited for: raises NotFinished where nobody could tell until the time was over."""
+    """Convert a `NoQuorum` raised after the timeout into `NotFinished`. `condition` describes what was awaited."""
     began = time.monotonic()
     try:
         yield
@@ -176,7 +217,7 @@ def or_not_known(what: str, timeout_s: float | None) -> Iterator[None]:
 
 
 def why_waiting(queue: "JobQueue", job: str) -> str:
-    """What keeps a job from being taken, in a sentence; "" where nothing does, or nobody can say."""
+    """Return a sentence on why a job is not being claimed, or "" if nothing blocks it or the request fails."""
     with suppress(GlassraftError):
         answer = queue.why(job)
         return answer.conclusion if answer.reason else ""

@@ -1,6 +1,6 @@
-"""What a worker takes from the queue and tells it: attempts, from their lease to their end.
+"""The `JobQueue` methods with which workers claim jobs, extend job leases and report outcomes.
 
-Tokens make all but Take safe to ask again without a session. Next: client.py, the rest of the queue.
+Only Take needs a session. Fencing tokens make the other requests about an attempt safe to retry.
 """
 
 import json
@@ -20,11 +20,11 @@ from glassraft.rpc.faults import Fault
 from glassraft.tasks.job_specs import JobSpec, as_mapping, in_ms, job_text, split
 
 FOR_GOOD: Final = ("bad_argument", "too_large", "batch_closed")
-"""Why a completion is refused that the next attempt's would be refused for, too."""
+"""Names of the faults that reject a completion permanently, because another attempt would be rejected too."""
 
 
 class _Completion(NamedTuple):
-    """An attempt that succeeded, with its result in JSON."""
+    """A successful attempt to report, with its result encoded as JSON."""
 
     job: str
     token: int
@@ -32,14 +32,14 @@ class _Completion(NamedTuple):
 
 
 class AttemptCalls:
-    """A part of JobQueue, which has the calls that this makes."""
+    """The low-level methods of `JobQueue` that workers use. Most applications use `Worker` instead."""
 
     _calls: Transport
     _in_session: Callable[..., dict[str, Any]]
     _completions: RequestCoalescer[_Completion, str] | None = None
-    """Of threads that complete jobs at the same time; none in a queue of this process."""
+    """Coalescer for concurrent `complete` calls, or None for an in-process queue."""
     _takes: Callable[[str, str, int], RequestCoalescer[float, Taken]] | None = None
-    """By worker, queues and lease: of threads that take a job each at the same time."""
+    """Cached factory of coalescers for concurrent single-job `take` calls, by worker, queues and job lease."""
 
     def take(
         self,
@@ -51,16 +51,27 @@ class AttemptCalls:
         wait: float = 0.0,
         about: Mapping[str, Any] | None = None,
     ) -> Taken:
-        """Lease up to `count` ready jobs for `lease` seconds, waiting up to `wait` (60) for the first.
+        """Claim ready jobs for a worker. Most applications use `Worker` instead of calling this method.
 
-        `queues` are served in their order, or, as a mapping of weights, in one drawn by weight each time.
-        Each job has id, token, task, args, kwargs, queue, attempt, timeout_ms and more. An answer
-        that is lost on its way is asked for again, and is the same jobs. `about`: what `workers.list` is to show
-        of the worker, any of host, pid, slots, running, executor and quiet.
+        If the response is lost, the client retries and receives the same jobs.
+
+        Args:
+            worker: Name of the worker.
+            queues: Queue names in order of preference, or a mapping from names to weights, from which an order is
+                drawn at random for each request.
+            count: Maximum number of jobs to claim, up to 1,000.
+            lease: Duration of each job lease in seconds, from 1 to 3,600. A job's own `lease` option overrides it.
+            wait: Seconds to wait if no job is ready, capped at 60.
+            about: Worker details for `Workers.list`: any of `host`, `pid`, `slots`, `running`, `executor`,
+                `quiet` and `life`, a string that identifies the worker's incarnation.
+
+        Returns:
+            The claimed jobs, possibly none. Each is a dictionary that includes the job's `id`, `task`, `args` and
+            `kwargs`, and the attempt's fencing `token`.
         """
         params = worker, canonical(as_queues(queues)), in_ms(lease)
         wait_ms = in_ms(wait)
-        if self._takes is None or count != 1 or about:  # a Worker takes for all of its slots
+        if self._takes is None or count != 1 or about:  # A `Worker` already claims for all its slots at once.
             return self._take(*params, count, wait_ms, *_told(about))
         return self._takes(*params).ask(time.monotonic() + wait_ms / 1000, 0)
 
@@ -70,7 +81,7 @@ class AttemptCalls:
         return Taken(json.loads(answer["jobs"]), is_quiet=answer.get("quiet", False))
 
     def _taking_together(self, worker: str, queues: str, lease_ms: int) -> RequestCoalescer[float, Taken]:
-        """Each says until when he waits. Together they get what is there; for more, each waits by himself."""
+        """Create a coalescer whose items are wait deadlines. Callers left without a job then long-poll individually."""
         take = partial(self._take, worker, queues, lease_ms)
 
         def some(waits_until: Sequence[float]) -> Sequence[Taken | None]:
@@ -92,17 +103,34 @@ class AttemptCalls:
         lease: float = 30.0,
         about: Mapping[str, Any] | None = None,
     ) -> Any:
-        """Keep leases alive: items are (job, token), or with progress (job, token, fraction, note).
+        """Extend the leases of running jobs, and optionally report their progress.
 
-        Returns an answer for each: {"job", "ok"} and lease_until_ms, or why not. One that is
-        to be cancelled has cancel_requested, true. More than fit into a command go in several. `about`: as take's.
+        Args:
+            worker: Name of the worker.
+            items: `(job, token)` or `(job, token, fraction, note)` for each attempt. They are split into several
+                commands if necessary.
+            lease: Seconds from now until the leases expire. A job's own `lease` option overrides it.
+            about: Worker details, as for `take`.
+
+        Returns:
+            One dictionary per item, in order. If `ok` is True, it has `lease_until_ms`, and `cancel_requested` if
+            the job should stop. Otherwise `why` is the fault name.
         """
         return self._in_parts("Extend", items, worker, in_ms(lease), about=_told(about))
 
     def complete(self, job: str, token: int, result: Any = None, submit: Iterable[JobSpec] = ()) -> str:
-        """The attempt succeeded. Returns the job's state. Fault stale_token where it is another's by now.
+        """Report that an attempt succeeded, and return the job's new state.
 
-        The jobs in `submit` come to be together with the completion, exactly once, or neither does.
+        Args:
+            job: ID of the job.
+            token: Fencing token of the attempt.
+            result: The task's JSON-serializable return value.
+            submit: Job specs to submit atomically with the completion, as for `submit_many`.
+
+        Raises:
+            Fault: `stale_token`, `wrong_state` or `not_found` if the attempt is no longer current, `too_large` if
+                the result exceeds the cluster's `payload_bytes`, or the fault that rejects a job in `submit`.
+                Nothing is changed in these cases.
         """
         jobs = ",".join(job_text(as_mapping(each)) for each in submit)
         text = canonical(result)
@@ -122,15 +150,26 @@ class AttemptCalls:
         return [str(answer["state"]) if answer["ok"] else refusal(answer) for answer in answers]
 
     def complete_many(self, items: Iterable[Sequence[Any]]) -> Any:
-        """Many attempts succeeded: (job, token, result), or (job, token, result, submit) each, as complete has them.
+        """Report that several attempts succeeded, as `complete` does.
 
-        Returns an answer for each, as extend does. More than fit into a command (1,000, 4 MiB) go in several; their
-        tokens make it safe to ask again.
+        Args:
+            items: `(job, token, result)` or `(job, token, result, submit)` for each attempt. They are split into
+                commands of at most 1,000 items and 4 MiB. The tokens make it safe to repeat the call.
+
+        Returns:
+            One dictionary per item, as for `cancel_many`.
         """
         return self._in_parts("CompleteMany", (completed_as_wire(item) for item in items))
 
     def fail_many(self, items: Iterable[Sequence[Any]]) -> Any:
-        """Many attempts failed: (job, token, error, traceback, retry) each. Returns an answer for each."""
+        """Report that several attempts failed, as `fail` does.
+
+        Args:
+            items: `(job, token, error, traceback, retry)` for each attempt.
+
+        Returns:
+            One dictionary per item, as for `cancel_many`.
+        """
         wire = (
             (job, token, carriable(error), carriable(traceback), retry)
             for job, token, error, traceback, retry in items
@@ -138,9 +177,14 @@ class AttemptCalls:
         return self._in_parts("FailMany", wire)
 
     def release_many(self, items: Iterable[Sequence[Any]]) -> Any:
-        """Give many jobs back: (job, token, delay, reason, task_is_unknown, cancels_itself) each.
+        """Release several claimed jobs, as `release` does.
 
-        Returns an answer for each. What the last two mean: see release and cancel_attempt.
+        Args:
+            items: `(job, token, delay, reason, task_is_unknown, cancels_itself)` for each attempt. The last two
+                are optional. `cancels_itself` cancels the job, as `cancel_attempt` does.
+
+        Returns:
+            One dictionary per item, as for `cancel_many`.
         """
         wire = ((job, token, in_ms(delay), carriable(why), *more) for job, token, delay, why, *more in items)
         return self._in_parts("ReleaseMany", wire)
@@ -155,7 +199,22 @@ class AttemptCalls:
         return answers
 
     def fail(self, job: str, token: int, error: str, traceback: str = "", *, retry: bool = True) -> str:
-        """The attempt failed: the job is tried again after a while, or is dead. Returns its state."""
+        """Report that an attempt failed.
+
+        Args:
+            job: ID of the job.
+            token: Fencing token of the attempt.
+            error: Error message, which is truncated to 2 KiB.
+            traceback: Formatted traceback, of which the last 16 KiB are kept.
+            retry: If False, the job is dead even if it has attempts left.
+
+        Returns:
+            The job's new state: `"scheduled"` or `"ready"` if it will be retried, `"cancelled"` if it had been
+            asked to stop, and otherwise `"dead"`.
+
+        Raises:
+            Fault: `stale_token`, `wrong_state` or `not_found` if the attempt is no longer current.
+        """
         params = (str(job), token, carriable(error), carriable(traceback), retry)
         return str(self._calls.call("Fail", *params)["state"])
 
@@ -168,10 +227,22 @@ class AttemptCalls:
         *,
         task_is_unknown: bool = False,
     ) -> str:
-        """Give a job back, to run in `delay` seconds at the earliest; the attempt does not count.
+        """Return a claimed job to its queue without counting the attempt as a failure.
 
-        `task_is_unknown`: because this worker knows no such task. A job that only such workers take is dead
-        after a day, or what the cluster says.
+        Args:
+            job: ID of the job.
+            token: Fencing token of the attempt.
+            delay: Seconds before the job can be claimed again.
+            reason: Explanation to record in the job's history.
+            task_is_unknown: Whether the worker does not know the job's task. A job that is released only for this
+                reason is dead after the cluster's `unknown_task_for` (normally a day).
+
+        Returns:
+            The job's new state, normally `"ready"` or `"scheduled"`. It is `"cancelled"` if the job had been
+            asked to stop, and `"dead"` after 1,000 consecutive releases.
+
+        Raises:
+            Fault: `stale_token`, `wrong_state` or `not_found` if the attempt is no longer current.
         """
         more = (True,) if task_is_unknown else ()
         return str(
@@ -179,30 +250,59 @@ class AttemptCalls:
         )
 
     def tell_unknown(self, worker: str, tasks: Iterable[str], queue: str, task: str) -> Mapping[str, bool]:
-        """The worker, which was given a job of a `task` of `queue` that it does not know, knows these tasks alone.
+        """Report a worker's registered tasks to the leader after the worker claimed a job that it cannot run.
 
-        From now on it gets jobs of these, and of tasks that nobody knows. Returns `others`, whether another worker may
-        know `task`, and `at_once`: give the job back without a delay, whoever may know it. Nodes of an earlier release
-        do not say `at_once`: they would hand it out again and again; or they raise Fault unknown_method.
+        From then on, the worker receives only jobs of these tasks and of tasks that no worker knows.
+
+        Args:
+            worker: Name of the worker.
+            tasks: Names of all tasks that the worker knows.
+            queue: Queue of the claimed job.
+            task: Name of the unknown task.
+
+        Returns:
+            Two flags. `others` means that another worker may know `task`. `at_once` means that the job can be
+            released without a delay; older nodes omit it, because they would keep offering the job to this
+            worker.
+
+        Raises:
+            Fault: `unknown_method` if the nodes are too old for this call.
         """
         params = (worker, canonical(sorted(tasks)), queue, task)
         return dict(self._calls.call("TellTasks", *params))
 
     def tell_end(self, worker: str, life: str) -> None:
-        """The worker ends that told `life` about itself. Fault unknown_method from nodes of an earlier release."""
+        """Notify the leader that a worker is exiting, so that it is no longer listed and no job waits for it.
+
+        Args:
+            worker: Name of the worker.
+            life: The incarnation ID that the worker reported in the `about` argument of `take`.
+
+        Raises:
+            Fault: `unknown_method` if the nodes are too old for this call.
+        """
         self._calls.call("TellEnd", worker, life)
 
     def cancel_attempt(self, job: str, token: int, reason: str = "") -> str:
-        """The attempt's own task wants the job cancelled: at once, with this reason as its error. Returns its state."""
+        """Cancel a running job immediately at the request of its own task, and return the job's new state.
+
+        Args:
+            job: ID of the job.
+            token: Fencing token of the attempt.
+            reason: Explanation to store as the job's error.
+
+        Raises:
+            Fault: `stale_token`, `wrong_state` or `not_found` if the attempt is no longer current.
+        """
         params = (str(job), token, 0, carriable(reason), False, True)
         return str(self._calls.call("Release", *params)["state"])
 
 
 def _told(about: Mapping[str, Any] | None) -> Sequence[str]:
-    """What a worker tells of itself, where it does."""
+    """Encode a worker's details as an optional trailing RPC parameter."""
     return (canonical(about),) if about else ()
 
 
 def refusal(answer: Mapping[str, Any]) -> Fault:
-    """What one of many jobs was refused with."""
+    """Build the `Fault` for a rejected item of a per-job response."""
     return Fault.named(answer["why"], answer["message"], {"state": answer["state"]})

@@ -1,4 +1,4 @@
-"""What a client knows of workers: who they are, and what they take and tell. Next: client.py, which calls."""
+"""The `Workers` manager, and data types and conversions for the requests that workers send."""
 
 import json
 from collections.abc import Iterable, Sequence
@@ -9,7 +9,11 @@ from glassraft.tasks.job_specs import as_mapping, as_wire
 
 
 class Taken(list[dict[str, Any]]):
-    """The jobs that a Take leased. `is_quiet`: this worker is to take no more for now."""
+    """The list of jobs returned by `JobQueue.take`.
+
+    Attributes:
+        is_quiet: Whether the worker has been asked to stop claiming jobs (see `Workers.quiet`).
+    """
 
     def __init__(self, jobs: Iterable[dict[str, Any]], *, is_quiet: bool = False) -> None:
         super().__init__(jobs)
@@ -17,16 +21,19 @@ class Taken(list[dict[str, Any]]):
 
 
 class Workers:
-    """A queue's workers, as its leader has heard of them. Raises what JobQueue's methods raise."""
+    """A manager for listing, quieting and resuming workers, available as `JobQueue.workers`.
+
+    Its methods can raise the errors listed on `JobQueue`.
+    """
 
     def __init__(self, calls: Transport) -> None:
         self._calls = calls
 
     def list(self) -> Sequence[dict[str, Any]]:
-        """Those heard of in the last five minutes, by name, each with worker, queues, quiet and seen_ms (how long ago).
+        """Return the workers that contacted the leader in the last five minutes, sorted by name.
 
-        What they told of themselves, too: host, pid, slots, running and executor. A new leader hears from all
-        within seconds.
+        Each dictionary includes the worker's name, its queues and the details that it reported. The list is kept
+        only in the leader's memory, so it may be incomplete for a few seconds after a leader change.
         """
         found: Sequence[dict[str, Any]] = json.loads(
             self._calls.call("ListWorkers", changes=False)["workers"]
@@ -34,16 +41,30 @@ class Workers:
         return found
 
     def quiet(self, worker: str) -> None:
-        """Have a worker take no more jobs; what it runs goes on. Fault not_found where none has this name."""
+        """Stop a worker from claiming new jobs. Its running jobs continue.
+
+        Args:
+            worker: Name of the worker.
+
+        Raises:
+            Fault: `not_found` if the leader knows no worker with this name.
+        """
         self._calls.call("QuietWorker", worker, True)
 
     def resume(self, worker: str) -> None:
-        """Have a quiet worker take jobs again: it asks every two seconds. Fault not_found."""
+        """Let a quiet worker claim jobs again. The worker notices within about two seconds.
+
+        Args:
+            worker: Name of the worker.
+
+        Raises:
+            Fault: `not_found` if the leader knows no worker with this name.
+        """
         self._calls.call("QuietWorker", worker, False)
 
 
 def completed_as_wire(item: Sequence[Any]) -> Sequence[Any]:
-    """One item of complete_many as it travels: (job, token, result), and the jobs that come of it, if any."""
+    """Convert one `complete_many` item to wire format: `(job, token, result)`, plus any follow-up jobs."""
     job, token, result, *submit = item
     jobs = [as_wire(as_mapping(each)) for each in (submit[0] if submit else ())]
     return (job, token, result, jobs) if jobs else (job, token, result)

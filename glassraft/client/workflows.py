@@ -1,8 +1,8 @@
-"""Jobs that come after one another: chain, group, map, on_success and on_failure, on any queue.
+"""Workflows: `chain`, `group`, `map`, `on_success` and `on_failure`.
 
-Each is built of what a job can be submitted with: `after`, a batch, `on_dead`. A chain or a group is one
-command: whole or absent. Jobs are given as `task.spec(...)`, or in any spelling of JobQueue.submit_many. Without
-`queue` they go to the one that was named by glassraft.configure.
+They are built entirely on the job options `after`, `batch` and `on_dead`. Jobs are given as job specs:
+`task.spec(...)`, or any other form that `JobQueue.submit_many` accepts. Functions that submit jobs can raise the
+errors of that method.
 """
 
 from collections.abc import Iterable, Mapping, Sequence
@@ -22,14 +22,25 @@ R = TypeVar("R")
 
 
 class Group(NamedTuple):
-    """Jobs that run side by side, and the one that comes after them all."""
+    """The jobs submitted by `group`.
+
+    Attributes:
+        jobs: The parallel jobs, in the order given.
+        then: The job that runs after all of them, or None.
+    """
 
     jobs: Sequence[Job[Any]]
     then: Job[Any] | None
 
 
 class Mapped(NamedTuple, Generic[R]):
-    """The jobs of a map, in the order of its items, their batch, and the job that comes after them all."""
+    """The jobs submitted by `map`.
+
+    Attributes:
+        jobs: One job per item, in the order of the items.
+        batch: The closed batch that contains `jobs`.
+        then: The job that runs after all of them, or None.
+    """
 
     jobs: Sequence[Job[R]]
     batch: Batch
@@ -37,24 +48,66 @@ class Mapped(NamedTuple, Generic[R]):
 
 
 def chain(*jobs: JobSpec, queue: "JobQueue | None" = None) -> Sequence[Job[Any]]:
-    """Each job runs once the one before it has succeeded; where one does not, the rest are cancelled."""
+    """Submit jobs that run one after another.
+
+    Each job starts after the previous one succeeds, and can read its result with `current_job().results()`. If a
+    job is dead or cancelled, the rest are cancelled by default. The chain is submitted atomically.
+
+    Example:
+
+        jobs = chain(download.spec(url), convert.spec("pdf"), notify.spec("ada"))
+        print(jobs[-1].result())
+
+    Args:
+        *jobs: Up to 1,000 job specs, such as `task.spec(...)`. See `JobQueue.submit_many` for the other forms.
+        queue: The client to submit to, or None for the default queue.
+
+    Returns:
+        The submitted jobs, in order.
+
+    Raises:
+        BadArgument: A spec is malformed, or the chain does not fit into one command (1,000 jobs and 4 MiB).
+        NoQueue: `queue` is None and no default queue is set.
+    """
     return (queue or default_queue()).submit_many(chained(jobs))
 
 
 def chained(jobs: Sequence[JobSpec]) -> Sequence[Mapping[str, Any]]:
-    """The jobs of a chain, which is one command."""
+    """Return job specs in which each job depends on the previous one by position."""
     listed = _listed(jobs)
     return [_after(job, [position - 1]) if position else job for position, job in enumerate(listed)]
 
 
 def group(*jobs: JobSpec, then: JobSpec | None = None, queue: "JobQueue | None" = None) -> Group:
-    """Jobs side by side, up to 999, and `then` once all have succeeded (or as its on_dependency says)."""
+    """Submit jobs that run in parallel, and optionally one more that runs after all of them.
+
+    A group that fits into one command (1,000 jobs including `then`, and 4 MiB) is submitted atomically. Use `map`
+    for larger groups.
+
+    Example:
+
+        thumbnails = group(resize.spec("a.png"), resize.spec("b.png"), then=publish.spec())
+        print(thumbnails.then.result())
+
+    Args:
+        *jobs: Job specs, such as `task.spec(...)`. See `JobQueue.submit_many` for the other forms.
+        then: Spec of a job that runs after all `jobs` have succeeded. If one of them is dead or cancelled, this
+            job is cancelled, unless it has `on_dependency="run"`.
+        queue: The client to submit to, or None for the default queue.
+
+    Returns:
+        The parallel jobs and the `then` job.
+
+    Raises:
+        BadArgument: A spec is malformed, or `then` is given and the group does not fit into one command.
+        NoQueue: `queue` is None and no default queue is set.
+    """
     submitted = (queue or default_queue()).submit_many(grouped(jobs, then))
     return Group(submitted[: len(jobs)], None if then is None else submitted[-1])
 
 
 def grouped(jobs: Sequence[JobSpec], then: JobSpec | None) -> Sequence[Mapping[str, Any]]:
-    """The jobs of a group, which is one command."""
+    """Return the job specs of a group, followed by `then`, which depends on all of them by position."""
     listed = _listed(jobs)
     return listed if then is None else [*listed, _after(then, range(len(listed)))]
 
@@ -73,12 +126,28 @@ def map(
     name: str = "",
     queue: "JobQueue | None" = None,
 ) -> Mapped[R]:
-    """A job of the task for each of the items, as many as there are, in a batch; and `then` after all of them.
+    """Submit one job per item in a batch, and optionally one more job that runs after all of them.
 
-    An item is the task's one argument, or a tuple of several. `name` is the batch's, which nobody may
-    have closed. Where this is cut off half way, the batch stays open and `then` does not run.
+    The number of items is not limited to one command, so the submission is not atomic. If it is interrupted, the
+    batch stays open and `then` does not run.
+
+    Args:
+        task: The task to run for each item.
+        items: The arguments of each job. A tuple is unpacked; any other item is passed as the only argument.
+        then: Spec of a job that runs after all jobs of the batch have succeeded.
+        name: Name of a new or open batch, or `""` for a new batch that is named after its ID.
+        queue: The client to submit to, or None for the default queue.
+
+    Returns:
+        The jobs, their batch and the `then` job.
+
+    Raises:
+        BadArgument: `task` is not a task, or an item does not fit its signature.
+        Fault: `batch_closed` if a closed batch has this name.
+        NoQueue: `queue` is None and no default queue is set.
+        PartlySubmitted: Only some of the jobs were submitted.
     """
-    if not hasattr(task, "spec"):  # after `from glassraft import *`, say
+    if not hasattr(task, "spec"):  # `from glassraft import *` shadows the built-in `map`.
         raise BadArgument(f"map takes a task, and {task!r} is none; Python's own map is builtins.map")
     into = queue or default_queue()
     batch = into.batch(name)
@@ -89,15 +158,33 @@ def map(
 
 
 def on_success(jobs: str | Iterable[str], then: JobSpec, *, queue: "JobQueue | None" = None) -> Job[Any]:
-    """Submits `then`, which runs once this job, or all of these jobs and batches, have succeeded."""
+    """Submit a job that runs after existing jobs or batches have succeeded, and return it.
+
+    Args:
+        jobs: The ID of one job or batch, or up to 1,000 such IDs.
+        then: Spec of the job to submit.
+        queue: The client to submit to, or None for the default queue.
+
+    Raises:
+        Fault: `not_found` if one of `jobs` does not exist.
+        NoQueue: `queue` is None and no default queue is set.
+    """
     earlier = [jobs] if isinstance(jobs, str) else list(jobs)
     return (queue or default_queue()).submit_many([_after(then, earlier)])[0]
 
 
 def on_failure(job: JobSpec, then: "Submittable[Any, Any] | str | JobSpec") -> Mapping[str, Any]:
-    """The same job, yet to be submitted, whose death submits `then`: a task that is called with the dead job's id.
+    """Return a copy of a job spec with a handler that is submitted if the job dies.
 
-    Further arguments of `then`, and options, are those of a spec in its place: ("alert", ["by mail"]).
+    This function only sets the `on_dead` option. Pass its result to `JobQueue.submit_many`, `chain` or `group`.
+
+    Args:
+        job: Spec of the job.
+        then: The handler: a task, a task name, or a job spec such as `("alert", ["by mail"])`. It receives the
+            dead job's ID before its own arguments.
+
+    Raises:
+        BadArgument: `job` is malformed or already has an `on_dead` option.
     """
     known = as_mapping(job)
     if known.get("on_dead") is not None:
