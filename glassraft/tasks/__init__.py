@@ -1,4 +1,8 @@
-"""Functions that jobs can name, and what runs around them. Programs import what is named here."""
+"""Tasks, which are the functions that jobs run, and the code that registers and invokes them.
+
+Reading order: registry.py, options.py, job_specs.py and job.py for submission; then invocation.py, current.py,
+outcomes.py and hooks.py for execution. The other modules support these.
+"""
 
 from glassraft.errors import BadArgument
 from glassraft.tasks.job import Job

@@ -1,18 +1,7 @@
-"""What a task can learn of the job that it is run for, and tell of it.
+"""The context of a running job: `current_job`, `CurrentJob` and `JobLogFilter`.
 
-    from glassraft import current_job
-
-    @task
-    def export(rows):
-        for done, row in enumerate(rows):
-            if current_job().cancelled():
-                return "stopped"
-            current_job().progress(done / len(rows), f"row {done}")
-
-calling.py sets it around each call of a task; what the task tells goes through a channel, which is another
-for each way of running tasks (worker/).
-
-What the jobs returned that a job came after: current_job().results().
+invocation.py sets the current job around each call of a task. The task communicates with its worker through a
+`WorkerChannel`, which each executor implements.
 """
 
 import logging
@@ -42,36 +31,33 @@ R = TypeVar("R")
 
 
 class Channel(Protocol):
-    """Between a job that runs and the worker that runs it. Any thread of the task may call."""
+    """The link between a running task and its worker. Any thread of the task may use it."""
 
     @property
     def queue(self) -> "JobQueue | None":
-        """The worker's, where it is in this process: there the job submits if its program names no other."""
+        """The worker's queue client, if it is in this process. The task uses it if no default queue is set."""
 
     def is_told_to_stop(self) -> bool:
-        """Whether somebody wants the job to stop."""
+        """Return True if the worker has asked the task to stop."""
 
     def tell(self, progress: Progress) -> None:
-        """How far the job is. Quick: the worker sends the last that was told."""
+        """Record the job's progress without blocking. The worker sends only the latest value."""
 
     def wait(self, is_waiting: bool) -> None:
-        """The job waits for another from now on, or no longer. Quick: its slot is lent meanwhile."""
+        """Record, without blocking, whether the task is waiting for other jobs, so that its slot can be lent."""
 
 
 class NoChannel:
-    """Where nobody listens while the task runs."""
+    """A worker channel that discards all reports and never requests a stop."""
 
     queue: "JobQueue | None" = None
 
     def is_told_to_stop(self) -> bool:
-        """Nobody could have said so."""
         return False
 
-    def tell(self, progress: Progress) -> None:
-        """Nobody hears it."""
+    def tell(self, progress: Progress) -> None: ...
 
-    def wait(self, is_waiting: bool) -> None:
-        """Nobody hears it."""
+    def wait(self, is_waiting: bool) -> None: ...
 
 
 NO_CHANNEL: Final = NoChannel()
@@ -79,7 +65,20 @@ NO_CHANNEL: Final = NoChannel()
 
 @dataclass(frozen=True, slots=True)
 class CurrentJob:
-    """`attempt` counts from 1. An outside store can refuse a `token` below the last it saw of this job."""
+    """The running job as seen by its task. `current_job` returns it.
+
+    Attributes:
+        id: ID of the job.
+        task: Name of the task.
+        queue: Name of the job's queue.
+        attempt: Number of this attempt, starting at 1. Snoozed and released attempts are counted too.
+        token: Fencing token, which increases with each attempt of the job. An external store can use it to reject
+            writes from an older attempt.
+        deadline: Time from which no further attempt starts, in seconds since the epoch, or None.
+        timeout: Maximum duration of an attempt in seconds, or None.
+        failures: Number of earlier attempts that failed.
+        after: IDs of the jobs and batches that this job depends on.
+    """
 
     id: str
     task: str
@@ -87,20 +86,21 @@ class CurrentJob:
     attempt: int
     token: int
     deadline: float | None
-    """Seconds since the epoch, from which on no further attempt starts; None without one."""
     timeout: float | None
-    """Seconds that an attempt may run; None without a limit."""
     failures: int = 0
-    """How many attempts failed before this one; `attempt` counts those that were given back, too."""
     after: Sequence[str] = ()
-    """The jobs and batches that this one came after, by their ids."""
     _channel: Channel = field(default=NO_CHANNEL, repr=False)
     _on_success: list[Mapping[str, Any]] = field(default_factory=list, repr=False)
     _awaited: set[str] = field(default_factory=set, repr=False)
 
     @classmethod
     def of(cls, job: Mapping[str, Any], channel: Channel) -> "CurrentJob":
-        """The job as Take answered it."""
+        """Create the context of a claimed job. Tasks use `current_job` instead.
+
+        Args:
+            job: A job as returned by `JobQueue.take`.
+            channel: The link to the worker that runs the job.
+        """
         return cls(
             job["id"],
             job["task"],
@@ -123,9 +123,17 @@ class CurrentJob:
         self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any
     ) -> None: ...
     def submit_on_success(self, task: Any, /, *args: Any, **kwargs: Any) -> None:
-        """Submit a job together with this one's completion: exactly once, and only if it succeeds.
+        """Submit a follow-up job atomically with this job's completion.
 
-        What it takes is what JobQueue.submit takes.
+        The follow-up job is submitted exactly once if this attempt succeeds, and not at all otherwise.
+
+        Args:
+            task: A task or a task name, as for `JobQueue.submit`.
+            *args: Positional arguments for the task.
+            **kwargs: Keyword arguments for a task object, or job options for a task name.
+
+        Raises:
+            BadArgument: `task` is not a task or a name, or the arguments do not fit the task's signature.
         """
         self._on_success.extend(traced([spec_of(task, args, kwargs)]))
 
@@ -136,29 +144,54 @@ class CurrentJob:
         self, task: str, /, *args: Any, kwargs: Mapping[str, Any] | None = None, **options: Any
     ) -> "Job[Any]": ...
     def submit(self, task: Any, /, *args: Any, **kwargs: Any) -> "Job[Any]":
-        """Submit a job at once, to the queue that glassraft.configure named, unless this attempt is over.
+        """Submit a job immediately, provided that this attempt is still current, and return the job.
 
-        Fault stale_token where another attempt runs by now, or none: so an attempt that was cut off submits nothing.
+        The job goes to the default queue, or to the worker's queue if no default is set. It remains submitted if
+        this attempt later fails; `submit_on_success` avoids that.
+
+        Args:
+            task: A task or a task name, as for `JobQueue.submit`.
+            *args: Positional arguments for the task.
+            **kwargs: Keyword arguments for a task object, or job options for a task name.
+
+        Raises:
+            Fault: `stale_token` if this attempt is no longer current, or any fault of `JobQueue.submit`.
+            NoQueue: Neither a default queue nor the worker's queue is available.
         """
         [job] = default_queue().submit_many([spec_of(task, args, kwargs)], by=(self.id, self.token))
         return job
 
     def results(self) -> "Mapping[str, Any]":
-        """What the jobs returned that this one came after, by their ids: how a chain, a group or a map hands on.
+        """Fetch the results of the jobs that this job depends on, as in a `chain`, `group` or `map`.
 
-        Those that did not succeed are left out. Raises ResultsGone where a batch's are pruned, NoQueue, and what
-        JobQueue.wait raises.
+        Returns:
+            The results by job ID. A batch contributes each of its jobs. Jobs that did not succeed are omitted.
+
+        Raises:
+            ResultsGone: Some of a batch's succeeded jobs have been pruned or purged.
+            NoQueue: Neither a default queue nor the worker's queue is available.
         """
         return results_of(self.after, default_queue()) if self.after else {}
 
     def cancelled(self) -> bool:
-        """Whether somebody wants it to stop. It may still return a result; after 30 s it is ended."""
+        """Return True if the task should stop, for example because its job was cancelled.
+
+        After a cancellation, the task can still return a result until the cluster's `cancel_grace` (normally 30
+        seconds) has passed. Then the attempt is ended.
+        """
         return self._channel.is_told_to_stop()
 
     def progress(self, fraction: float | None = None, note: str = "") -> None:
-        """How far it is, from 0 to 1, and a note of up to 200 characters; job.progress reads it.
+        """Report the job's progress, which clients read from `Job.progress`.
 
-        As often as you like: the worker sends what was told last, every two seconds at most. Raises BadArgument.
+        Calls are cheap: the worker sends only the latest value, at most once every two seconds.
+
+        Args:
+            fraction: Fraction of the work that is done, from 0 to 1, or None to report only a note.
+            note: A status message, which is truncated to 200 characters.
+
+        Raises:
+            BadArgument: `fraction` is not a number from 0 to 1, or `note` is not a string.
         """
         if fraction is not None and (type(fraction) not in (int, float) or not 0 <= fraction <= 1):
             raise BadArgument(f"a job's progress is a number from 0 to 1, not {fraction!r}")
@@ -176,7 +209,22 @@ _of_context: ContextVar[CurrentJob | None] = ContextVar("current job", default=N
 
 
 def current_job() -> CurrentJob:
-    """The job that is being run. Raises NoJob outside of a worker."""
+    """Return the job that the calling task is running for.
+
+    Example:
+
+        @task
+        def export(rows):
+            job = current_job()
+            for done, row in enumerate(rows):
+                if job.cancelled():
+                    raise Cancel("stopped on request")
+                write(row)
+                job.progress((done + 1) / len(rows))
+
+    Raises:
+        NoJob: No job is running, for example because the task was called directly instead of being submitted.
+    """
     current = _current()
     if current is None:
         raise NoJob("no job is being run here: this function was called, not submitted")
@@ -184,14 +232,14 @@ def current_job() -> CurrentJob:
 
 
 def _current() -> CurrentJob | None:
-    return _of_context.get() or _of_process  # a task's own threads ask for that of their process
+    return _of_context.get() or _of_process  # Threads that a task starts fall back to the process-wide job.
 
 
 @contextmanager
 def running(
     job: Mapping[str, Any], channel: Channel = NO_CHANNEL, *, whole_process: bool = False
 ) -> Iterator[CurrentJob]:
-    """What is called inside, in this thread, is called for this job; `whole_process`: in any thread."""
+    """Make `job` the current job within the block: in this context, or in all threads if `whole_process` is set."""
     global _of_process
     mine = CurrentJob.of(job, channel)
     before = _of_context.set(mine)
@@ -207,7 +255,7 @@ def running(
 
 
 def awaited_first(jobs: Iterable[str]) -> Sequence[str]:
-    """Those of `jobs` for which the job that runs here waits for the first time; none where none runs here."""
+    """Record that the current job awaits `jobs`, and return those it had not awaited before (none outside a job)."""
     mine = _current()
     if mine is None:
         return ()
@@ -229,7 +277,7 @@ def _holds_a_loop_up() -> bool:
 
 @contextmanager
 def lending() -> Iterator[None]:
-    """Inside, the job that runs here, if any, does nothing but wait for others: its worker may run one meanwhile."""
+    """Mark the current job, if any, as waiting within the block, so that its worker can run another job in its slot."""
     mine = _current()
     if mine is None:
         yield
@@ -242,19 +290,28 @@ def lending() -> Iterator[None]:
 
 
 def jobs_on_success(job: CurrentJob) -> tuple[Mapping[str, Any], ...]:
-    """What the job wants to be submitted with its completion."""
+    """Return the job specs that the task passed to `submit_on_success`."""
     return tuple(job._on_success)
 
 
 class JobLogFilter(logging.Filter):
-    """Puts `job`, `task`, `attempt` and `tried` into log records, for formats such as "%(job)s %(task)s %(message)s".
+    """A logging filter that adds details of the current job to every record and rejects none.
 
-    Add it to a handler. Outside of a job they are "-", "-", 0 and 0. `tried` is 1 in the first try; it does not count
-    what was given back. Every record passes.
+    Add it to a handler to use these attributes in a format such as `"%(job)s %(task)s %(message)s"`:
+
+    - `job`: ID of the job, or `"-"` outside a job.
+    - `task`: Name of the task, or `"-"` outside a job.
+    - `attempt`: Number of the attempt, or 0 outside a job.
+    - `tried`: Number of earlier failures plus 1, or 0 outside a job. Unlike `attempt`, it does not count snoozed
+      and released attempts.
     """
 
     def filter(self, record: logging.LogRecord) -> bool:
-        """Called for each record, in the thread that logs it."""
+        """Add the job attributes to a log record and return True.
+
+        Args:
+            record: The record to annotate. The job is taken from the calling thread.
+        """
         current = _current()
         record.job, record.task, record.attempt, record.tried = (
             (current.id, current.task, current.attempt, current.failures + 1) if current else ("-", "-", 0, 0)
@@ -263,23 +320,23 @@ class JobLogFilter(logging.Filter):
 
 
 def results_of(earlier: Sequence[str], queue: "JobQueue") -> dict[str, Any]:
-    """What these jobs returned, and all jobs of these batches, by id: of those that have succeeded.
+    """Return, by job ID, the results of the succeeded jobs among the given jobs and batches.
 
-    Raises ResultsGone where some of a batch are pruned: a part must not be taken for the whole.
+    Raise `ResultsGone` if part of a batch has been pruned, so that partial results are not mistaken for complete.
     """
     try:
         finished = queue.wait(earlier, 0.0)
     except Fault as error:
         if error.name != "not_found":
             raise
-        if len(earlier) > 1:  # one of them is a batch, or gone
+        if len(earlier) > 1:  # At least one ID is a batch or a deleted job, so fetch them one by one.
             return {id: result for each in earlier for id, result in results_of([each], queue).items()}
         finished = queue.wait(_members(earlier[0], queue), 0.0)
     return {id: outcome["result"] for id, outcome in finished.items() if "result" in outcome}
 
 
 def _members(batch: str, queue: "JobQueue") -> list[str]:
-    """The batch's succeeded jobs, in the order of their submission; none where there is no such batch."""
+    """Return the IDs of a batch's succeeded jobs in submission order, or an empty list if there is no such batch."""
     jobs: list[str] = []
     after = ""
     while True:

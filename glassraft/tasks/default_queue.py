@@ -1,7 +1,7 @@
-"""Which queue `task.submit(...)` goes to: the one that the program named once, or a test for a while.
+"""The default queue, to which `task.submit(...)` and the workflow functions submit.
 
-There is one for the whole process, over all threads. What a worker runs submits to the worker's own queue where
-its program names no other. Without one, a submission is refused: nothing is guessed from files.
+There is one per process, shared by all threads. If none is configured, a running task submits to its worker's
+queue, and any other submission raises `NoQueue`. The queue is never inferred from files.
 """
 
 from collections.abc import Callable, Iterator
@@ -20,14 +20,27 @@ _of_run: "ContextVar[JobQueue | None]" = ContextVar("queue of the worker", defau
 
 
 def configure(queue: "JobQueue | None") -> None:
-    """From now on tasks are submitted to this queue; None: to none."""
+    """Set the default queue for all threads of the process.
+
+    `Task.submit`, the workflow functions and `glassraft.testing` use the default queue. If none is set, a running
+    task submits to its worker's queue.
+
+    Args:
+        queue: The client to use, or None to clear the default.
+    """
     global _queue
     _queue = queue
 
 
 @contextmanager
 def using(queue: "JobQueue") -> "Iterator[JobQueue]":
-    """While inside, tasks are submitted to this queue; then as before."""
+    """Set the default queue for the duration of a `with` block, and then restore the previous one.
+
+    Like `configure`, this affects all threads of the process. The queue is not closed on exit.
+
+    Args:
+        queue: The client to use. It is also the value of the `with` statement.
+    """
     before = _queue
     configure(queue)
     try:
@@ -37,14 +50,14 @@ def using(queue: "JobQueue") -> "Iterator[JobQueue]":
 
 
 def offer(make: "Callable[[], JobQueue] | None") -> None:
-    """Where none is named in this process, `make` says which queue it is, each time that something is submitted."""
+    """Set a process-wide function that supplies the queue for each submission if none is configured."""
     global _offered
     _offered = make
 
 
 @contextmanager
 def offering(queue: "JobQueue | None") -> Iterator[None]:
-    """What is called inside submits to this queue where none is named: of one worker among several in a process."""
+    """Use a worker's queue in the current context if none is configured. A process can have several workers."""
     before = _of_run.set(queue)
     try:
         yield
@@ -53,7 +66,7 @@ def offering(queue: "JobQueue | None") -> Iterator[None]:
 
 
 def default_queue() -> "JobQueue":
-    """The queue that was named, or else offered. Raises NoQueue."""
+    """Return the configured queue, or else the worker's queue. Raise `NoQueue` if there is neither."""
     found = _queue or _of_run.get() or (_offered and _offered())
     if not found:
         raise NoQueue(

@@ -1,7 +1,7 @@
-"""What a worker calls around each job, for error trackers, tracing and what tasks share.
+"""Hooks that a worker calls around each job, for example for error tracking, tracing or shared resources.
 
-They run where the task runs: in its process and its thread, or in its event loop. One that raises is logged
-and changes nothing for the job. Next: calling.py, which calls them.
+They run in the task's process and in its thread or event loop. An exception in a hook is logged and does not
+affect the job.
 """
 
 import logging
@@ -19,23 +19,23 @@ LOG: Final = logging.getLogger("glassraft.hooks")
 
 @dataclass(frozen=True, slots=True)
 class Hooks:
-    """Each may be absent. For tasks in other processes they must be functions of a module, which is imported there."""
+    """A worker's optional hooks. If tasks run in other processes, each hook must be an importable function."""
 
     before: Callable[[CurrentJob], object] | None = None
-    """Called before the task."""
+    """Hook called before the task."""
     after: Callable[[CurrentJob], object] | None = None
-    """Called after the task, however it ended; not where its process was ended."""
+    """Hook called after the task, whatever its outcome, unless its process is killed."""
     on_failure: Callable[[CurrentJob, BaseException], object] | None = None
-    """Called with what the task raised, unless it said Snooze or Cancel; before `after`."""
+    """Hook called before `after` with any exception that the task raises, except `Snooze` and `Cancel`."""
     around: Callable[[CurrentJob], AbstractContextManager[Any]] | None = None
-    """Gives a context manager, inside of which the other hooks and the task run. It sees what the task raises."""
+    """Hook that returns a context manager around the task and the other hooks. It sees the task's exception."""
 
 
 NO_HOOKS: Final = Hooks()
 
 
 class HookedRun:
-    """One run of a task, as a context manager inside of which the task is called."""
+    """A context manager that calls the hooks around one run of a task."""
 
     def __init__(self, hooks: Hooks, job: CurrentJob) -> None:
         self._hooks = hooks
@@ -47,7 +47,7 @@ class HookedRun:
             try:
                 made = self._hooks.around(self._job)
                 made.__enter__()
-                self._around = made  # only what was entered is left
+                self._around = made  # Set only after a successful `__enter__`.
             except Exception:
                 LOG.exception("the hook around failed before %s %s", self._job.id, self._job.task)
         _call("before", self._hooks.before, self._job)
@@ -63,9 +63,9 @@ class HookedRun:
         _call("after", self._hooks.after, self._job)
         if self._around is not None:
             try:
-                self._around.__exit__(kind, error, traceback)  # what it swallows still is the job's failure
+                self._around.__exit__(kind, error, traceback)  # The hook cannot suppress the job's failure.
             except Exception as raised:
-                if raised is not error:  # a @contextmanager raises again what it was given
+                if raised is not error:  # A @contextmanager re-raises the task's exception.
                     LOG.exception("the hook around failed after %s %s", self._job.id, self._job.task)
 
 

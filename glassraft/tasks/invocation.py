@@ -1,7 +1,7 @@
-"""A task is called for a job, and what came of it is put so that any process can read it.
+"""Invocation of a job's task, and conversion of its return value or exception to an `AttemptOutcome`.
 
-Whatever a task raises, even SystemExit, is told and never lost. Whoever runs tasks calls `call` or `call_async`:
-the worker's processes, threads and loops (worker/), and inline.py. Next: hooks.py, current.py.
+Every exception is captured and reported, including `SystemExit`. The worker's executors and the inline queue all
+run tasks through `run_task` or `run_task_async`.
 """
 
 import inspect
@@ -27,26 +27,26 @@ from glassraft.tasks.registry import TASKS, Task
 
 @dataclass(frozen=True, slots=True)
 class Done:
-    """What came of a call, in a form that any process can read: canonical JSON, or what went wrong."""
+    """The outcome of one attempt, in a form that can be sent between processes. `result` is canonical JSON."""
 
     ok: bool
     result: str = ""
     error: str = ""
     traceback: str = ""
     submit: Sequence[Mapping[str, Any]] = ()
-    """Jobs that come to be with its completion, as JobQueue.submit_many takes them."""
+    """Specs of the follow-up jobs to submit atomically with the completion."""
     retry: bool = True
-    """Whether a failed job is worth another attempt."""
+    """Whether the failed job may be retried."""
     snooze_s: float | None = None
-    """The task asked to be run again after so long, for the reason in `error`."""
+    """Seconds for which the task asked to snooze, with the reason in `error`, or None."""
     cancel: bool = False
-    """The task asked for its job to be cancelled, for the reason in `error`."""
+    """Whether the task asked to cancel its job, with the reason in `error`."""
     is_unknown: bool = False
-    """Where it was to run nobody knows the task."""
+    """Whether the task is not registered in the process that was to run it."""
 
 
 class _CannotBeKept(BadArgument):
-    """What a task returned is no JSON, or too much of it."""
+    """A task's return value is not JSON-serializable or is too large."""
 
 
 def call(
@@ -56,7 +56,7 @@ def call(
     *,
     whole_process: bool = False,
 ) -> Done:
-    """Runs a job, as Take answered it, here and now. `whole_process`: nothing else runs in this process meanwhile."""
+    """Run a claimed job's task in the calling thread. Set `whole_process` if no other job runs in this process."""
     task = TASKS.get(job["task"])
     if task is None:
         return _unknown(job)
@@ -71,13 +71,13 @@ def call(
         except BaseException as error:
             return _ended_by(task, error)
         finally:
-            # There may be none, or nobody who reads it: that is not what came of the job.
+            # A missing or closed stdout must not change the job's outcome.
             with suppress(Exception):
                 sys.stdout.flush()
 
 
 async def call_async(job: Mapping[str, Any], channel: Channel = NO_CHANNEL, hooks: Hooks = NO_HOOKS) -> Done:
-    """Runs a job whose task is an `async def`, in the event loop that awaits this."""
+    """Run a claimed job's `async def` task in the current event loop."""
     task = TASKS.get(job["task"])
     if task is None:
         return _unknown(job)
@@ -92,19 +92,19 @@ async def call_async(job: Mapping[str, Any], channel: Channel = NO_CHANNEL, hook
 
 
 def sendable(done: Done) -> Done:
-    """The same, for another process; a failure where it hands on what cannot be sent there, such as a lambda."""
+    """Return the outcome, or a permanent failure if its follow-up jobs cannot be pickled (a lambda, for example)."""
     try:
         pickle.dumps(done.submit, pickle.HIGHEST_PROTOCOL)
-    except Exception as error:  # each class may have errors of its own
+    except Exception as error:  # Custom pickling code can raise any exception.
         return Done(False, error=f"what it hands on cannot be sent: {error}", retry=False)
     return done
 
 
 @contextmanager
 def _copies_end() -> Iterator[None]:
-    """A process that the task forks, and that comes back out of it, ends here, as Python would end it.
+    """Exit a process that the task forked if it returns from the task, with the status that Python would use.
 
-    It has this one's connections, and would answer for this job and the next ones.
+    Such a process shares its parent's connections, and would otherwise report this job and run later ones.
     """
     own, status = os.getpid(), 0
     try:
@@ -130,20 +130,20 @@ def _unknown(job: Mapping[str, Any]) -> Done:
 
 
 def _awaited(coroutine: Any) -> Any:
-    """What an async function returns, on an event loop of its own."""
-    import asyncio  # only for those who have such tasks
+    """Run a coroutine to completion in a new event loop and return its result."""
+    import asyncio  # Imported lazily because only async tasks need it.
 
     try:
         asyncio.get_running_loop()
     except RuntimeError:
         return asyncio.run(coroutine)
-    # Whoever submits to an inline queue from a coroutine has a loop in this thread already.
+    # This thread already runs a loop, for example because a coroutine submitted to an inline queue.
     with ThreadPoolExecutor(1) as thread:
         return thread.submit(copy_context().run, asyncio.run, coroutine).result()
 
 
 def _kept(job: CurrentJob, result: Any) -> Done:
-    """A result as it is reported; what a task says by returning it is raised."""
+    """Convert a task's return value to a successful outcome. Raise a returned `Snooze`, `Cancel` or `GiveUp`."""
     if isinstance(result, Snooze | Cancel | GiveUp):
         raise result
     try:
@@ -159,9 +159,9 @@ def _ended_by(task: Task[..., Any], error: BaseException) -> Done:
             return Done(False, error=str(error), snooze_s=error.seconds)
         case Cancel():
             return Done(False, error=str(error), cancel=True)
-        case _CannotBeKept():  # it has done its work, and would return the same again
+        case _CannotBeKept():  # A retry would repeat the work and return the same value.
             return Done(False, error=str(error), retry=False)
-    frames = error.__traceback__.tb_next if error.__traceback__ else None  # without this file's own
+    frames = error.__traceback__.tb_next if error.__traceback__ else None  # Omit this module's frame.
     text = "".join(traceback.format_exception(type(error), error, frames))
     said = "".join(traceback.format_exception_only(type(error), error)).strip()
     return Done(False, error=said, traceback=text, retry=task.may_retry(error))

@@ -1,7 +1,7 @@
-"""A job as its submitter holds it: its id, which can be asked and told things.
+"""`Job`, the client's handle for a submitted job.
 
-It is a text, so it can be printed, kept, sent as JSON and given to whatever takes a job's id. It knows
-nothing of the job's state: each question is asked of the queue. Next: client.py, which answers.
+A handle is a string that holds the job's ID. It caches no state, so each property and method that reports on the
+job queries the queue.
 """
 
 from collections.abc import Mapping
@@ -15,32 +15,38 @@ R_co = TypeVar("R_co", covariant=True)
 
 
 class Progress(NamedTuple):
-    """What a running job told of itself last: a part from 0 to 1, and a note."""
+    """The progress that a job last reported with `CurrentJob.progress`.
+
+    Attributes:
+        fraction: Fraction of the work that is done, from 0 to 1, or None if the job reported none.
+        note: A status message, which may be empty.
+    """
 
     fraction: float | None
     note: str
 
 
 def progress_of(shown: Mapping[str, Any]) -> Progress | None:
-    """The progress that Get shows of a job; None where it told of none."""
+    """Extract the progress from a job's details, or return None if the job has reported none."""
     if "fraction" not in shown and "note" not in shown:
         return None
     return Progress(shown.get("fraction"), shown.get("note", ""))
 
 
 class JobId(str):
-    """A job's id that knows its queue: what Job and async_client.AsyncJob have in common."""
+    """A job's ID as a string subclass. This is the base class of `Job` and `AsyncJob`."""
 
     __slots__ = ("how",)
     how: str
-    """What its submission did: "new"; or where another job held its key, that one is this, "existing" or "replaced".
+    """Outcome of the submission that returned this handle.
 
-    Empty where the job was not submitted here.
+    It is `"new"`, or `"existing"` or `"replaced"` if this job already held the submitted key. It is empty if the
+    handle did not come from a submission.
     """
 
     @property
     def id(self) -> str:
-        """The job's id: short, and sortable by submission."""
+        """The job's ID as a plain string. Sorting IDs sorts the jobs in submission order."""
         return str(self)
 
     def __repr__(self) -> str:
@@ -53,19 +59,31 @@ class JobId(str):
         return self
 
     def __reduce__(self) -> tuple[type[str], tuple[str]]:
-        """What another process gets is the id: a queue's connections cannot be sent."""
+        """Pickle the handle as a plain string, because a client's connections cannot be sent to another process."""
         return str, (str(self),)
 
 
 class Job(JobId, Generic[R_co]):
-    """One job of a queue; `R_co` is what its task returns. Raises what JobQueue's methods raise."""
+    """A handle for a submitted job, generic in the task's return type.
+
+    `JobQueue.submit`, `Task.submit` and `JobQueue.job` return one. The handle is a string that holds the job's
+    ID, so it can be printed, stored, serialized as JSON and passed to any method that takes an ID. Pickling it
+    produces a plain string. Its methods and properties can raise the errors listed on `JobQueue`, including the
+    fault `not_found` once the job has been pruned or purged.
+    """
 
     __slots__ = ("_queue",)
     _queue: "JobQueue"
 
     @classmethod
     def of(cls, queue: "JobQueue", id: str, how: str = "") -> "Job[R_co]":
-        """The job of this id. Nobody is asked whether there is one."""
+        """Create a handle without checking that the job exists. Applications normally use `JobQueue.job`.
+
+        Args:
+            queue: The client that the handle calls.
+            id: ID of the job.
+            how: Value of the `how` attribute.
+        """
         job: Job[R_co] = cls(id)
         job._queue = queue
         job.how = how
@@ -73,31 +91,66 @@ class Job(JobId, Generic[R_co]):
 
     @property
     def state(self) -> str:
-        """The job's state now: waiting, scheduled, ready, running, succeeded, dead or cancelled."""
+        """The job's current state. Each access queries the queue.
+
+        An unfinished job is `"waiting"`, `"scheduled"`, `"ready"` or `"running"`. A finished job is
+        `"succeeded"`, `"dead"` or `"cancelled"`.
+        """
         return str(self.refresh()["state"])
 
     @property
     def progress(self) -> Progress | None:
-        """What it told of its progress last; None where it has not."""
+        """The progress that the job last reported, or None. Each access queries the queue."""
         return progress_of(self.refresh())
 
     def refresh(self) -> dict[str, Any]:
-        """All about it now, with its history, as JobQueue.get tells it."""
+        """Fetch the job's current details and history, as `JobQueue.get` does."""
         return self._queue.get(self)
 
     def wait(self, timeout: "Duration | None" = None) -> bool:
-        """Wait until it is finished, or for `timeout` seconds. Returns whether it is finished."""
+        """Wait for the job to finish, successfully or not.
+
+        Args:
+            timeout: Seconds or another duration to wait, or None to wait indefinitely.
+
+        Returns:
+            True if the job has finished, or False if the timeout expired first.
+        """
         return bool(self._queue.wait([self], timeout))
 
     def result(self, timeout: "Duration | None" = None) -> R_co:
-        """What it returned, once it has succeeded. Raises JobFailed, or NotFinished after `timeout` seconds."""
+        """Wait for the job to finish and return its result.
+
+        Args:
+            timeout: Seconds or another duration to wait, or None to wait indefinitely. The job keeps running
+                after a timeout.
+
+        Raises:
+            JobFailed: The job is dead or was cancelled.
+            NotFinished: The timeout expired first.
+        """
         value: R_co = self._queue.result(self, timeout)
         return value
 
     def cancel(self) -> str:
-        """Cancel it: returns "cancelled", or "running" where it runs and was told to stop."""
+        """Cancel the job, as `JobQueue.cancel` does.
+
+        Returns:
+            `"cancelled"`, or `"running"` if the job is running and was asked to stop.
+
+        Raises:
+            Fault: `wrong_state` if the job has succeeded or is dead.
+        """
         return self._queue.cancel(self)
 
     def retry(self, attempts: int = 0) -> str:
-        """Run it again, where it is dead or cancelled, with so many attempts; 0: as many as at first."""
+        """Run the dead or cancelled job again, as `JobQueue.retry` does, and return its new state.
+
+        Args:
+            attempts: Number of new attempts to allow, or 0 for the job's original `max_attempts`.
+
+        Raises:
+            Fault: `wrong_state` if the job is neither dead nor cancelled, `key_held` if another job holds its
+                key, or `full` if its queue is full.
+        """
         return self._queue.retry(self, attempts)

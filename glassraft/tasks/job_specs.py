@@ -1,6 +1,6 @@
-"""Jobs as users write them, in seconds, put as they travel, in milliseconds and JSON. Pure.
+"""Conversion of job specs from the Python API, in seconds, to the wire format, in milliseconds and JSON.
 
-The nodes check them (job_options.py); here is only what units and JSON need. Next: client.py.
+This module checks only what the conversion needs. The nodes validate the rest (jobqueue/commands/job_options.py).
 """
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
@@ -16,12 +16,12 @@ from glassraft.jobqueue.fields import LIMITS
 from glassraft.jobqueue.times import instant, refuse_date, seconds, to_come
 
 Duration: TypeAlias = float | str | timedelta
-"""Seconds, or a text such as "10m" or "1h30m", or a timedelta."""
+"""A duration: seconds, a string such as `"10m"` or `"1h30m"`, or a `timedelta`."""
 Instant: TypeAlias = float | str | datetime
-"""Seconds since the epoch, or a text such as "2026-12-24 18:00", or a datetime: local time without an offset."""
+"""A time: epoch seconds, a string such as `"2026-12-24 18:00"`, or a `datetime`. Local unless it has an offset."""
 
 JobSpec: TypeAlias = Mapping[str, Any] | Sequence[Any]
-"""A job: a mapping of task, args, kwargs and options, or (task, args), or (task, args, kwargs)."""
+"""A job to submit: a mapping of `task`, `args`, `kwargs` and options, `(name, args)`, or `(name, args, kwargs)`."""
 
 _PLAIN: Final = (
     *("task", "args", "kwargs", "queue", "priority", "max_attempts"),
@@ -32,20 +32,20 @@ _SECONDS: Final = ("delay", "at", "deadline", "start_within", "timeout", "lease"
 
 
 def in_ms(duration: Duration) -> int:
-    """A duration as the nodes take it. Raises BadArgument."""
+    """Convert a duration to whole milliseconds. Raise `BadArgument` if it is invalid."""
     if isinstance(duration, str):
         duration = seconds(duration)
     return _ms(duration.total_seconds() if isinstance(duration, timedelta) else duration, "a timedelta")
 
 
 def instant_ms(moment: Instant) -> int:
-    """A moment as the nodes take it. Raises BadArgument."""
+    """Convert a point in time to milliseconds since the epoch. Raise `BadArgument` if it is invalid."""
     if isinstance(moment, str):
         moment = instant(moment)
     if isinstance(moment, datetime):
         try:
             moment = moment.timestamp()
-        except (ValueError, OverflowError, OSError) as error:  # datetime.max, east of Greenwich
+        except (ValueError, OverflowError, OSError) as error:  # For example, datetime.max east of Greenwich.
             raise BadArgument(f"{moment} is no time that can be kept: {error}") from None
     return _ms(moment, "a datetime")
 
@@ -57,7 +57,7 @@ def _ms(seconds: float, other: str) -> int:
 
 
 def time_ms(name: str, value: Any) -> int:
-    """The time that an option has, as the nodes take it. BadArgument names the option."""
+    """Convert the duration or time in option `name` to milliseconds. A `BadArgument` includes the option's name."""
     try:
         if name not in _INSTANTS:
             return in_ms(value)
@@ -73,7 +73,7 @@ def _backoff(parts: Mapping[str, Any]) -> dict[str, Any]:
     if not isinstance(parts, Mapping):
         raise BadArgument(f"a backoff has parts, as in {{'base': 2}}, and is not {str(parts)[:60]!r}")
     if any(part in parts for part in ("base_ms", "cap_ms", "delays_ms")):
-        return dict(parts)  # as the nodes take it
+        return dict(parts)  # Already in wire format.
     unknown = set(parts) - {"base", "factor", "cap", "delays"}
     if unknown:
         raise BadArgument(f"backoff has no part {min(unknown)!r}; those known are base, factor, cap, delays")
@@ -88,7 +88,7 @@ def _backoff(parts: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _on_dead(value: Any) -> Any:
-    """A task, by its name or itself, with its options; or a job in any spelling."""
+    """Convert an `on_dead` value (a task, task name or job spec) to wire format, including the task's options."""
     if isinstance(value, str):
         name, general = value, OPTIONS_OF_TASKS.get(value, {})
     elif hasattr(value, "job_options"):
@@ -98,7 +98,7 @@ def _on_dead(value: Any) -> Any:
             return as_wire(as_mapping(value))
         except BadArgument as error:
             raise BadArgument(f"on_dead: {error}") from None
-    # What it has for jobs that come after others, or die, is not for this one.
+    # An `on_dead` job cannot have these options, so drop them from the task's defaults.
     possible = {
         option: each for option, each in general.items() if option not in ("on_dependency", "on_dead")
     }
@@ -107,14 +107,14 @@ def _on_dead(value: Any) -> Any:
 
 
 OPTIONS_OF_TASKS: Final[dict[str, Mapping[str, Any]]] = {}
-"""What @task says of all jobs of a task, by its name: tasks.py fills it."""
+"""Default job options of each registered task, by task name. `@task` adds the entries."""
 
 _INSTEAD: Final = {"at": "delay", "delay": "at", "deadline": "start_within", "start_within": "deadline"}
 ABOUT_A_KEY: Final = ("unique_for", "on_conflict")
 
 
 def over(general: Mapping[str, Any], own: Mapping[str, Any]) -> dict[str, Any]:
-    """A job with its own options, and the general ones where it does not say otherwise."""
+    """Merge a job's options over its task's defaults, dropping defaults that conflict or need a missing `key`."""
     job = {**general, **own}
     for option, instead in _INSTEAD.items():
         if option in own and instead not in own:
@@ -127,7 +127,7 @@ def over(general: Mapping[str, Any], own: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def spec_of(task: Any, args: Sequence[Any], given: Mapping[str, Any]) -> Mapping[str, Any]:
-    """A job as `submit` is called for it: of a task with its own arguments, or of a name, kwargs and options."""
+    """Build a job spec from the arguments of `submit`. For a task name, `keywords` holds `kwargs` and job options."""
     if isinstance(task, str):
         if args and "args" in given:
             raise BadArgument(
@@ -145,7 +145,7 @@ def spec_of(task: Any, args: Sequence[Any], given: Mapping[str, Any]) -> Mapping
 
 
 def job_text(job: Mapping[str, Any]) -> str:
-    """A job as JSON for the nodes, which check it. Raises BadArgument, which names the argument that is no JSON."""
+    """Encode a job spec as wire-format JSON. Raise `BadArgument`, naming any argument that is not serializable."""
     wire = as_wire(job)
     try:
         return canonical(wire)
@@ -166,7 +166,7 @@ def _check_arguments(job: Mapping[str, Any]) -> None:
 
 
 def as_wire(job: Mapping[str, Any]) -> dict[str, Any]:
-    """A job's options as the nodes take them. They check them; here only what JSON and units need."""
+    """Convert a job spec to wire format, omitting None values. Range checks are left to the nodes."""
     wire: dict[str, Any] = {}
     for name, value in job.items():
         if value is None:
@@ -179,7 +179,7 @@ def as_wire(job: Mapping[str, Any]) -> dict[str, Any]:
             wire[name] = _backoff(value)
         elif name == "on_dead":
             wire[name] = _on_dead(value)
-        elif name in JOB_OPTIONS:  # a time in milliseconds, as the nodes call it
+        elif name in JOB_OPTIONS:  # A wire-format name, whose value is already in milliseconds.
             wire[name] = value
         else:
             known = ", ".join((*_PLAIN, *_SECONDS, "backoff", "on_dead"))
@@ -188,18 +188,18 @@ def as_wire(job: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def earlier(job: Mapping[str, Any]) -> Sequence[Any]:
-    """The ids and positions that the job comes after; none where that is no list, which the nodes refuse."""
+    """Return the IDs and positions in a job's `after` option. A malformed value is left for the nodes to reject."""
     after = job.get("after")
     return after if isinstance(after, list | tuple) else ()
 
 
 def has_positions(job: Mapping[str, Any]) -> bool:
-    """Whether the job comes after others by their positions in its command."""
+    """Return True if the job's `after` option refers to other jobs by their position in the same command."""
     return any(isinstance(each, int) for each in earlier(job))
 
 
 def as_mapping(job: JobSpec) -> Mapping[str, Any]:
-    """A job in any of its spellings, with the options of its task where this program knows it. Raises BadArgument."""
+    """Convert any form of job spec to a mapping, adding the task's default options if it is registered here."""
     if not isinstance(job, Mapping):
         if hasattr(job, "spec"):
             name = getattr(job, "name", "")
@@ -216,15 +216,15 @@ _ESCAPED: Final = {'"': 1, "\\": 1, "&": 4, "<": 4, ">": 4}
 
 
 def _size(text: str) -> int:
-    """What a job can take in a command, where its arguments are JSON within JSON, and on the wire, in XML."""
+    """Estimate an upper bound on a job's size in a command, allowing for JSON-in-JSON and XML escaping."""
     more = sum(weight * text.count(mark) for mark, weight in _ESCAPED.items() if mark in text)
     return len(text) + more + 100
 
 
 def split(texts: Iterable[str], links: Iterable[int] = repeat(0)) -> Iterator[Sequence[str]]:
-    """Commands' worth of items, each JSON, within its limits; an item beyond them stands alone, to be refused.
+    """Split JSON-encoded items into groups that each fit into one command.
 
-    `links`: how many others each job comes after.
+    `dependency_counts` has one number per item. An oversized item forms its own group, for the nodes to reject.
     """
     command: list[str] = []
     size = linked = 0

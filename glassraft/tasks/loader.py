@@ -1,14 +1,12 @@
-"""Finds the module that somebody names for its tasks, by its file or by its dotted name, and imports it as itself.
+"""Import of task modules by file path or dotted name.
 
-Where Python would import another module by that name (the standard library's email beside an email.py, or another
-folder's tasks.py), or none (tasks.v2.py), the file is a submodule of this one, which is called as the file is:
-`glassraft.tasks.loader./srv/mail/email%2Epy`. Any process that has Glassraft can import that, so what
-stands in the file can be pickled, too. Next: tasks.py, where its functions are registered.
+A file is imported under its normal name if possible. If that name refers to another module (a user's email.py) or
+is invalid (tasks.v2.py), the file becomes a submodule of this module, named after its path:
+`glassraft.tasks.loader./srv/mail/email%2Epy`. Any process with Glassraft can import that name, so the file's
+functions and classes can be pickled.
 
-What a file of tasks imports from its own folder has to come from there, whatever else the process has loaded.
-
-Python knows one module by a name. Where two folders each have a helpers.py, the second file of tasks would run the
-first one's, so it is refused.
+Python keeps one module per name. If two directories each have a helpers.py, the second task file would silently
+use the first directory's, so the loader rejects it.
 """
 
 import ast
@@ -27,18 +25,18 @@ from urllib.parse import quote, unquote
 from glassraft.errors import BadArgument
 
 __path__: list[str] = []
-"""That makes a package of this module, for the import system."""
+"""An empty search path, which makes the import system treat this module as a package."""
 
 _INIT: Final = "__init__.py"
 _folders: Final[list[str]] = []
-"""Those that were put on Python's path for the files in them, the first one first."""
+"""Directories that this module has added to `sys.path`, in order."""
 
 
 def import_named(named: str) -> ModuleType:
-    """The module that `named` means: a file or a package's folder by its path, or a module by its dotted name.
+    """Import a task module given as a file path, a package directory or a dotted name.
 
-    A name is looked for in this folder first, and then where Python looks. Raises BadArgument where there is no such
-    file, and whatever importing raises.
+    A dotted name is looked up in the working directory first, and then on `sys.path`. Raise `BadArgument` if the
+    file does not exist. Errors raised during the import propagate.
     """
     if named.endswith(".py") or "/" in named or os.sep in named:
         path = Path(os.path.abspath(named))
@@ -57,13 +55,13 @@ def import_named(named: str) -> ModuleType:
     parts = module.relative_to(root).parts
     if not any("." in part for part in parts) and _is_found_as(".".join(parts), file):
         return importlib.import_module(".".join(parts))
-    # Of a module in a package: that, by its folder, and the way from there, so that relative imports work.
+    # Name a module in a package after the package's directory plus its relative path, so relative imports work.
     first = file if len(parts) == 1 and file.name != _INIT else root / parts[0]
     return importlib.import_module(".".join((__name__, *map(_quoted, (str(first), *parts[1:])))))
 
 
 def _source(path: Path) -> Path | None:
-    """What Python runs for the module at `path`: the file itself, a package's, or the one with .py behind it."""
+    """Return the source file of the module at `path`: the file itself, its `__init__.py`, or `path` plus ".py"."""
     for file in (path, path / _INIT, path.with_name(f"{path.name}.py")):
         if file.suffix == ".py" and file.is_file():
             return file
@@ -71,7 +69,7 @@ def _source(path: Path) -> Path | None:
 
 
 def _around_its_package(file: Path) -> Path:
-    """The folder in which the file is, or the outermost package that holds it."""
+    """Return the directory that contains the file's outermost package, or the file itself if it has no package."""
     folder = file.parent
     while (folder / _INIT).is_file():
         folder = folder.parent
@@ -79,7 +77,7 @@ def _around_its_package(file: Path) -> Path:
 
 
 def _look_in(folder: Path) -> None:
-    """What stands beside the file can be imported; the standard library's modules stay what they are."""
+    """Add a directory to `sys.path` after the standard library, so that it cannot shadow standard modules."""
     if str(folder) in sys.path:
         return
     standard = Path(os.__file__).parent
@@ -90,10 +88,10 @@ def _look_in(folder: Path) -> None:
 
 
 def _is_found_as(name: str, file: Path) -> bool:
-    """Whether Python imports this very file by this name."""
+    """Return True if importing `name` would load exactly this file."""
     try:
         spec = find_spec(name)
-    except (ModuleNotFoundError, ValueError):  # a parent that is no package; a module without a spec
+    except (ModuleNotFoundError, ValueError):  # A parent is not a package, or the module has no spec.
         return False
     return spec is not None and spec.origin is not None and _is_same(spec.origin, file)
 
@@ -102,7 +100,7 @@ def _is_same(one: str, other: Path) -> bool:
     return os.path.exists(one) and os.path.samefile(one, other)
 
 
-# Modules that are called as their files are
+# Modules named after their file paths
 
 
 def _quoted(text: str) -> str:
@@ -110,19 +108,18 @@ def _quoted(text: str) -> str:
 
 
 class _ByFile:
-    """Finds what Python's own finders do not: asked last, and only for submodules of this module."""
+    """An import finder of last resort for this module's submodules, whose names encode file paths."""
 
     @staticmethod
     def find_spec(
         fullname: str, path: Sequence[str] | None, target: ModuleType | None = None
     ) -> ModuleSpec | None:
-        """As importlib.abc.MetaPathFinder."""
         if not fullname.startswith(f"{__name__}."):
             return None
         called = unquote(fullname.rpartition(".")[2])
         for folder in path or ("",):
             at = Path(folder, called)
-            if at.is_dir() and not (at / _INIT).is_file():  # a namespace package
+            if at.is_dir() and not (at / _INIT).is_file():  # A namespace package.
                 spec = ModuleSpec(fullname, None, is_package=True)
                 spec.submodule_search_locations = [str(at)]
                 return spec
@@ -137,9 +134,9 @@ sys.meta_path.append(_ByFile)
 
 
 def check_neighbours(file: Path, folder: Path, source: Callable[[Path], Path | None]) -> None:
-    """Raises BadArgument where this file, or a module beside it that it needs, would get another folder's module.
+    """Raise `BadArgument` if the file, or a sibling that it imports, would get a module from another directory.
 
-    `source` says which file Python runs for the module at a path, if any.
+    `find_source` returns the source file of the module at a path, or None.
     """
     seen = {file}
     ahead = [file]
@@ -160,10 +157,10 @@ def check_neighbours(file: Path, folder: Path, source: Callable[[Path], Path | N
 
 
 def _imported(file: Path) -> Iterator[str]:
-    """The first names of all that it imports by absolute names, also inside functions."""
+    """Yield the top-level module name of every absolute import in the file, including those inside functions."""
     try:
         tree = ast.parse(file.read_bytes())
-    except (SyntaxError, ValueError, OSError):  # importing it will say so
+    except (SyntaxError, ValueError, OSError):  # Importing the file will report the error.
         return
     for node in ast.walk(tree):
         if isinstance(node, ast.Import):
@@ -173,9 +170,9 @@ def _imported(file: Path) -> Iterator[str]:
 
 
 def _found(name: str) -> str:
-    """The file that Python has, or would take, for this name; "" where there is none."""
+    """Return the file from which Python has loaded or would load module `name`, or "" if there is none."""
     try:
         spec = find_spec(name)
-    except ValueError:  # a module without a spec
+    except ValueError:  # The module has no spec.
         return ""
     return spec.origin if spec and spec.origin and os.path.exists(spec.origin) else ""

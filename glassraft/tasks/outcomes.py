@@ -1,12 +1,7 @@
-"""What a task can say of its attempt instead of a result: raise one of these, or return it.
+"""Exceptions that a task raises or returns to control what happens to its job.
 
-    @task
-    def fetch(url: str) -> str:
-        if not is_there_yet(url):
-            raise Snooze(60)
-
-They are no GlassraftErrors, so that a task which catches those does not swallow what it says itself.
-Next: calling.py, which turns them into what is reported.
+They do not derive from `GlassraftError`, so a task that catches client errors does not swallow them by accident.
+invocation.py converts them to outcomes.
 """
 
 from numbers import Real
@@ -15,19 +10,39 @@ from glassraft.tasks.job_specs import Duration, in_ms
 
 
 class Snooze(Exception):
-    """Not now: the job is given back and runs again after so long; the attempt does not count."""
+    """An exception that a task raises or returns to run its job again later, without using up an attempt.
+
+    A job that snoozes 1,000 times in a row is dead.
+
+    Example:
+
+        @task
+        def fetch(url: str) -> str:
+            if not is_available(url):
+                raise Snooze(60)
+            return download(url)
+    """
 
     def __init__(self, seconds: Duration, reason: str = "") -> None:
-        """Raises BadArgument for what is no time: whoever reads it later could not tell what came of the job."""
-        if isinstance(seconds, Real):  # a time that has passed is now
+        """Create a request to run the job again after a delay.
+
+        Args:
+            seconds: The delay, as seconds or another duration such as `"10m"`. A negative number counts as 0.
+            reason: Explanation to record in the job's history. The default states the delay.
+
+        Raises:
+            BadArgument: `seconds` is not a valid duration.
+        """
+        # Validate here, so that an invalid delay fails the task instead of the code that reports it.
+        if isinstance(seconds, Real):
             seconds = 0.0 if seconds < 0 else float(seconds)
         self.seconds = in_ms(seconds) / 1_000
         super().__init__(reason or f"snoozed for {self.seconds:g} s")
 
 
 class Cancel(Exception):
-    """No longer wanted: the job becomes cancelled, with the reason."""
+    """An exception that a task raises or returns to cancel its own job. The message is recorded as the reason."""
 
 
 class GiveUp(Exception):
-    """No further attempt will help: the job is dead at once, with the reason."""
+    """An exception that a task raises or returns to fail permanently. The job is dead without further attempts."""

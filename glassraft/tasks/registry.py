@@ -1,16 +1,6 @@
-"""Tasks: functions that a job can name. A worker runs only what was registered here, by name.
+"""The `@task` decorator and the process-wide registry of tasks.
 
-    @task
-    def primes(start: int, stop: int) -> int: ...      # a job's task is then "primes"
-
-    @task(name="reports.monthly", queue="reports", timeout=600, give_up_on=(ValueError,))
-    def monthly(year: int, month: int) -> str: ...
-
-    primes(1, 100)                                      # runs here
-    primes.submit(1, 100)                               # a job, in the queue that glassraft.configure named
-    monthly.options(delay=60).submit(2026, month=11)
-
-calling.py calls them for jobs.
+A job refers to its task by name, and a worker runs only functions that are registered here.
 """
 
 import functools
@@ -36,15 +26,15 @@ P = ParamSpec("P")
 R = TypeVar("R")
 
 Errors: TypeAlias = type[BaseException] | Iterable[type[BaseException]]
-"""One class of exceptions, or several."""
+"""An exception class, or an iterable of exception classes."""
 
 
 def signature_of(function: Callable[..., Any]) -> inspect.Signature:
-    """Its signature, also where annotations name what is imported for type checkers alone."""
+    """Return a function's signature, even if its annotations use names imported only for type checking."""
     try:
         return inspect.signature(function)
     except Exception:
-        if sys.version_info >= (3, 14):  # which evaluates annotations when somebody asks for them
+        if sys.version_info >= (3, 14):  # Python 3.14 evaluates annotations on access.
             from annotationlib import Format
 
             return inspect.signature(function, annotation_format=Format.STRING)
@@ -52,7 +42,13 @@ def signature_of(function: Callable[..., Any]) -> inspect.Signature:
 
 
 class Submittable(Generic[P, R]):
-    """A task together with options for its jobs."""
+    """A task combined with job options. `Task.options` returns one.
+
+    Attributes:
+        name: Name under which the task is registered.
+        function: The undecorated function.
+        job_options: Options applied to each job that is submitted through this object.
+    """
 
     def __init__(self, name: str, function: Callable[P, R], job_options: Mapping[str, Any]) -> None:
         self.name = name
@@ -61,17 +57,41 @@ class Submittable(Generic[P, R]):
         self._known_signature: inspect.Signature | None = None
 
     def submit(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
-        """Submit a call to the queue that glassraft.configure named. Raises BadArgument, NoQueue, and what
-        JobQueue.submit raises. The arguments are checked before anything is sent."""
+        """Submit a job that calls the task to the default queue (see `configure`), and return the job.
+
+        Args:
+            *args: Positional arguments for the task.
+            **kwargs: Keyword arguments for the task. Set job options with `options` instead.
+
+        Raises:
+            BadArgument: The arguments do not fit the task's signature or are not JSON-serializable. Nothing is sent.
+            NoQueue: No default queue is set.
+            GlassraftError: Any other error of `JobQueue.submit`.
+        """
         return default_queue().submit(self, *args, **kwargs)
 
     def spec(self, /, *args: P.args, **kwargs: P.kwargs) -> Mapping[str, Any]:
-        """The call as JobQueue.submit_many takes it. Raises BadArgument where it does not fit the signature."""
+        """Return a job spec for `JobQueue.submit_many` or a workflow, without submitting it.
+
+        Args:
+            *args: Positional arguments for the task.
+            **kwargs: Keyword arguments for the task.
+
+        Raises:
+            BadArgument: The arguments do not fit the task's signature.
+        """
         self.check_call(args, kwargs)
         return {"task": self.name, "args": args, "kwargs": kwargs, **self.job_options}
 
     def options(self, **options: Unpack[CallOptions]) -> "Submittable[P, R]":
-        """The same task with these options instead of its own, for one call or more."""
+        """Return a reusable copy of the task with additional or overridden job options.
+
+        Args:
+            **options: Job options, as listed on `JobQueue.submit`.
+
+        Raises:
+            BadArgument: An option is unknown or invalid, or conflicts with another option.
+        """
         merged = {**self.job_options, **options}
         check_options(self.name, merged)
         other = Submittable(self.name, self.function, merged)
@@ -80,27 +100,43 @@ class Submittable(Generic[P, R]):
 
     @property
     def _signature(self) -> inspect.Signature:
-        """Worked out once, and not for each job."""
+        """The function's signature, cached so that it is not computed for every job."""
         if self._known_signature is None:
             self._known_signature = signature_of(self.function)
         return self._known_signature
 
     @property
     def call(self) -> str:
-        """How it is called, for people: name(parameters)."""
+        """The task's name and signature for display, such as `primes(start: int, stop: int) -> int`."""
         return f"{self.name}{self._signature}"
 
     @property
     def summary(self) -> str:
-        """The first line of its docstring."""
+        """The first line of the function's docstring, or an empty string."""
         return (inspect.getdoc(self.function) or "").partition("\n")[0]
 
     def check_call(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
-        """Raises BadArgument when the function cannot be called with these."""
+        """Check that arguments fit the task's signature. Their types are not checked.
+
+        Args:
+            args: Positional arguments.
+            kwargs: Keyword arguments.
+
+        Raises:
+            BadArgument: The arguments do not fit the signature.
+        """
         self.arguments(args, kwargs)
 
     def arguments(self, args: Sequence[Any], kwargs: Mapping[str, Any]) -> Mapping[str, Any]:
-        """What each parameter gets, defaults included, however a call is spelt. Raises BadArgument as check_call."""
+        """Bind arguments to the task's signature, and return each parameter's value by name, including defaults.
+
+        Args:
+            args: Positional arguments.
+            kwargs: Keyword arguments.
+
+        Raises:
+            BadArgument: The arguments do not fit the signature.
+        """
         try:
             bound = self._signature.bind(*args, **kwargs)
             bound.apply_defaults()
@@ -114,7 +150,14 @@ class Submittable(Generic[P, R]):
 
 
 class Task(Submittable[P, R]):
-    """A registered function, which still can be called."""
+    """A function registered with `@task`. Call it to run it directly, or use `submit` to run it as a job.
+
+    Attributes:
+        retry_on: Exception classes that allow a retry, or None for all.
+        give_up_on: Exception classes that make the job dead immediately.
+        is_async: Whether the function is an `async def`.
+        place: Source location at which the task was registered.
+    """
 
     def __init__(
         self,
@@ -124,6 +167,18 @@ class Task(Submittable[P, R]):
         retry_on: Errors | None = None,
         give_up_on: Errors = (),
     ) -> None:
+        """Wrap a function without registering it. Applications use `@task` instead.
+
+        Args:
+            name: Name of the task.
+            function: The function to run.
+            job_options: Default options for the task's jobs.
+            retry_on: Exception classes that allow a retry, or None for all.
+            give_up_on: Exception classes that make the job dead immediately.
+
+        Raises:
+            BadArgument: `retry_on` or `give_up_on` contains something other than exception classes.
+        """
         super().__init__(name, function, job_options)
         self.place = place_of(function)
         self.retry_on = None if retry_on is None else _classes("retry_on", retry_on)
@@ -132,13 +187,13 @@ class Task(Submittable[P, R]):
         functools.update_wrapper(self, function)
 
     def __call__(self, /, *args: P.args, **kwargs: P.kwargs) -> R:
-        """Run it here and now."""
+        """Call the function directly with the given arguments, without creating a job."""
         return self.function(*args, **kwargs)
 
     def __reduce_ex__(self, protocol: SupportsIndex) -> str | tuple[Any, ...]:
-        """A pool of processes finds it by its name in its module, as it does a function.
+        """Pickle the task by its qualified name, like a function, so that process pools can find it.
 
-        cloudpickle, which Dask uses, sends what stands in the program itself whole.
+        A task in the main script is pickled by value if cloudpickle, which Dask uses, is loaded.
         """
         name: str = getattr(self.function, "__qualname__", "")
         found: object = sys.modules.get(self.__module__)
@@ -148,14 +203,18 @@ class Task(Submittable[P, R]):
         return name if found is self and not is_sent_whole else super().__reduce_ex__(protocol)
 
     def may_retry(self, error: BaseException) -> bool:
-        """Whether another attempt could end otherwise than with this error."""
+        """Return True if an exception allows a retry under the task's `retry_on` and `give_up_on`.
+
+        Args:
+            error: The exception that the task raised. `GiveUp` and `ResultsGone` never allow a retry.
+        """
         if isinstance(error, (GiveUp, ResultsGone, *self.give_up_on)):
             return False
         return self.retry_on is None or isinstance(error, self.retry_on)
 
 
 def _classes(option: str, errors: object) -> tuple[type[BaseException], ...]:
-    """All of them; a worker asks them when it is too late to refuse. Raises BadArgument."""
+    """Flatten `errors` into a tuple of exception classes. Raise `BadArgument` now rather than later in a worker."""
     if isinstance(errors, type) and issubclass(errors, BaseException):
         return (errors,)
     if isinstance(errors, Iterable) and not isinstance(errors, str):
@@ -166,10 +225,10 @@ def _classes(option: str, errors: object) -> tuple[type[BaseException], ...]:
 _tasks: Final[dict[str, Task[..., Any]]] = {}
 
 TASKS: Final[Mapping[str, Task[..., Any]]] = MappingProxyType(_tasks)
-"""Every task registered in this process, by name."""
+"""A read-only mapping of all tasks registered in this process, by name."""
 
 NAMED: Final[dict[str, None]] = {}
-"""Modules that people named for their tasks, in this order. One may set up what the modules that it imports need."""
+"""Task modules that the user listed, in order. They are imported first, since one may set up what others need."""
 
 
 @overload
@@ -191,10 +250,37 @@ def task(
     give_up_on: Errors = (),
     **options: Any,
 ) -> Any:
-    """Registers a function as a task, under its own name or the one given. BadArgument if that is taken.
+    """Register a function as a task, so that it can be submitted as a job and run by workers.
 
-    `retry_on`: only these exceptions are worth another attempt (all are, if not given); `give_up_on`: these
-    are not. Further options are those of its jobs: see TaskOptions.
+    The function can be an `async def`. Its arguments and result must be JSON-serializable. Jobs run at least
+    once, so a task with side effects should be idempotent.
+
+    Example:
+
+        @task
+        def primes(start: int, stop: int) -> int: ...
+
+        @task(name="reports.monthly", queue="reports", timeout=600, give_up_on=ValueError)
+        def monthly(year: int, month: int) -> str: ...
+
+        primes(1, 100)  # runs directly
+        primes.submit(1, 100)  # submits a job to the default queue
+        monthly.options(delay=60).submit(2026, month=11)
+
+    Args:
+        function: The function, when the decorator is used without parentheses.
+        name: The unique name by which jobs refer to the task. Default: the function's `__name__`.
+        retry_on: One or more exception classes that allow a retry; any other exception makes the job dead. None
+            allows a retry after any exception.
+        give_up_on: One or more exception classes that make the job dead immediately. This overrides `retry_on`.
+        **options: Default options for the task's jobs. `JobQueue.submit` describes them, and `TaskOptions` lists
+            those that apply here.
+
+    Returns:
+        The `Task`, or a decorator that creates it if `function` is omitted.
+
+    Raises:
+        BadArgument: A different function is already registered under the name, or the name or an option is invalid.
     """
 
     def register(function: Callable[..., Any]) -> Task[..., Any]:
@@ -218,7 +304,7 @@ def task(
 
 
 def _is_made_again(task: Task[..., Any]) -> bool:
-    """Whether it is the one that is known by its name, and may take its place."""
+    """Return True if the task is a redefinition of the registered task with its name, and may replace it."""
     known = _tasks[task.name]
     if known.function is task.function or task.place.is_run_again(known.place):
         return True
@@ -228,12 +314,12 @@ def _is_made_again(task: Task[..., Any]) -> bool:
         return True
     if task.place.module == task.function.__module__:
         return False
-    # A function within a function, such as a test that runs with several arguments: only one that is still held
-    # could be submitted, and this one be run instead.
+    # A nested function was defined again, as in a parametrised test. Replacing the old task is safe only if it is
+    # no longer referenced, because otherwise submitting it would run the new function.
     others = weakref.ref(known)
     del known, _tasks[task.name]
     if others() is not None:
-        gc.collect()  # a task that submits itself is held by itself
+        gc.collect()  # A task that submits itself is in a reference cycle.
     held = others()
     if held is not None:
         _tasks[task.name] = held
@@ -241,12 +327,12 @@ def _is_made_again(task: Task[..., Any]) -> bool:
 
 
 def _do_the_same(known: Task[..., Any], task: Task[..., Any]) -> bool:
-    """Whether two functions of one line hold the same, such as those of an app that is made anew for each test."""
+    """Return True if two tasks with the same code capture identical objects, as when each test rebuilds an app."""
     return [*map(id, _held_by(known))] == [*map(id, _held_by(task))]
 
 
 def _held_by(task: Task[..., Any]) -> Iterator[object]:
-    """What a function has beside its code; None for itself."""
+    """Yield a task function's bound object, defaults and closure values, with None for the task itself."""
     function: Any = task.function
     yield getattr(function, "__self__", None)
     yield from function.__defaults__ or ()
@@ -254,20 +340,28 @@ def _held_by(task: Task[..., Any]) -> Iterator[object]:
     for cell in function.__closure__ or ():
         try:
             yield None if cell.cell_contents is task else cell.cell_contents
-        except ValueError:  # its own name, which it has once it is registered
+        except ValueError:  # The cell for the task's own name is empty until registration finishes.
             yield None
 
 
-# In other processes
+# Registering tasks in other processes
 
 
 def modules_of(tasks: Iterable[Task[..., Any]]) -> list[str]:
-    """What another process has to import to know these tasks. The program itself it runs anyway."""
+    """Return the modules that another process must import to register `tasks`, excluding the main script.
+
+    Args:
+        tasks: The tasks that the other process needs.
+    """
     named = {name for task in tasks for name in (task.place.module, getattr(task.function, "__module__", ""))}
     return [*filter(sys.modules.__contains__, NAMED), *sorted(named - {"", *PROGRAM, *NAMED})]
 
 
 def load(modules: Sequence[str]) -> None:
-    """Makes this process know the tasks of these modules."""
+    """Import modules in order, so that their tasks are registered in this process.
+
+    Args:
+        modules: Dotted module names, as returned by `modules_of`.
+    """
     for module in modules:
         importlib.import_module(module)

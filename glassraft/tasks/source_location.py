@@ -1,6 +1,6 @@
-"""Where a task is registered: the module whose run makes it known, and the line that people are told.
+"""The source location of a task's registration: the module to import, and the line to show in errors.
 
-The function alone says too little: all that one decorator makes without functools.wraps, or one factory, look alike.
+It comes from the call stack, because functions made by one factory or non-wrapping decorator are indistinguishable.
 """
 
 import os
@@ -12,19 +12,19 @@ from typing import Any, Final
 
 _REGISTERING: Final = ("glassraft.tasks.registry", __name__)
 PROGRAM: Final = ("__main__", "__mp_main__")
-"""As it is called in the process that was started, and in one that this started to run functions of the same file."""
+"""Names of the main module: in the original process, and in a child process that runs the same script."""
 
 
 @dataclass(frozen=True, slots=True)
 class Place:
-    """Of one task."""
+    """The module, file and line at which a task was registered."""
 
     module: str
-    """The one that another process has to run to know the task."""
+    """Name of the module that another process must import to register the task."""
     file: str
     line: int
     run: CodeType | None = field(default=None, repr=False)
-    """The module's code: each time that a file is read, it is another object."""
+    """The module's code object, which is a different object each time the file is loaded."""
     namespace: dict[str, Any] | None = field(default=None, repr=False)
 
     def __str__(self) -> str:
@@ -32,11 +32,11 @@ class Place:
 
     @property
     def is_of_program(self) -> bool:
-        """Whether it is no module that can be imported, but what Python was started with."""
+        """Whether the task was registered by the main script rather than by an importable module."""
         return self.module in PROGRAM
 
     def is_run_again(self, other: "Place") -> bool:
-        """Whether both are of one text that was run twice: as a program and as a module, reloaded, or typed anew."""
+        """Return True if both locations come from separate runs of the same source, as after a reload or in a REPL."""
         if self.run is None or self.run is other.run:
             return False
         return self.namespace is other.namespace or _is_same_file(self.run, other.run)
@@ -49,7 +49,7 @@ def _is_same_file(one: CodeType, other: CodeType | None) -> bool:
 
 
 def place_of(function: Callable[..., Any]) -> Place:
-    """For whoever registers `function` now."""
+    """Return the source location of the code that is currently registering `function`."""
     of_function = getattr(function, "__module__", "")
     frame: FrameType | None = sys._getframe(1)
     while frame is not None and frame.f_globals.get("__name__") in _REGISTERING:
@@ -57,7 +57,7 @@ def place_of(function: Callable[..., Any]) -> Place:
     caller = frame
     while frame is not None and frame.f_code.co_name != "<module>":
         frame = frame.f_back
-    if frame is None:  # in a thread
+    if frame is None:  # No module frame is on the stack, as in a thread.
         line = caller.f_lineno if caller else 0
         return Place(of_function, caller.f_code.co_filename if caller else "", line)
     module = frame.f_globals.get("__name__", "")

@@ -1,8 +1,7 @@
-"""OpenTelemetry's trace context travels with a job: where it is submitted, and where its task runs.
+"""Propagation of OpenTelemetry trace context from a job's submitter to its task.
 
-Who submits a job within a span sends that span's context along, as the job's option `trace`; its task runs
-within that context, in a span of its own. The library is nobody's dependency: who does not use it pays nothing,
-and what goes wrong in it is logged and changes nothing for the job. Next: calling.py, which runs tasks.
+The current span's context is sent as the job option `trace`, and the task runs in a child span. OpenTelemetry is
+optional and costs nothing if it is unused. Its errors are logged and do not affect the job.
 """
 
 import logging
@@ -22,13 +21,13 @@ if TYPE_CHECKING:
 
 LOG: Final = logging.getLogger("glassraft.tracing")
 API: Final = "opentelemetry.trace"
-"""Nobody can have a span before this module is imported, so whoever submits need not import it to know."""
+"""Name of the tracing API's module. No span can exist until it is imported, so submitters only check `sys.modules`."""
 
-# Submitting
+# Submitting jobs
 
 
 def traced(jobs: Sequence[Mapping[str, Any]]) -> Sequence[Mapping[str, Any]]:
-    """The jobs, with the context of the span that is current here; those that say their `trace` keep it."""
+    """Return the job specs with the current trace context added to those that have no `trace` option."""
     trace = _current_trace()
     if not trace:
         return jobs
@@ -36,7 +35,7 @@ def traced(jobs: Sequence[Mapping[str, Any]]) -> Sequence[Mapping[str, Any]]:
 
 
 def _current_trace() -> Mapping[str, str]:
-    """The current context as its propagators put it; empty without a valid span."""
+    """Return the current trace context as the propagators encode it, or an empty mapping without a valid span."""
     api = sys.modules.get(API)
     if api is None:
         return {}
@@ -54,7 +53,7 @@ def _current_trace() -> Mapping[str, str]:
 
 
 def _that_fits(carrier: Mapping[str, str]) -> Mapping[str, str]:
-    """As many of the entries as a job may carry, the first before the others: no trace keeps a job from its queue."""
+    """Return the entries that fit into the `trace` option, earliest first, so that tracing never fails a submission."""
     fitting: dict[str, str] = {}
     for key, value in carrier.items():
         more = {**fitting, key: value}
@@ -63,13 +62,13 @@ def _that_fits(carrier: Mapping[str, str]) -> Mapping[str, str]:
     return fitting
 
 
-# Running
+# Running tasks
 
 
 def around(job: Mapping[str, Any]) -> "Callable[[CurrentJob], AbstractContextManager[None]] | None":
-    """What is to be around the task of a job, as Take answered it: a hook, as hooks.Hooks has it.
+    """Return an `around` hook that runs a claimed job's task in a span.
 
-    None without the library, nor for a job that brings no trace to a process in which nobody uses it.
+    Return None if OpenTelemetry is not installed, or if the job has no trace and this process has not imported it.
     """
     trace = job.get("trace")
     if (trace is None and API not in sys.modules) or not _is_installed():
@@ -87,7 +86,7 @@ def _is_installed() -> bool:
 
 @contextmanager
 def _within(trace: Mapping[str, str], job: "CurrentJob") -> Iterator[None]:
-    """The context that came with the job, and in it a span that is named by the task."""
+    """Attach the job's trace context, and run the block in a span named after the task."""
     from opentelemetry import context, propagate
     from opentelemetry.trace import SpanKind, Status, StatusCode, get_tracer
 
@@ -97,7 +96,7 @@ def _within(trace: Mapping[str, str], job: "CurrentJob") -> Iterator[None]:
             job.task,
             kind=SpanKind.CONSUMER,
             attributes=_attributes(job),
-            record_exception=False,  # by hand: a Snooze is no failure
+            record_exception=False,  # Recorded below, because Snooze and Cancel are not failures.
             set_status_on_exception=False,
         ) as span:
             try:
@@ -113,7 +112,7 @@ def _within(trace: Mapping[str, str], job: "CurrentJob") -> Iterator[None]:
 
 
 def _attributes(job: "CurrentJob") -> Mapping[str, str | int]:
-    """By the names of OpenTelemetry's semantic conventions for messaging, where there are such."""
+    """Return the span attributes, following OpenTelemetry's semantic conventions for messaging when they apply."""
     return {
         "messaging.system": "glassraft",
         "messaging.operation.type": "process",
