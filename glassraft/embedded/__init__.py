@@ -1,5 +1,5 @@
-"""The queue in one process, without servers: the same machine and the same methods on one SQLite file.
+"""The embedded queue: the cluster's state machine and RPC methods in one process, on one SQLite file.
 
-`JobQueue.embedded` and `JobQueue.inline` come here, and nothing else does. Begin at calls.py, what a client
-calls; driver.py applies what arrives, and lets time pass.
+It backs `JobQueue.embedded` and `JobQueue.inline`. Reading order: transport.py serves a client's calls, driver.py
+applies commands and handles timers, and clock.py supplies the time.
 """

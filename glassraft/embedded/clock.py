@@ -1,6 +1,6 @@
-"""The clock of a queue that has no cluster: the system's, or one that a test moves.
+"""Time sources for an embedded queue: the system clock, and a manual clock for tests.
 
-A cluster's time comes from its nodes (replica/cluster_clock.py) and cannot be moved.
+A cluster derives its time from its nodes' clocks instead, and that time cannot be moved.
 """
 
 import time
@@ -11,35 +11,49 @@ from glassraft.tasks.job_specs import Duration, in_ms
 
 
 class Clock:
-    """The system's clock."""
+    """The system clock, which is the default time source of an embedded queue."""
 
     runs = True
-    """Whether it goes on by itself."""
+    """Whether the clock advances automatically."""
 
     def now_ms(self) -> int:
-        """UTC, ms."""
+        """Return the current time in milliseconds since the epoch."""
         return time.time_ns() // 1_000_000
 
     def watch(self, moved: Callable[[], None]) -> None:
-        """Who is to be told when it is moved; this one never is."""
+        """Register `moved` as a callback for manual clock changes. The system clock never calls it."""
 
 
 class ManualClock(Clock):
-    """Stands still until it is moved; what comes due by then has happened when `move` returns."""
+    """A clock for tests that advances only when `move` is called. Pass it to `JobQueue.embedded`."""
 
     runs = False
 
     def __init__(self, start: float | None = None) -> None:
-        """`start`: seconds since the epoch; now if not given."""
+        """Create a stopped clock.
+
+        Args:
+            start: Initial time in seconds since the epoch, or None for the current time.
+        """
         self._now_ms = super().now_ms() if start is None else round(start * 1_000)
         self._watchers: list[Callable[[], None]] = []
 
     def now_ms(self) -> int:
-        """UTC, ms."""
+        """Return the clock's time in milliseconds since the epoch."""
         return self._now_ms
 
     def move(self, seconds: Duration) -> None:
-        """Let so much time pass at once. BadArgument for less than nothing: a queue's time never goes back."""
+        """Advance the clock.
+
+        Before this method returns, each queue that uses the clock processes the delays, deadlines, job leases and
+        schedules that have become due. It does not run jobs; use `glassraft.testing.drain` for that.
+
+        Args:
+            seconds: Seconds or another duration, such as `"1h"`.
+
+        Raises:
+            BadArgument: The duration is negative or invalid.
+        """
         if isinstance(seconds, int | float) and seconds < 0:
             raise BadArgument(f"a clock can be moved on, not back by {-seconds:g} s")
         self._now_ms += in_ms(seconds)
@@ -47,5 +61,9 @@ class ManualClock(Clock):
             moved()
 
     def watch(self, moved: Callable[[], None]) -> None:
-        """`moved` is called after each move."""
+        """Register a callback for clock changes.
+
+        Args:
+            moved: A function without parameters that is called after each `move`.
+        """
         self._watchers.append(moved)

@@ -1,7 +1,7 @@
-"""Applies commands at once, where a node would replicate them first, and lets time pass.
+"""The embedded queue's replacement for Raft: it applies commands directly and handles timers.
 
-Whoever brings a command applies it and commits it to the disk before its answer goes out. One thread does what
-a leader does when nobody calls: Ticks when something is due, and telling those who wait that there is nothing.
+The calling thread applies its command and commits it to disk before responding. A background thread does a
+leader's periodic work: it applies Tick commands, fires schedules and times out long polls.
 """
 
 import threading
@@ -35,32 +35,33 @@ from glassraft.replica.schedules import Firings
 from glassraft.storage.queue_store import QueueStore
 
 LONGEST_PAUSE_S: Final = 60.0
-"""The thread looks again after so long: the clock of the system may have been set."""
+"""Maximum number of seconds that the timer thread sleeps, in case the system clock is changed."""
 FROZEN_MS: Final = 250
-"""The thread comes later than this only where the whole process stood still, and with it whoever extends leases."""
+"""Timer delay in milliseconds above which the whole process, including job lease renewal, is considered stalled."""
 
 
 class EmbeddedDriver:
-    """Drives one open queue file. Any thread may call."""
+    """A thread-safe driver that applies commands to one open queue file."""
 
     def __init__(self, queue: QueueStore, finished: FinishedJobs, clock: Clock) -> None:
-        """Time goes on from now: what passed while the file was closed costs no job its lease."""
+        """Start the driver. The time during which the file was closed does not count towards job leases."""
         self._queue = queue
         self._finished = finished
         self._clock = clock
         self.takes = LongPolls(queue.machine, self._stamp_ms)
-        """The workers that wait; to be looked at from within `bring` alone."""
+        """The waiting Take requests. Access them only from within `handle`, which holds the lock."""
         self._firings = Firings()
         self._room = Room(lambda: DiskSpace(queue.used_bytes(), 1, 1))
         self._lock = threading.RLock()
-        self._changed = threading.Condition(self._lock)  # only to wait and to notify, as in client_session.py
+        # Used only to wait and notify; see `Session._changed`.
+        self._changed = threading.Condition(self._lock)
         self._is_closed = False
         self._broken: StorageError | None = None
         self._is_applying = False
         self._term = queue.machine.applied_term + 1
         self._apply("noop", commands.opening(self._stamp_ms()))
         newest = queue.machine.capabilities.version
-        if newest > queue.machine.version:  # there is no other node that could not follow
+        if newest > queue.machine.version:  # Safe, because no other node has to support this version.
             text = cluster_settings.machine_version(newest)
             self._apply("command", commands.envelope("SetMachineVersion", text, self._stamp_ms()))
         self._thread = threading.Thread(target=self._keep_time, name="embedded queue", daemon=True)
@@ -68,7 +69,7 @@ class EmbeddedDriver:
         clock.watch(self.time_passed)
 
     def bring(self, item: Input) -> None:
-        """Serves a command, a Take or a read. Raises StorageError: then the queue must be opened anew."""
+        """Process a command, a Take request or a read. After a `StorageError`, the queue must be reopened."""
         with self._lock:
             if self._broken is not None:
                 raise self._broken
@@ -88,19 +89,19 @@ class EmbeddedDriver:
             except StorageError:
                 if isinstance(item, TakeArrived):
                     raise
-                # A command is done, and answered: the next call says what is wrong.
+                # The command has been applied and resolved, so the next call reports the error.
             self._changed.notify_all()
         return None
 
     def time_passed(self) -> None:
-        """Do what is due by now."""
+        """Process everything that has become due after a manual clock change."""
         with self._lock:
             if not self._is_closed and self._broken is None:
                 self._do_what_is_due()
                 self._changed.notify_all()
 
     def close(self) -> None:
-        """Whoever waits is told; then nothing is served any longer."""
+        """Reject all waiting requests and stop the timer thread. Later commands are rejected."""
         with self._lock:
             self._is_closed = True
             self.takes.refuse_all("shutting_down")
@@ -108,13 +109,13 @@ class EmbeddedDriver:
         self._thread.join()
         self._finished.close()
 
-    # With the lock held
+    # Methods that require the lock
 
     def _now_ms(self) -> int:
-        """The next command's stamp. Time in which this process stood still ends no lease, as if the machine had slept.
+        """Return the next command's timestamp, first excluding any process stall from job lease time.
 
-        A task may call into C for seconds and keep the interpreter; its attempt goes on all the while. It may begin
-        between any two lines here, so a command has no later stamp than the one that was looked at.
+        A task can hold the GIL for seconds in C code while its attempt is healthy. Such a stall can begin between
+        any two lines here, so the command must use exactly the timestamp that was checked.
         """
         machine, now_ms = self._queue.machine, self._stamp_ms()
         if now_ms - machine.now_ms <= FROZEN_MS or self._is_closed or not self._clock.runs:
@@ -133,7 +134,7 @@ class EmbeddedDriver:
         return None
 
     def _run_all(self, woken: Sequence[CommandArrived]) -> None:
-        """Of Takes that waited, whose callers are told where the file cannot be used any longer."""
+        """Apply the commands of woken Take requests. After a storage error, reject those that remain."""
         for place, command in enumerate(woken):
             try:
                 self._run(command)
@@ -143,7 +144,7 @@ class EmbeddedDriver:
                 raise
 
     def _shortage(self, item: CommandArrived) -> str:
-        """Why the command is not taken: the file holds more than it may, and what would be added to it is refused."""
+        """Return why the command is rejected if it would add data to a file over `max_bytes`, or "" otherwise."""
         machine = self._queue.machine
         if item.op not in ADDING:
             return ""
@@ -151,7 +152,7 @@ class EmbeddedDriver:
         return "" if shortage and machine.was_answered(item.session, item.number) else shortage
 
     def _apply(self, kind: EntryKind, command: str, completion: Resolvable | None = None) -> None:
-        """Applied, and on the disk, before anybody is told."""
+        """Apply a command and commit it to disk, and only then resolve its completion and wake waiters."""
         index = self._queue.machine.applied_index + 1
         self._is_applying = True
         try:
@@ -169,7 +170,7 @@ class EmbeddedDriver:
         self._is_applying = False
 
     def _recover(self) -> None:
-        """Callers apply in their own thread, which Ctrl-C may have ended in the middle of a command."""
+        """Roll back a command that was left half applied because Ctrl-C interrupted the calling thread."""
         if self._is_applying and not self._is_closed:
             self._queue.go_back()
             self._finished.look_again()
@@ -196,10 +197,10 @@ class EmbeddedDriver:
     def _stamp_ms(self) -> int:
         return max(self._clock.now_ms(), self._queue.machine.now_ms)
 
-    # The thread
+    # Timer thread
 
     def _keep_time(self) -> None:
-        with self._lock, suppress(StorageError):  # the next call says what is wrong with the file
+        with self._lock, suppress(StorageError):  # The next call reports the storage error.
             while not self._is_closed and self._broken is None:
                 self._do_what_is_due()
                 self._changed.wait(max(0.0, self._until_next_s()))

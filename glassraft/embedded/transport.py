@@ -1,7 +1,7 @@
-"""A queue in this process, called by the same methods as a node: theirs are served here, on one SQLite file.
+"""A transport that serves the queue's RPC methods in the current process, on one SQLite file.
 
-service/queue_methods.py has them, checks and answers included; only what stands behind them is another:
-driver.py instead of a cluster. Next: client/client.py, which calls.
+It uses the same handlers as a node (service/queue_methods.py), including their validation and responses. Only the
+backend differs: driver.py replaces the cluster.
 """
 
 import os
@@ -38,16 +38,16 @@ from glassraft.storage.queue_store import QueueStore, cluster_of
 TIMEOUT_S: Final = 15.0
 EMBEDDED: Final = "embedded"
 IDENTITY: Final = Identity(EMBEDDED, EMBEDDED, 1, {})
-"""Of no cluster: a node refuses such a file, and this refuses a node's. Newer files have a seed as well."""
+"""Identity of an embedded file, so that nodes and embedded queues reject each other's files. Newer files add a seed."""
 
 
 class EmbeddedTransport(Caller):
-    """One queue file and its methods. Any thread of this process may call; no other process may."""
+    """A thread-safe transport and backend for one queue file. Only the process that opened it can use it."""
 
     def __init__(self, path: str | os.PathLike[str] | None = None, clock: Clock | None = None) -> None:
-        """`path` is made if it is not there; None keeps the queue in a folder that is removed by `close`.
+        """Open or create the queue file. If `path` is None, use a temporary directory that `close` removes.
 
-        Raises StorageError where the file cannot be used, such as FileInUse.
+        Raise `StorageError`, such as `FileInUse`, if the file cannot be used.
         """
         self.timeout_s = TIMEOUT_S
         self.id = IDENTITY.node_id
@@ -58,7 +58,7 @@ class EmbeddedTransport(Caller):
             self._folder = tempfile.TemporaryDirectory(prefix="glassraft-")
             path = os.path.join(self._folder.name, "queue.db")
         file = Path(path)
-        if file.is_symlink():  # the lock is beside the file itself, whatever else that is called
+        if file.is_symlink():  # Lock the real file, whichever link it is opened through.
             file = Path(os.path.realpath(file))
         if not file.parent.is_dir():
             raise StorageError(f"{file}: there is no folder {file.parent}")
@@ -71,7 +71,7 @@ class EmbeddedTransport(Caller):
             self.queue = QueueStore(file, replace(IDENTITY, cluster_id=cluster_id) if is_ours else IDENTITY)
         except BaseException as error:
             self._lock.close()
-            if isinstance(error, DamagedFile):  # whose advice is for a server of a cluster
+            if isinstance(error, DamagedFile):  # Replace the advice that is meant for cluster nodes.
                 what_to_do = "put a backup in its place, or move it away to begin anew"
                 raise DamagedFile(str(error).replace(WHAT_TO_DO_WITH_DAMAGE, what_to_do)) from error
             raise
@@ -95,7 +95,7 @@ class EmbeddedTransport(Caller):
         wait_s: float = 0.0,
         changes: bool = True,
     ) -> Any:
-        """As jobqueue.client.calls.Calls. What a command does is on the disk when this returns."""
+        """Call an RPC handler directly. A command is committed to the file before this method returns."""
         if self._is_closed:
             raise _closed()
         if self._process != os.getpid():
@@ -110,18 +110,18 @@ class EmbeddedTransport(Caller):
         except BadArgument as error:
             raise as_fault(method, error) from None
         except StorageError:
-            if self._is_closed:  # while it was being read
+            if self._is_closed:  # The queue was closed during a read.
                 raise _closed() from None
             raise
         finally:
             CALLER.reset(before)
 
     def is_there(self) -> bool:
-        """Whoever waits for an answer waits until the queue is closed."""
+        """Return True until the queue is closed, because an in-process caller cannot disconnect."""
         return not self._is_closed
 
     def close(self) -> None:
-        """Whoever waits is told; then the file is closed, and another process may open it."""
+        """Reject all waiting requests and close the file, so that another process can open it."""
         if self._is_closed or self._process != os.getpid():
             return
         self._is_closed = True
@@ -131,53 +131,49 @@ class EmbeddedTransport(Caller):
         if self._folder is not None:
             self._folder.cleanup()
 
-    # What stands behind the methods
+    # Backend interface for the RPC handlers
 
     def enqueue(self, item: Input) -> None:
-        """Apply what arrived."""
+        """Process the input immediately, in the calling thread."""
         self._driver.bring(item)
 
     def unserved(self, result: Result | None) -> Fault:
-        """Without a cluster there are two reasons."""
+        """Return the fault for a request that was not served: the file is full, or the queue is closing."""
         if isinstance(result, NotServed) and result.why == "no_room":
             return Fault.named("full", result.detail)
         return Fault.named("shutting_down", "this queue is being closed")
 
     def no_quorum(self, name: str, fate: str) -> Fault:
-        """A read that nobody confirms: the queue is being closed."""
+        """Return the `shutting_down` fault, because an embedded read goes unconfirmed only during shutdown."""
         return self.unserved(None)
 
     def stale_ms(self) -> int | None:
-        """This is who decides."""
+        """Return None, because an embedded queue's reads are never stale."""
         return None
 
     def now_ms(self) -> int:
-        """By this queue's clock."""
         return self._clock.now_ms()
 
     def leads_in(self) -> int | None:
-        """There are no terms."""
+        """Return a constant term, because an embedded queue is always its own leader."""
         return 1
 
     def leads_soon(self) -> bool:
-        """At once."""
         return True
 
     def overview(self) -> Mapping[str, Any]:
-        """There are no nodes to see."""
         return {"nodes": {}, "troubles": []}
 
     def leads_for_s(self) -> float:
-        """Its workers are in this process: none is still to be heard of."""
+        """Return infinity, because all workers are in this process and need no time to find a new leader."""
         return NEVER
 
     def last_index(self) -> int:
-        """There is no log before what is applied."""
+        """Return the applied index, because an embedded queue has no unapplied log entries."""
         return self.queue.machine.applied_index
 
     @property
     def takes(self) -> LongPolls:
-        """Those that wait in this process."""
         return self._driver.takes
 
 
@@ -186,10 +182,11 @@ def _closed() -> Fault:
 
 
 class _Lock:
-    """Holds a file for this process, on every system, until it is closed or the process ends."""
+    """A portable exclusive lock on a queue file, held until it is closed or the process exits."""
 
     def __init__(self, file: Path) -> None:
-        lock = file.with_name(f".{file.name}.lock")  # making the file removes whatever begins with its name
+        # The name starts with a dot because creating the queue file removes files that start with its name.
+        lock = file.with_name(f".{file.name}.lock")
         with translated_errors(lock):
             self._connection = connect(lock)
             try:
