@@ -1,6 +1,7 @@
-"""Glassraft: a durable job queue replicated by Raft over XML-RPC, that you can watch, break and rewind.
+"""Glassraft: a durable job queue, replicated by Raft over XML-RPC, that you can watch, break and rewind.
 
-What users import is here, and is loaded when it is first asked for: `import glassraft` costs nothing.
+This module exports the public API; start with `task`, `JobQueue` and `Worker`. Each name is imported on first
+use, which keeps `import glassraft` fast.
 """
 
 import sys
@@ -14,13 +15,13 @@ sys.meta_path.insert(0, AliasFinder())
 
 
 def check_python() -> None:
-    """Raises ImportError where Python is too old for the other modules. Python 3.6 can read this one."""
-    if sys.version_info < (3, 11):  # noqa: UP036 - a checkout is run with whatever is there
+    """Raise `ImportError` if Python is older than 3.11. This module must stay runnable on Python 3.6."""
+    if sys.version_info < (3, 11):  # noqa: UP036  # A checkout may be run with any Python.
         found = "%s is %s" % (sys.executable, sys.version.split()[0])  # noqa: UP031
         raise ImportError("Glassraft needs Python 3.11 or newer; " + found)
 
 
-TYPE_CHECKING = False  # as typing's, whose import would take longer than all else here
+TYPE_CHECKING = False  # Importing typing would take longer than the rest of this module.
 
 if TYPE_CHECKING:
     from glassraft.client.async_client import AsyncJob, AsyncJobQueue
@@ -122,7 +123,7 @@ __all__ = [
 
 
 def __getattr__(name: str) -> object:
-    """Python asks here for what is not loaded yet."""
+    """Import a public name on first access."""
     if name not in _MODULES:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     check_python()

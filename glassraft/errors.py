@@ -1,8 +1,8 @@
-"""The one tree of errors that Glassraft raises on purpose.
+"""The exception hierarchy of the public API.
 
-Every message says what was wrong, with the value, and what to do. What users of the queue meet is here,
-but for Fault, a node's documented refusal (rpc/faults.py); what only one room raises lives beside it.
-This file imports nothing, so any room may use it. docs/reference.md shows the tree.
+Each message names the problem, the offending value and the remedy. `Fault`, a node's rejection of a request, is
+defined in rpc/faults.py, and exceptions specific to one package are defined in that package. This module imports
+nothing from Glassraft, so every package can use it. docs/reference.md lists the first line of each docstring.
 """
 
 import re
@@ -11,44 +11,57 @@ from typing import Any
 
 
 class GlassraftError(Exception):
-    """The root: catch this to catch everything that Glassraft raises on purpose."""
+    """Base class of the errors that Glassraft raises."""
 
 
 class ConfigError(GlassraftError):
-    """config.json, or an option on the command line, cannot be used as it is."""
+    """The config.json file or a command-line option is invalid."""
 
 
 class StorageError(GlassraftError):
-    """A node's files cannot be used: damaged, another's, newer, or the disk refuses."""
+    """A data file is corrupt, belongs to another node or a newer version, or cannot be read or written."""
 
 
 class BadArgument(GlassraftError):
-    """A caller's argument is of the wrong type, out of range or unknown."""
+    """An argument is unknown, has the wrong type or is out of range.
+
+    If a node finds the problem rather than the client, the caller gets a `Fault` named `bad_argument` instead.
+    """
 
     fault = "bad_argument"
-    """What a node's clients are told (rpc/faults.py)."""
+    """Name of the fault that a node sends to the client when an RPC handler raises this error."""
 
 
-# Calls to a cluster
+# Cluster errors
 
 
 class NoQuorum(GlassraftError):
-    """Too few nodes answer, or none of them leads: the call surely had no effect."""
+    """Too few nodes responded, or none of them is the leader. The call had no effect."""
 
 
 class NoCluster(NoQuorum):
-    """No node answers at all."""
+    """No node responded at all. The call had no effect."""
 
 
 class OutcomeUnknown(GlassraftError):
-    """A command was sent and its answer never came: it may be done, or may still be, or may never be."""
+    """A command was sent, but no response arrived. It may have been applied, or may still be.
+
+    The client has already retried until its timeout expired. Before you submit the job again, check whether it
+    exists, or use a `key` to make the submission idempotent.
+    """
 
 
-# Jobs
+# Job errors
 
 
 class JobFailed(GlassraftError):
-    """A job that was waited for is dead or cancelled. `job`, `state` and `error` tell more."""
+    """An awaited job is dead or cancelled.
+
+    Attributes:
+        job: ID of the job.
+        state: `"dead"` or `"cancelled"`.
+        error: The job's error message or the reason for its cancellation. It may be empty.
+    """
 
     def __init__(self, job: str, state: str, error: str) -> None:
         super().__init__(f"job {job} is {state}: {error or 'no reason was given'}")
@@ -61,21 +74,28 @@ class JobFailed(GlassraftError):
 
 
 class NotFinished(GlassraftError):
-    """A job that was waited for has not finished in the time given; it goes on."""
+    """The timeout expired before a job, batch or bulk operation finished. The work is not cancelled."""
 
 
 class ResultsGone(GlassraftError):
-    """Results that a job comes after are no longer kept."""
+    """Results of a batch that the current job depends on have been pruned or purged.
+
+    If a task lets this error propagate, its job is dead without further attempts.
+    """
 
 
 class PartlySubmitted(GlassraftError):
-    """submit_many failed after its first commands: `submitted` has the ids of the jobs that are in.
+    """`JobQueue.submit_many` submitted some of the jobs and then failed.
 
-    Its cause is what befell the rest.
+    The error that stopped the submission is in `__cause__`. If that is `OutcomeUnknown`, the jobs of the next
+    command may have been submitted as well.
+
+    Attributes:
+        submitted: IDs of the jobs that were submitted, in order.
     """
 
     def __init__(self, submitted: Sequence[str], total: int, cause: GlassraftError) -> None:
-        # A command counts its own items; who submitted counts all.
+        # The cause numbers the items within one command. Renumber them to match the caller's list.
         why = re.sub(r"\bitem (\d+)(?=: )", lambda item: f"item {int(item[1]) + len(submitted)}", str(cause))
         super().__init__(f"{len(submitted)} of {total} jobs were submitted, then: {why}")
         self.submitted = list(submitted)
@@ -86,8 +106,8 @@ class PartlySubmitted(GlassraftError):
 
 
 class NoQueue(GlassraftError):
-    """A task was submitted, and no queue was named for it: see glassraft.configure."""
+    """A task was submitted, but no default queue is set. See `glassraft.configure`."""
 
 
 class NoJob(GlassraftError):
-    """A function asked for its job, and was not called for one."""
+    """`current_job` was called outside a running job."""

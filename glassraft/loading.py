@@ -1,6 +1,7 @@
-"""The first import of each program: what ends it while it loads, it says in one line, or ends without a word.
+"""Startup guard that each entry-point script imports first.
 
-Python 3.6 must be able to read this file and the programs, so that they can say what is missing.
+It exits with a one-line message if Python is too old, and suppresses the traceback of a Ctrl-C. This module and
+the scripts must stay runnable on Python 3.6, so that they can print that message.
 """
 
 import sys
@@ -15,7 +16,7 @@ except ImportError as error:
 
 
 def _tell(kind: "type[BaseException]", error: BaseException, trace: "TracebackType | None") -> None:
-    """Ctrl-C is no error, whenever it comes."""
+    """Print the traceback of any uncaught exception except `KeyboardInterrupt`."""
     if not issubclass(kind, KeyboardInterrupt):
         sys.__excepthook__(kind, error, trace)
 

@@ -1,6 +1,6 @@
-"""Fixtures for pytest: a queue of a test's own, and its clock. In conftest.py:
+"""Pytest fixtures that give each test its own queue and clock.
 
-pytest_plugins = ["glassraft.pytest_plugin"]
+To enable them, add `pytest_plugins = ["glassraft.pytest_plugin"]` to conftest.py.
 """
 
 from collections.abc import Iterator
@@ -14,12 +14,18 @@ from glassraft.tasks.default_queue import using
 
 @pytest.fixture
 def job_clock() -> ManualClock:
-    """The time of job_queue, which stands still until the test moves it."""
+    """Provide the clock of the `job_queue` fixture. Time advances only when the test calls `move`."""
     return ManualClock()
 
 
 @pytest.fixture
 def job_queue(job_clock: ManualClock) -> Iterator[JobQueue]:
-    """An empty queue in this process, to which tasks are submitted during the test; testing.drain runs them."""
+    """Provide an empty embedded queue that is the default queue for the duration of the test.
+
+    No worker is started. Call `glassraft.testing.drain` to run the jobs.
+
+    Args:
+        job_clock: The fixture that supplies the queue's clock.
+    """
     with JobQueue.embedded(clock=job_clock) as queue, using(queue):
         yield queue

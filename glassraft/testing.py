@@ -1,12 +1,15 @@
-"""For tests of programs that submit jobs: what was submitted, running it in the test, and a clock to move.
+"""Helpers for testing applications that submit jobs.
 
-    def test_a_new_user_is_welcomed(job_queue, job_clock):      # of glassraft.pytest_plugin
+Example:
+
+    def test_new_user_is_welcomed(job_queue, job_clock):  # fixtures from glassraft.pytest_plugin
         sign_up("ada@example.org")
         assert_submitted(send_welcome, "ada@example.org")
         job_clock.move(3600)
         drain(job_queue)
 
-`JobQueue.embedded(clock=ManualClock())` is such a queue. drain and assert_submitted take any queue, a cluster's too.
+Without pytest, `JobQueue.embedded(clock=ManualClock())` creates the same kind of queue. The functions in this
+module work with any queue, including a cluster.
 """
 
 from collections.abc import Iterator, Mapping, Sequence
@@ -24,10 +27,20 @@ __all__ = ["ManualClock", "assert_submitted", "drain", "submitted"]
 
 
 def drain(queue: JobQueue | None = None) -> Sequence[Job[Any]]:
-    """Runs all jobs that are ready, and those that become ready meanwhile, in this thread. Returns what it ran.
+    """Run ready jobs in the calling thread until none is left.
 
-    Of the queue that was configured, where none is given. A job that comes due later is not waited for: move the clock.
-    A task that raises fails its job, as in a worker, and nothing here.
+    Jobs that become ready during the call also run. Jobs scheduled for later do not: advance the `ManualClock`
+    first. An exception in a task fails the attempt, as in a worker, and does not propagate. A job whose task is
+    not registered in this process becomes dead.
+
+    Args:
+        queue: The queue to drain, or None for the default queue.
+
+    Returns:
+        The jobs that ran, in order, with one item per attempt.
+
+    Raises:
+        NoQueue: `queue` is None and no default queue is set.
     """
     drained = queue or default_queue()
     return [drained.job(job) for job in run_ready(drained)]
@@ -36,7 +49,18 @@ def drain(queue: JobQueue | None = None) -> Sequence[Job[Any]]:
 def submitted(
     task: Submittable[Any, Any] | str, queue: JobQueue | None = None
 ) -> Iterator[tuple[Job[Any], Mapping[str, Any]]]:
-    """Every job of this task that there is, the newest first, with all about it as JobQueue.get tells it."""
+    """Iterate over all stored jobs of a task, in any state, newest first.
+
+    Args:
+        task: A task or its name.
+        queue: The queue to search, or None for the default queue.
+
+    Yields:
+        Each job, paired with its details as returned by `JobQueue.get`.
+
+    Raises:
+        NoQueue: `queue` is None and no default queue is set.
+    """
     asked = queue or default_queue()
     name = task if isinstance(task, str) else task.name
     after = ""
@@ -51,10 +75,24 @@ def submitted(
 
 
 def assert_submitted(task: Submittable[Any, Any], /, *args: Any, **kwargs: Any) -> Job[Any]:
-    """Asserts that a job of this task is in the configured queue, whatever became of it. Returns the newest.
+    """Assert that the default queue holds a matching job of a task, in any state.
 
-    With arguments, it must have been submitted with those, however they were spelt. Options count as
-    well: assert_submitted(task.options(queue="mail"), ...) looks for that queue, priority, key or number of attempts.
+    Arguments are bound to the task's signature before they are compared, so it does not matter whether they were
+    passed by position or by keyword. If no arguments are given, any arguments match.
+
+    Args:
+        task: The expected task. If it sets `queue`, `priority`, `max_attempts` or `key`, as in
+            `task.options(queue="mail")`, the job must have the same values.
+        *args: Expected positional arguments.
+        **kwargs: Expected keyword arguments.
+
+    Returns:
+        The newest matching job.
+
+    Raises:
+        AssertionError: No job matches.
+        BadArgument: The arguments do not fit the task's signature.
+        NoQueue: No default queue is set.
     """
     wanted = _arguments(task, args, kwargs) if args or kwargs else None
     seen = []
@@ -75,7 +113,7 @@ _COMPARED = ("queue", "priority", "max_attempts", "key")
 
 
 def _arguments(task: Submittable[Any, Any], args: Sequence[Any], kwargs: Mapping[str, Any]) -> str:
-    """What each parameter gets, as JSON keeps it: there a tuple is a list."""
+    """Return the bound arguments as canonical JSON, in which tuples and lists compare equal."""
     return canonical(task.arguments(args, kwargs))
 
 
