@@ -1,7 +1,7 @@
-"""An answer to "why": the question's conditions in order, of which the first that is not met is the reason.
+"""The data model of an answer to a "why" question: ordered conditions, of which the first unmet one is the reason.
 
-Only data and its form as text. Whoever asks decides: why/ of events, jobqueue/machine/dispatch/wait_reasons.py of
-a job.
+The `explain` package builds such answers about Raft, and jobqueue/machine/dispatch/wait_reasons.py builds them
+about waiting jobs.
 """
 
 from collections.abc import Sequence
@@ -10,18 +10,18 @@ from dataclasses import dataclass, replace
 
 @dataclass(frozen=True, slots=True)
 class Condition:
-    """What must hold, and what was compared to see whether it does."""
+    """A condition in an explanation: its wording, whether it holds, the values compared and the paper's section."""
 
     words: str
     holds: bool | None
-    """None: not known, or not reached since one before it does not hold."""
+    """Whether the condition holds. None if that is unknown, or if an earlier condition is unmet."""
     values: str = ""
     section: str = ""
 
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """A question in words, its conditions in order, and what follows from them in a sentence."""
+    """An explanation: the question, the conditions checked in order, and a one-sentence conclusion."""
 
     question: str
     conditions: tuple[Condition, ...]
@@ -29,23 +29,23 @@ class Answer:
 
     @property
     def reason(self) -> Condition | None:
-        """The first condition that does not hold; None where all hold, or it is not known."""
+        """The first unmet condition, or None if no condition is known to be unmet."""
         return next((each for each in self.conditions if each.holds is False), None)
 
     @property
     def section(self) -> str:
-        """Where the paper gives the reason."""
+        """The section of the Raft paper that states the first unmet condition, or "" if there is none."""
         return self.reason.section if self.reason else ""
 
     def __str__(self) -> str:
-        """As text, a line for each condition."""
+        """Format the question, one line per condition, and the conclusion."""
         signs = {True: "+", False: "x", None: "."}
         rows = [f"  {signs[each.holds]} {each.words:50} {each.values}".rstrip() for each in self.conditions]
         return "\n".join([f"{self.question} {self.section}".rstrip(), *rows, self.conclusion])
 
 
 def answer(question: str, conditions: Sequence[Condition], conclusion: str) -> Answer:
-    """The answer in which nothing counts as reached behind the first condition that does not hold."""
+    """Build an `Answer` in which all conditions after the first unmet one are marked as not evaluated."""
     reached = []
     is_reached = True
     for each in conditions:

@@ -1,8 +1,8 @@
-"""The structured log: what every node did and why, one JSON object a line in logs/node-N.jsonl.
+"""The event log: what each node did and why, as one JSON object per line in logs/node-N.jsonl.
 
-types.py is the schema, writer.py writes, reader.py and merge.py read many nodes' files in one
-order, and fold.py turns them back into state: what the window, replay and evaluation stand on.
-invariants.py checks by it that Raft's properties held.
+Start with types.py, the schema. writer.py writes a node's events, reader.py reads them back, and merge.py merges
+the events of several nodes. replay.py rebuilds the cluster's state from them, for the window and the evaluation.
+invariants.py checks Raft's safety properties against that state.
 """
 
 from glassraft.events.invariants import INVARIANTS, Invariants

@@ -1,4 +1,4 @@
-"""Checks a run by its event files: `python -m glassraft.events logs`."""
+"""Command that checks Raft's invariants in a recorded run: `python -m glassraft.events logs`."""
 
 import argparse
 import sys
@@ -12,7 +12,7 @@ from glassraft.util import console
 
 @console.program
 def main(arguments: list[str] | None = None) -> int:
-    """Say which of Raft's invariants the run in this folder broke, and where; 1 if any, 2 without a run."""
+    """Print each invariant that the run violated. Return 1 if there are any, or 2 if no run could be read."""
     parser = argparse.ArgumentParser(
         prog="python -m glassraft.events",
         description="Whether Raft's invariants held in a recorded run: in the events that could be read.",
@@ -30,7 +30,7 @@ def main(arguments: list[str] | None = None) -> int:
             try:
                 fold.apply(event)
                 found = invariants.take(event, fold.nodes[event["node"]])
-            except (LookupError, TypeError, ValueError):  # the invariants miss it, as one that is not there
+            except (LookupError, TypeError, ValueError):  # A malformed event is treated as a missing one.
                 unread.append(
                     f"event {event['seq']} of n{event['node']}, which is no whole {event['event']!r}"
                 )

@@ -1,6 +1,6 @@
-"""Reads a long run in a process of its own, beside the one that makes something of what came before.
+"""Reading of large event logs in a child process, while the caller processes the events already read.
 
-Parsing takes a third of the time, and threads would take turns at it.
+Parsing takes a third of the total time. A thread could not do it in parallel, because of the GIL.
 """
 
 import contextlib
@@ -16,21 +16,21 @@ from glassraft.events.merge import Merge, read_all
 from glassraft.events.reader import Event
 
 LONG_BYTES: Final = 20_000_000
-"""A run of fewer bytes is read in the time that another process takes to start."""
+"""Minimum size of the logs for using a child process. Smaller logs are read faster than a process starts."""
 
 TOGETHER: Final = 1024
-"""Events that are handed over at a time."""
+"""Number of events that the child process sends per message."""
 
 
 class _End(NamedTuple):
-    """What was passed over, in words, and what ended the reading early."""
+    """The child process's last message: descriptions of skipped data, and any error that ended reading."""
 
     unread: list[str]
     error: OSError | None = None
 
 
 def read_beside(folder: Path, merged: Merge, unread: list[str]) -> Iterator[Event]:
-    """As `read_all`; a long run is read in another process, a piece ahead."""
+    """Yield the same events as `read_all`, but parse large logs ahead of the caller in a child process."""
     size = sum(path.stat().st_size for kept in log_files(folder).values() for _age, path in kept)
     if size < LONG_BYTES:
         yield from read_all(folder, merged, unread)
@@ -52,15 +52,15 @@ def read_beside(folder: Path, merged: Merge, unread: list[str]) -> Iterator[Even
 def _next(ours: Connection) -> "list[Event] | _End":
     try:
         piece: list[Event] | _End = ours.recv()
-    except (EOFError, OSError):  # between two pieces, or within one
+    except (EOFError, OSError):  # The child exited between two messages, or while sending one.
         return _End(["the rest: the process that read it has ended"])
     return piece
 
 
 def _hand_over(folder: Path, merged: Merge, theirs: Connection) -> None:
-    """What the other process does."""
+    """Read all events in the child process and send them to the parent in batches."""
     unread: list[str] = []
-    with contextlib.suppress(BrokenPipeError, KeyboardInterrupt):  # nobody wants the rest
+    with contextlib.suppress(BrokenPipeError, KeyboardInterrupt):  # The parent has stopped reading.
         try:
             events = read_all(folder, merged, unread)
             while piece := list(islice(events, TOGETHER)):

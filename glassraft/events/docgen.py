@@ -1,7 +1,7 @@
-"""Writes the tables of docs/events.md from types.py: `python -m glassraft.events.docgen docs/events.md`.
+"""Generator of the tables in docs/events.md: `python -m glassraft.events.docgen docs/events.md`.
 
-The text around the tables is written by hand; what stands between the two marks is made here,
-and a test fails while the page is not current.
+The text between the two marker comments is generated from types.py, and the rest of the page is written manually.
+A test fails if the page is out of date.
 """
 
 import sys
@@ -15,7 +15,7 @@ END = "<!-- end of what is made -->"
 
 
 def tables() -> str:
-    """The made part of the page, in Markdown."""
+    """Return the generated part of docs/events.md as Markdown."""
     parts = ["## Fields of every event", _table(COMMON), "## Events"]
     for event in EVENTS.values():
         parts += [f"### {event.name}", event.help, _table(event.fields)]
@@ -28,7 +28,7 @@ def tables() -> str:
 
 
 def with_tables(page: str) -> str:
-    """The page with its made part renewed. Raises ValueError where the page lacks the marks."""
+    """Return `page` with its tables regenerated. Raise `ValueError` if it lacks the marker comments."""
     before, begin, rest = page.partition(BEGIN)
     _old, end, after = rest.partition(END)
     if not begin or not end:

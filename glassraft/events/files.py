@@ -1,6 +1,6 @@
-"""One node's event file on disk: where it is, appending, cutting a torn end, rotating.
+"""A node's event files on disk: naming, appending, rotation and removal of a torn last line.
 
-Bytes and names only; lines are made in writer.py and read in reader.py.
+This module handles only bytes and paths. writer.py formats the lines, and reader.py parses them.
 """
 
 import contextlib
@@ -15,25 +15,25 @@ from glassraft.errors import StorageError
 
 _CHUNK_BYTES = 64 * 1024
 LOOK_EVERY_BYTES = 64 * 1024
-"""So often it is looked whether the file is still there."""
+"""Number of bytes written between checks that the open file has not been removed or renamed."""
 
 _NAME = re.compile(r"node-(\d+)(?:\.(\d+))?\.jsonl(?:\.gz)?")
 
 
 class LastEvent(NamedTuple):
-    """The numbers with which a log goes on: those of the last whole line."""
+    """The sequence number and Lamport clock of the last complete event, from which a reopened log continues."""
 
     seq: int
     clock: int
 
 
 def rotated(path: Path, age: int) -> Path:
-    """The name of a node's file after `age` rotations: node-3.jsonl, node-3.1.jsonl, node-3.2.jsonl, ..."""
+    """Return the path of an event file after `age` rotations: node-3.jsonl, node-3.1.jsonl, node-3.2.jsonl, ..."""
     return path if age == 0 else path.with_name(f"{path.stem}.{age}{path.suffix}")
 
 
 def log_files(folder: Path) -> dict[int, list[tuple[int, Path]]]:
-    """The event files in a folder by node: (age, path), the newest (age 0) first. Other files are ignored."""
+    """Return the event files in `directory` by node ID, each as (age, path), with the newest (age 0) first."""
     found: dict[int, list[tuple[int, Path]]] = {}
     for path in folder.iterdir():
         name = _NAME.fullmatch(path.name)
@@ -43,12 +43,12 @@ def log_files(folder: Path) -> dict[int, list[tuple[int, Path]]]:
 
 
 def is_event_file(name: str) -> bool:
-    """Whether a file of this name, which has no folder in it, holds a node's events."""
+    """Return whether `name`, a file name without a directory, is that of an event file."""
     return _NAME.fullmatch(name) is not None
 
 
 class EventFile:
-    """An event file opened for appending, ended by a whole line. Raises StorageError if that cannot be."""
+    """An event file opened for appending. Opening removes a torn last line, and raises `StorageError` on failure."""
 
     def __init__(self, path: Path, keep: int) -> None:
         self.path = path
@@ -67,14 +67,14 @@ class EventFile:
             ) from error
 
     def append(self, data: bytes) -> None:
-        """Write all of it with one system call. On an OSError nothing of it stays in the file."""
+        """Append `data`, normally with one system call. On `OSError`, undo any partial write and re-raise."""
         if self._descriptor is None:
             self._open()
         descriptor = self._descriptor
         assert descriptor is not None
         try:
             written = os.write(descriptor, data)
-            while written < len(data):  # a disk that is nearly full takes a part
+            while written < len(data):  # A nearly full disk may accept only part of the data.
                 written += os.write(descriptor, data[written:])
         except OSError:
             with contextlib.suppress(OSError):
@@ -83,7 +83,7 @@ class EventFile:
         self.size += len(data)
 
     def is_gone(self) -> bool:
-        """Whether somebody removed or renamed it, as programs do that look after logs. Found out after a while."""
+        """Return whether the file was removed or renamed, as by logrotate. The check runs only periodically."""
         if self._descriptor is None or self.size < self._look_at:
             return False
         self._look_at = self.size + LOOK_EVERY_BYTES
@@ -93,7 +93,7 @@ class EventFile:
             return True
 
     def rotate(self) -> None:
-        """Rename the file and those before it one up, drop the oldest, and open a new one."""
+        """Rename this file and the older ones to the next age, drop the oldest, and open a new file."""
         self.close()
         if self._keep == 0:
             self.path.unlink(missing_ok=True)
@@ -105,7 +105,7 @@ class EventFile:
         self._open()
 
     def close(self) -> None:
-        """Close the file; what was appended is the operating system's."""
+        """Close the file without syncing it to disk."""
         if self._descriptor is not None:
             os.close(self._descriptor)
             self._descriptor = None
@@ -118,7 +118,7 @@ class EventFile:
         self._look_at = self.size + LOOK_EVERY_BYTES
 
     def _cut_torn_end(self) -> LastEvent | None:
-        """Cut off what a kill or a power failure left behind the last whole line; return its numbers."""
+        """Truncate what a crash or power loss left after the last complete event, and return that event's counters."""
         descriptor = self._descriptor
         assert descriptor is not None
         end, last = _last_whole_line(self.path)
@@ -129,13 +129,13 @@ class EventFile:
 
 
 def _last_of_rotated(path: Path) -> LastEvent | None:
-    """Where the newest file has no line yet, its predecessor tells the numbers."""
+    """Return the counters of the last event in the most recently rotated file, or None if there is none."""
     before = rotated(path, 1)
     return _last_whole_line(before)[1] if before.exists() else None
 
 
 def _last_whole_line(path: Path) -> tuple[int, LastEvent | None]:
-    """The offset behind the last line that is a whole event, and its numbers; (0, None) if there is none."""
+    """Return the end offset and counters of the file's last complete event, or (0, None) if there is none."""
     for end, line in lines_backwards(path):
         try:
             event = json.loads(line)
@@ -146,10 +146,10 @@ def _last_whole_line(path: Path) -> tuple[int, LastEvent | None]:
 
 
 def lines_backwards(path: Path) -> Iterator[tuple[int, bytes]]:
-    """Each line that ends in a newline, from the last to the first, with the offset behind its newline."""
+    """Yield (end offset, line) for each newline-terminated line of a file, from the last to the first."""
     with path.open("rb") as file:
         position = file.seek(0, os.SEEK_END)
-        tail = b""  # bytes from `position` on, up to and with the last newline not yet handed out
+        tail = b""  # The bytes from `position` up to and including the last newline not yet yielded.
         whole = False
         while position > 0:
             step = min(_CHUNK_BYTES, position)

@@ -1,9 +1,9 @@
-"""What must hold in every run of Raft, checked from the nodes' recorded events alone: Figure 3, and what it rests on.
+"""Checks of Raft's safety properties (Figure 3) and their supporting invariants, using only recorded events.
 
-Events come late and of each node at its own pace, so nothing here compares two nodes as they are at a moment. Each
-check is about what must be so for ever: whoever has an entry of a term, has it after the same one. Nor does a node
-that was killed stand by what it never told: its terms and votes count once it has sent them (Figure 2, persistent
-state). Next: fold.py, which keeps the state that is looked at.
+Events arrive late, with a different delay for each node, so no check compares the current states of two nodes.
+Each checks a fact that holds permanently, such as which entry precedes the first entry of a term. A node's term
+and vote count only once it has sent them in a message, because it may be killed before it persists them (Figure
+2, persistent state).
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -15,7 +15,7 @@ from glassraft.events.replay import NodeFold
 
 
 class Invariant(NamedTuple):
-    """Its section of the paper, and what it says."""
+    """The description of an invariant, and the section of the Raft paper that states it."""
 
     section: str
     meaning: str
@@ -32,14 +32,14 @@ INVARIANTS: Final[Mapping[str, Invariant]] = {
     "Leader Completeness": Invariant("§5.4", "a leader has all that was committed in earlier terms"),
     "State Machine Safety": Invariant("§5.4.3", "no two servers run different commands at one index"),
 }
-"""By name; those of Figure 3 have the paper's."""
+"""The checked invariants by name. Those from Figure 3 use the paper's names."""
 
 TERMS_KEPT: Final = 1_000
-"""Of so many terms it is remembered what was decided in them."""
+"""Maximum number of terms for which the checker retains leaders and indexes."""
 
 
 class Violation(NamedTuple):
-    """An invariant that does not hold: its name, and what shows it, as words that follow the node's name."""
+    """A violated invariant: its name, and the evidence as a phrase that follows the node's name."""
 
     invariant: str
     text: str
@@ -50,36 +50,35 @@ _V = TypeVar("_V")
 
 @dataclass(slots=True)
 class Invariants:
-    """Told of each event of the merged stream, after it was folded."""
+    """A checker of Raft's invariants. Pass each event of the merged stream to `take` after replaying it."""
 
     broken: list[str] = field(default_factory=list)
-    """The invariants that did not hold, the first first."""
+    """Names of the violated invariants, in the order of detection."""
     unchecked: int = 0
-    """Events that were not looked at: of a node some of whose events are missing, up to its next whole state."""
+    """Number of events left unchecked because they lie between a gap in a node's events and its next `state` event."""
     _terms: dict[int, int] = field(default_factory=dict)
-    """By node: the highest term that it has told others."""
+    """The highest term that each node has sent in a message, by node ID."""
     _votes: dict[int, tuple[int, int]] = field(default_factory=dict)
-    """By node: the last term in which it voted, and for whom."""
+    """The (term, candidate) of each node's last vote, by node ID."""
     _leaders: dict[int, int] = field(default_factory=dict)
-    """By term."""
     _begins: dict[int, tuple[int, int]] = field(default_factory=dict)
-    """By term: the index of its first entry, and the term of the one before."""
+    """For each term, the index of its first entry and the term of the preceding entry."""
     _committed: dict[int, tuple[int, int]] = field(default_factory=dict)
-    """By the term in which it was committed: the last index, and that entry's term."""
+    """For each term, the (index, term) of the last entry that was committed during it."""
     _elected: dict[int, NodeFold] = field(default_factory=dict)
-    """The last leaders as they were when they were elected, by term."""
+    """The state of each recent leader at its election, by term."""
     _seqs: dict[int, int] = field(default_factory=dict)
     _unsure: set[int] = field(default_factory=set)
-    """Nodes whose state is not known, as events are missing."""
+    """The nodes whose state is unknown because some of their events are missing."""
     _commit_indexes: dict[int, int] = field(default_factory=dict)
     _applied: dict[int, int] = field(default_factory=dict)
-    """By the term of entries: the last index that was applied of it."""
+    """For each term, the highest applied index among the entries created in it."""
 
     def take(self, event: Event, node: NodeFold) -> Sequence[Violation]:
-        """What this event shows to be broken, each invariant the first time that it is."""
+        """Check an event against its node's replayed state. Report each invariant only on its first violation."""
         what, seq, before = event["event"], event["seq"], self._seqs.get(node.id, 0)
         if seq < before:
-            self._forget_all()  # the cluster was made anew
+            self._forget_all()  # The cluster was recreated.
         self._seqs[node.id] = seq
         if what == "state":
             self._unsure.discard(node.id)
@@ -102,7 +101,7 @@ class Invariants:
         return new
 
     def go_on_at(self, node: int, seq: int) -> None:
-        """The node's next event has this number; those before it are left out, and its state is known without them."""
+        """Set the sequence number of the node's next event, so that deliberately skipped events are not a gap."""
         self._seqs[node] = seq
 
     def _forget_all(self) -> None:
@@ -115,7 +114,7 @@ class Invariants:
 
     def _start(self, event: Event, node: NodeFold) -> Iterator[Violation]:
         self._commit_indexes[node.id] = 0
-        # A new server, in the place of one whose files are lost, has told nothing yet.
+        # A new server that replaces one whose files were lost has not sent any term or vote yet.
         if not event.get("members"):
             self._terms.pop(node.id, None)
             self._votes.pop(node.id, None)
@@ -129,7 +128,7 @@ class Invariants:
 
     def _send(self, event: Event, node: NodeFold) -> Iterator[Violation]:
         if event.get("pre_vote"):
-            return  # it is of a term in which nobody is yet, and binds to nothing
+            return  # A pre-vote refers to a future term and is not binding.
         term = event.get("msg_term", node.term)
         self._terms[node.id] = max(self._terms.get(node.id, 0), term)
         if event["kind"] != "RequestVote" and not (event["kind"] == "RequestVoteReply" and event["granted"]):
@@ -165,7 +164,10 @@ class Invariants:
         yield from self._logs_match(node, event["entries"][0][0])
 
     def _logs_match(self, node: NodeFold, since: int) -> Iterator[Violation]:
-        """Where the entries of a term begin at one index and after one term, in every log, all before them agrees."""
+        """Check that each term's entries start at the same index, and after the same term, in every log.
+
+        By induction, this implies Log Matching. Terms that end before index `since` are skipped.
+        """
         runs = node.log
         for at in range(len(runs) - 1, -1, -1):
             first, last, term = runs[at]
@@ -173,7 +175,7 @@ class Invariants:
                 break
             before = runs[at - 1][2] if at else node.base_term
             if before == term:
-                break  # the log has forgotten where the term began
+                break  # The start of this term was compacted.
             known = self._begins.setdefault(term, (first, before))
             if known != (first, before):
                 here, there = (f"from {first}", f"from {known[0]}")
@@ -193,7 +195,7 @@ class Invariants:
         self._committed[node.term] = max(self._committed.get(node.term, (0, 0)), (index, term))
         _forget(self._committed)
         for led, leader in self._elected.items():
-            # An old leader may count its majority late: whoever was elected since must have the entry.
+            # A deposed leader may commit late. Every leader elected since then must have the entry.
             if led > node.term and _lacks(leader, index, term):
                 text = f"commits entry {index}, and n{leader.id} leads without it"
                 yield Violation("Leader Completeness", text)
@@ -215,7 +217,7 @@ class Invariants:
 
 
 def _lacks(leader: NodeFold, index: int, term: int) -> bool:
-    """Whether a log surely does not have this entry."""
+    """Return whether the leader's log lacks the entry. A compacted index counts as present."""
     return index >= leader.first_log_index and leader.term_at(index) != term
 
 

@@ -1,21 +1,21 @@
-"""What befalls messages on purpose on their way from one node to another: they come late, or some or all are lost.
+"""Faults injected into a link between two nodes: message delay and message loss.
 
-The nodes apply it (replica/link_faults.py), their events tell of it, and the window shows it.
+Nodes apply the faults (replica/link_faults.py) and record them in their events, and the window shows them.
 """
 
 from typing import NamedTuple
 
 
 class LinkFault(NamedTuple):
-    """One way over a link."""
+    """The delay and message loss injected into one direction of a link."""
 
     delay_ms: int = 0
     loss: int = 0
-    """So many of a hundred messages are lost."""
+    """Percentage of messages that are dropped."""
 
     @property
     def is_cut(self) -> bool:
-        """Whether nothing passes."""
+        """Whether every message is dropped."""
         return self.loss >= 100
 
 

@@ -1,8 +1,8 @@
-"""Puts many nodes' events into one order in which no effect comes before its cause.
+"""Merging of the events of several nodes into one stream in which no effect precedes its cause.
 
-`merge` has Lamport's order: by (clock, node, seq). There, events that no message connects are in some order: what a
-node did while it was cut off comes far too early. `by_time` goes by their `ts` where that breaks nothing, so it shows
-what was at a moment, no better than the nodes' clocks agree.
+`merge` sorts by Lamport clock. This orders concurrent events arbitrarily, so the events of a partitioned node
+appear far too early. `merge_by_time` sorts by wall-clock time as far as causality allows. Its order is closer to
+what happened, but only as accurate as the nodes' clocks.
 """
 
 import contextlib
@@ -14,14 +14,14 @@ from glassraft.events.reader import Event, NodeFiles, nodes
 
 
 def merge(iterables: Iterable[Iterable[Event]]) -> Iterator[Event]:
-    """One stream from several, each of one node and in its own order. Lazy: files of any size will do."""
+    """Lazily merge one ordered event stream per node into a single stream, sorted by (clock, node, seq)."""
     return heapq.merge(*iterables, key=_position)
 
 
 def by_time(streams: Iterable[Iterable[Event]]) -> Iterator[Event]:
-    """One stream from several, each of one node, by the nodes' clocks; a receipt waits for its message."""
+    """Merge one event stream per node by wall-clock time, but never yield a `receive` before its `send`."""
     heads: dict[int, tuple[float, int, int, Event, Iterator[Event]]] = {}
-    """By node: its next event, after when it comes, its clock and the node, so that they sort as they stand."""
+    """Each node's next event and stream, preceded by the sort key: timestamp, Lamport clock and node ID."""
 
     def read_on(stream: Iterator[Event], since: float) -> None:
         event = next(stream, None)
@@ -36,7 +36,8 @@ def by_time(streams: Iterable[Iterable[Event]]) -> Iterator[Event]:
         read_on(iter(each), 0.0)
     while heads:
         ts, _, node, event, stream = min(heads.values())
-        if not may_come(event):  # of them all, the one with the lowest Lamport clock waits for nobody
+        # The event with the lowest Lamport clock is always ready, so the search succeeds.
+        if not may_come(event):
             ts, _, node, event, stream = next(head for head in sorted(heads.values()) if may_come(head[3]))
         del heads[node]
         read_on(stream, ts)
@@ -47,10 +48,22 @@ Merge = Callable[[Iterable[Iterable[Event]]], Iterator[Event]]
 
 
 def read_all(folder: Path, merged: Merge = merge, unread: list[str] | None = None) -> Iterator[Event]:
-    """The events of every node with files in this folder, in one stream.
+    """Read the events of all nodes in a log directory as one stream.
 
-    They are those of one cluster, the last that wrote there. What was passed over is told in `unread`, in words,
-    once the stream has ended. Raises OSError where a file or the folder cannot be read.
+    If the directory holds the logs of several clusters, only the cluster that wrote last is read. Files are read
+    lazily, so errors are raised during iteration.
+
+    Args:
+        folder: The directory that contains the node-N.jsonl files.
+        merged: The function that merges the nodes' streams: `merge` (Lamport order) or `merge_by_time`.
+        unread: A list that receives descriptions of skipped data, such as torn lines and missing events. It is
+            complete once the iterator is exhausted.
+
+    Returns:
+        An iterator of events, each a dictionary with the fields described in docs/events.md.
+
+    Raises:
+        OSError: The directory or one of its event files cannot be read.
     """
     unread = [] if unread is None else unread
     with contextlib.ExitStack() as stack:

@@ -1,8 +1,7 @@
-"""Reads event files back: one file, or all that a node has kept, in order.
+"""Reading of event files: a single file, or all files of one node in order.
 
-What cannot be read is passed over and, for whoever gives a list `unread`, told there in words. A folder may hold
-more than one run, since nodes go on in the files that they find: only the newest is read. merge.py puts many
-nodes' events into one order, fold.py makes state of them.
+Unreadable data is skipped, and described in a list if the caller passes one. A directory can hold several runs,
+because nodes append to the files that they find. Only the newest run is read.
 """
 
 import contextlib
@@ -19,39 +18,52 @@ from typing import Any, Final, NamedTuple
 from glassraft.events.files import lines_backwards, log_files
 
 Event = dict[str, Any]
-"""One parsed line; its fields are those of types.EVENTS."""
+"""One parsed line of an event file. `EVENT_TYPES` describes its fields."""
 
 File = io.BufferedReader | gzip.GzipFile
 
 _GZIP: Final = b"\x1f\x8b"
 _OF_RECEIPTS: Final = frozenset(("from", "sent", "sent_ts"))
-"""Without these nobody can say where among other nodes' events a receipt belongs."""
+"""The fields that are needed to order a `receive` event among the events of other nodes."""
 
 _STATE: Final = re.compile(rb'"event"\s*:\s*"state"')
 
 TOGETHER: Final = 256
-"""So many lines are parsed at a time: that is quicker, and their events share the names of their fields."""
+"""Number of lines parsed at a time. Batching is faster, and lets the events share their key strings."""
 
 
 def read(path: Path) -> Iterator[Event]:
-    """The events of one file, in order. A line that a kill or a power failure tore is passed over."""
+    """Yield the events of one file in order, skipping lines that were torn by a crash or power loss."""
     with _opened(path) as file:
         for _, lines in _pieces(file, []):
             yield from (event for event in _events_in(lines) if event is not None)
 
 
 def read_node(folder: Path, node: int, unread: list[str] | None = None) -> Iterator[Event]:
-    """All kept events of a node's newest run, the oldest first, over its rotated files; nothing if there are none.
+    """Read the events of one node's newest run, oldest first, including those in rotated files.
 
-    Safe while the node runs: a rotation meanwhile neither repeats nor skips events, except
-    those rotated away. Raises OSError where a file or the folder cannot be read.
+    This is safe while the node is running. A concurrent rotation neither repeats nor skips events, except for
+    those in the file that it deletes. Files are read lazily, so errors are raised during iteration.
+
+    Args:
+        folder: The directory that contains the node-N.jsonl files.
+        node: The node's ID.
+        unread: A list that receives descriptions of skipped data, such as torn lines and missing events. It is
+            complete once the iterator is exhausted.
+
+    Returns:
+        An iterator of events, each a dictionary with the fields described in docs/events.md. It is empty if the
+        node has no event files.
+
+    Raises:
+        OSError: The directory or one of the node's event files cannot be read.
     """
     with contextlib.closing(NodeFiles(folder, node)) as files:
         yield from files.events([] if unread is None else unread)
 
 
 def read_after(path: Path, seq: int) -> list[Event]:
-    """The events behind number `seq` in a node's newest file, found from its end. Raises OSError."""
+    """Return the events after sequence number `seq`, reading the file from its end. May raise `OSError`."""
     found: list[Event] = []
     for _end, line in lines_backwards(path):
         event = _events_in([line])[0]
@@ -62,37 +74,36 @@ def read_after(path: Path, seq: int) -> list[Event]:
 
 
 def nodes(folder: Path) -> list[int]:
-    """The ids of the nodes that have event files in this folder, in order."""
+    """Return the sorted IDs of the nodes that have event files in the directory."""
     return list(log_files(folder))
 
 
 class _Place(NamedTuple):
-    """A line: which of the files, and which line of it."""
+    """The position of a line in a node's event files: the index of the file, and the line number."""
 
     file: int
     line: int
 
 
 class NodeFiles:
-    """One node's files, open, and where the newest run in them begins. Raises OSError as `read_node`."""
+    """The open event files of one node, and the start of their newest run. Opening may raise `OSError`."""
 
     def __init__(self, folder: Path, node: int) -> None:
         self.node = node
         self.cluster_id = ""
-        """Of the newest run; "" where no line tells."""
+        """Cluster ID of the newest run, or "" if no event records one."""
         self.last_ts = 0.0
-        """About when that run ended, by the node's clock."""
+        """Timestamp of the newest run's last `state` event, which approximates the end of the run."""
         self._files: list[tuple[Path, File]] = []
         self._open(folder)
         self._begin = self._newest_run()
 
     def close(self) -> None:
-        """Close the files."""
         for _path, file in self._files:
             file.close()
 
     def events(self, unread: list[str]) -> Iterator[Event]:
-        """The newest run's events, in order."""
+        """Yield the events of the newest run in order, and append descriptions of skipped data to `skipped`."""
         last, missing, missing_after, older = 0, 0, 0, 0
         for position, (path, file) in enumerate(self._files):
             for line, event in self._events(path, file, unread):
@@ -113,7 +124,8 @@ class NodeFiles:
             )
 
     def _open(self, folder: Path) -> None:
-        # Newest first: a file renamed in between is then met twice and passed over, never missed.
+        # Open the newest file first, so that a concurrent rotation can repeat a file (skipped below) but not hide
+        # one.
         met = set()
         for _age, path in log_files(folder).get(self.node, []):
             with contextlib.suppress(FileNotFoundError):
@@ -126,7 +138,7 @@ class NodeFiles:
                 self._files.insert(0, (path, file))
 
     def _newest_run(self) -> _Place:
-        """Each begins with a whole state, of another cluster than the one before or with a number that was there."""
+        """Return the position of the last `state` event that changes the cluster ID or reuses a sequence number."""
         begin, last = _Place(0, 0), 0
         for position, (_path, file) in enumerate(self._files):
             for first, lines in _pieces(file, []):
@@ -141,7 +153,7 @@ class NodeFiles:
         return begin
 
     def _events(self, path: Path, file: File, unread: list[str]) -> Iterator[tuple[int, Event]]:
-        """A file's events with the numbers of their lines."""
+        """Yield (line number, event) for each of this node's events in one file."""
         broken: list[str] = []
         others, first_other = 0, 0
         for first, lines in _pieces(file, broken):
@@ -158,7 +170,7 @@ class NodeFiles:
 
 
 def _opened(path: Path) -> File:
-    """A file of lines, packed or not."""
+    """Open a file for binary reading, decompressing it if it is gzipped."""
     file = path.open("rb")
     if not file.peek(len(_GZIP)).startswith(_GZIP):
         return file
@@ -167,7 +179,7 @@ def _opened(path: Path) -> File:
 
 
 def _pieces(file: File, broken: list[str]) -> Iterator[tuple[int, list[bytes]]]:
-    """Its lines, some at a time with the number of the first, up to where packed data is damaged."""
+    """Yield (first line number, lines) in batches. Stop at corrupt gzip data, and record it in `errors`."""
     file.seek(0)
     first, lines = 1, []
     try:
@@ -182,15 +194,15 @@ def _pieces(file: File, broken: list[str]) -> Iterator[tuple[int, list[bytes]]]:
 
 
 def _events_in(lines: Sequence[bytes]) -> list[Event | None]:
-    """The event of each line; None where it is none, or lacks what puts events into an order."""
+    """Parse each line as an event, with None for a line that is invalid or lacks the fields needed for ordering."""
     events = _parsed(b"[" + b",".join(lines) + b"]")
-    if not isinstance(events, list) or len(events) != len(lines):  # one of them is torn, or no JSON
+    if not isinstance(events, list) or len(events) != len(lines):  # At least one line is torn or is not JSON.
         events = [_parsed(line) for line in lines]
     return [event if _is_event(event) else None for event in events]
 
 
 def _parsed(text: bytes) -> Any:
-    """What it says in JSON; None where it is none."""
+    """Parse `data` as JSON, or return None if it is invalid."""
     try:
         return json.loads(text.decode())
     except (ValueError, RecursionError):

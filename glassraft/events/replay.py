@@ -1,8 +1,8 @@
-"""Folds events back into state: what each node was, and which messages were under way, at any moment.
+"""Replay of events to reconstruct the state of each node and the messages in flight at any point in time.
 
-`NodeFold` takes one node's events, `Fold` the merged events of all. Folding may begin at any
-`state` event: from there on it equals folding from the start. A field that an event lacks, and
-an event that is not known, change nothing, so that files of a newer version can be read.
+`ReplayedNode` replays one node's events, and `Fold` the merged events of all nodes. Starting at any `state` event
+gives the same result as starting at the beginning. Unknown events and absent optional fields are ignored, so that
+the logs of other versions can be read.
 """
 
 from bisect import bisect_right
@@ -15,22 +15,22 @@ from glassraft.events.reader import Event
 from glassraft.events.types import COMMON
 
 RECENT_ENTRIES = 4096
-"""For how many of the last entries of each log the kind and operation are remembered."""
+"""Number of entries at the end of each log whose kind and operation name are retained."""
 
 RECENT_MESSAGES = 8192
-"""How many messages are remembered, the oldest forgotten first."""
+"""Maximum number of messages that a `Fold` retains. The oldest are dropped first."""
 
 
 Run = tuple[int, int, int]
-"""Entries of one term: first index, last index, term."""
+"""Consecutive log entries of one term: (first index, last index, term)."""
 
 
 @dataclass(slots=True)
 class NodeFold:
-    """One node as its events tell it. Figure 2's names; None where it knows of nobody.
+    """The state of one node, reconstructed from its events. The field names follow Figure 2.
 
-    `alive` is False before the first event and after a clean stop. A killed node writes nothing
-    about it: the next `start` begins its next life.
+    `alive` is False before the first event and after a clean stop. It stays True for a killed node, which cannot
+    log its own exit. The next `start` event begins a new incarnation.
     """
 
     id: int
@@ -43,37 +43,37 @@ class NodeFold:
     last_applied: int = 0
     first_log_index: int = 1
     base_term: int = 0
-    """Term of the entry before the first that the log holds, 0 where there is none."""
+    """Term of the entry that precedes `first_log_index`, or 0 if there is none."""
     log: list[list[int]] = field(default_factory=list)
-    """The log as runs of one term, [first index, last index, term]: a handful of rows for any length."""
+    """The log, run-length encoded by term as [first index, last index, term], so that long logs stay small."""
     recent: dict[int, tuple[str, str]] = field(default_factory=dict)
-    """(kind, what) of recent entries by index, where an `append` told them."""
+    """The (kind, operation name) of recent entries by index, for those seen in an `append` event."""
     next_index: dict[int, int] = field(default_factory=dict)
     match_index: dict[int, int] = field(default_factory=dict)
     votes_granted: list[int] = field(default_factory=list)
     votes_refused: list[int] = field(default_factory=list)
     pre_votes_granted: list[int] = field(default_factory=list)
-    """Who would vote for it; empty while it does not ask (diss. §9.6)."""
+    """The nodes that granted a pre-vote. Empty unless a pre-vote is in progress (diss. §9.6)."""
     pre_votes_refused: list[int] = field(default_factory=list)
     members: list[int] = field(default_factory=list)
     learners: list[int] = field(default_factory=list)
     configurations: list[list[Any]] = field(default_factory=list)
-    """What its log holds of them, [index, voters, learners]; only the newest where no more was told."""
+    """The configurations in the log, as [index, voters, learners]. Only the latest if no others were recorded."""
     settings: Mapping[str, float] = field(default_factory=dict)
-    """The server's own, by their names in raft/settings.py; empty where nothing tells them."""
+    """The node's Raft settings, named as in raft/settings.py. Empty if no event has recorded them."""
     elected_by: list[int] = field(default_factory=list)
-    """Who made it the leader; empty where that was not seen."""
+    """The voters that elected this node as leader. Empty if the election was not among the events."""
     heard: dict[int, "Flight"] = field(default_factory=dict)
-    """The last message that came in, by its sender."""
+    """The last message received from each peer, by the peer's ID."""
     timer_kind: str = ""
     timer_started: float = 0.0
-    """By the node's wall clock, seconds."""
+    """Wall-clock time at which the node's timer started, in seconds."""
     timer_started_mono: float = 0.0
     timer_duration: float = 0.0
     cut: list[int] = field(default_factory=list)
-    """From whom it is cut off on purpose."""
+    """The peers to which this node's links were deliberately cut."""
     ways: dict[tuple[int, int], LinkFault] = field(default_factory=dict)
-    """What befalls messages on purpose on its links, by who sends them to whom; cuts too."""
+    """The faults injected into this node's links, including cuts, by (sender, receiver)."""
     pid: int = 0
     stop_reason: str = ""
     last_ts: float = 0.0
@@ -81,21 +81,21 @@ class NodeFold:
 
     @property
     def last_index(self) -> int:
-        """Index of the last entry; the one before the first where the log is empty."""
+        """Index of the last log entry, or `first_log_index - 1` if the log is empty."""
         return self.log[-1][1] if self.log else self.first_log_index - 1
 
     @property
     def last_term(self) -> int:
-        """Term of the last entry, held or compacted; 0 where there never was one."""
+        """Term of the last log entry, even if it was compacted, or 0 if the log never had an entry."""
         return self.log[-1][2] if self.log else self.base_term
 
     def term_at(self, index: int) -> int:
-        """Term of the entry at this index, 0 where the log holds none."""
+        """Return the term of the entry at `index`, or 0 if the log has no such entry."""
         at = bisect_right(self.log, index, key=_first_of_run) - 1
         return self.log[at][2] if at >= 0 and index <= self.log[at][1] else 0
 
     def part(self, first: int, last: int) -> tuple[Run, ...]:
-        """The entries from `first` to `last`, as runs of one term."""
+        """Return the log entries from `first` to `last` inclusive, as (first index, last index, term) runs."""
         if self.log and first >= self.log[-1][0]:
             return ((first, last, self.log[-1][2]),)
         at = max(0, bisect_right(self.log, first, key=_first_of_run) - 1)
@@ -107,7 +107,7 @@ class NodeFold:
         return tuple(runs)
 
     def whole(self) -> dict[str, object]:
-        """The fields that a `state` event carries, and `term`; comparable with what the node itself says."""
+        """Return the state as `term` and the fields of a `state` event, for comparison with a recorded one."""
         return {
             "term": self.term,
             "role": self.role,
@@ -127,7 +127,7 @@ class NodeFold:
         }
 
     def apply(self, event: Event) -> None:
-        """Take the node's next event."""
+        """Update the state with the node's next event."""
         self.last_ts = event.get("ts", self.last_ts)
         self.last_seq = event.get("seq", self.last_seq)
         change = _CHANGES.get(event["event"])
@@ -147,7 +147,7 @@ class NodeFold:
     def _state(self, event: Event) -> None:
         self.alive = True
         if (event.get("role"), event.get("term")) != (self.role, self.term):
-            self.elected_by = []  # events are missing, and with them that election
+            self.elected_by = []  # Events are missing, including those of the election.
         for name in _PLAIN:
             setattr(self, name, event.get(name, getattr(self, name)))
         self.log = [list(run) for run in event.get("log", ())]
@@ -166,7 +166,7 @@ class NodeFold:
             self._links(event)
 
     def _has_heard(self, term: int) -> None:
-        """Whom it follows, and who has its entries, has told it so, though that was before its events."""
+        """Add placeholders to `heard` for earlier messages that the known leader and match indexes imply."""
         told = {peer: index for peer, index in self.match_index.items() if index}
         if self.leader_id not in (None, self.id):
             told[self.leader_id] = self.last_index if self.last_term == term else self.commit_index
@@ -193,7 +193,7 @@ class NodeFold:
             self.elected_by = self.votes_granted if role == "leader" else []
             self.votes_granted, self.votes_refused = [], []
             self.next_index, self.match_index = {}, {}
-            if role == "leader":  # Figure 2: reinitialised after election
+            if role == "leader":  # Figure 2: reinitialised after election.
                 others = [member for member in self.members + self.learners if member != self.id]
                 self.next_index = dict.fromkeys(others, self.last_index + 1)
                 self.match_index = dict.fromkeys(others, 0)
@@ -257,7 +257,7 @@ class NodeFold:
             del self.recent[gone]
 
     def _forget_entries_outside(self) -> None:
-        """After a whole state: what was remembered of entries that the log does not have."""
+        """Remove from `recent` the entries that are outside the log's index range."""
         first, last = self.first_log_index, self.last_index
         self.recent = {index: what for index, what in self.recent.items() if first <= index <= last}
 
@@ -298,16 +298,14 @@ class NodeFold:
         index = event.get("index", 0)
         before = [row for row in self.configurations if row[0] < index]
         self.configurations = [*before, [index, self.members, self.learners]]
-        if (
-            self.role == "leader"
-        ):  # it begins to look after who is new, and ends with who is gone (diss. §4.1)
+        if self.role == "leader":  # Track added peers and drop removed ones (diss. §4.1).
             others = [member for member in self.members + self.learners if member != self.id]
             self.next_index = {peer: self.next_index.get(peer, self.last_index + 1) for peer in others}
             self.match_index = {peer: self.match_index.get(peer, 0) for peer in others}
 
 
 def ways_in(event: Event) -> dict[tuple[int, int], LinkFault]:
-    """What an event says of its node's links; older ones tell of cuts alone."""
+    """Return the link faults in an event, by (sender, receiver). Older versions record only cuts."""
     if "ways" in event:
         return {(src, dst): LinkFault(delay_ms, loss) for src, dst, delay_ms, loss in event["ways"]}
     id = event["node"]
@@ -315,7 +313,7 @@ def ways_in(event: Event) -> dict[tuple[int, int], LinkFault]:
 
 
 _PLAIN = ("role", "voted_for", "leader_id", "commit_index", "last_applied", "first_log_index", "base_term")
-"""What a whole state says as the fold keeps it."""
+"""The fields that are copied unchanged from a `state` event to a `ReplayedNode`."""
 
 _CHANGES: Mapping[str, Callable[[NodeFold, Event], None]] = {
     "start": NodeFold._start,
@@ -341,20 +339,20 @@ _CHANGES: Mapping[str, Callable[[NodeFold, Event], None]] = {
 
 
 class Voter(NamedTuple):
-    """What a server goes by when it is asked for its vote."""
+    """The parts of a server's state that determine whether it grants a vote."""
 
     last: tuple[int, int]
-    """Term and index of its last entry."""
+    """Term and index of the server's last log entry."""
     voted_for: int | None
     leader_id: int | None
 
 
 @dataclass(slots=True)
 class Flight:
-    """One message: sent, and then received, lost (with what happened to it), or still under way.
+    """A message between two nodes, and whether it was received, was lost or is still in flight.
 
-    Times are by the wall clocks of the sender and the receiver, seconds. A message whose send
-    was never written, its sender killed, is known from its receipt.
+    `sent_ts` and `received_ts` are wall-clock seconds at the sender and the receiver. `lost` gives the reason for
+    a loss. If the sender was killed before it logged the `send` event, the `receive` event supplies the data.
     """
 
     id: str
@@ -367,27 +365,42 @@ class Flight:
     lost: str | None = None
     fields: dict[str, Any] = field(default_factory=dict)
     why: str = ""
-    """The rule that decided, of a reply."""
+    """For a reply, the name of the rule that decided it."""
     entries: tuple[Run, ...] = ()
-    """What an AppendEntries carries, as runs of one term."""
+    """For an AppendEntries request, its entries as (first index, last index, term) runs."""
     voter: "Voter | None" = None
-    """Of the answer to a request for a vote: what its sender was then."""
+    """For a RequestVoteReply, the voter's state when it replied."""
 
     @property
     def under_way(self) -> bool:
-        """Neither received nor known to be lost."""
+        """Whether the message is in flight: neither received nor known to be lost."""
         return self.received_ts is None and self.lost is None
 
 
 class Fold:
-    """The whole cluster: every node, and the recent messages between them, by their ids."""
+    """The state of a cluster, reconstructed by replaying its events.
+
+    Create an empty `Fold` and pass each event from `read_all` or `read_node` to `apply`, in order.
+
+    Attributes:
+        nodes: The `ReplayedNode` of each node that has had an event, by node ID.
+        messages: The `MessageRecord` of each of the last `MAX_RECENT_MESSAGES` messages, by message ID.
+    """
 
     def __init__(self) -> None:
         self.nodes: dict[int, NodeFold] = {}
         self.messages: dict[str, Flight] = {}
 
     def apply(self, event: Event) -> None:
-        """Take the next event of the merged stream."""
+        """Update `nodes` and `messages` with the next event. Event types that are unknown are ignored.
+
+        Args:
+            event: The next event, as yielded by `read_all` or `read_node`.
+
+        Raises:
+            KeyError: The event lacks a field that is needed to replay it. A malformed value may raise
+                `TypeError`, `ValueError` or `IndexError` instead.
+        """
         node = self.nodes.get(event["node"])
         if node is None:
             node = self.nodes[event["node"]] = NodeFold(event["node"])
@@ -442,7 +455,7 @@ class Fold:
             flight.lost = event.get("why", "")
 
     def _nobody_receives(self, node: int, why: str) -> None:
-        """What was under way to a process that is gone will not arrive at the next one."""
+        """Mark the messages in flight to `node` as lost, because its next incarnation will not receive them."""
         for flight in self.messages.values():
             if flight.dst == node and flight.under_way:
                 flight.lost = why
@@ -461,7 +474,7 @@ def _own_fields(event: Event) -> dict[str, Any]:
 
 
 def _term_of(event: Event) -> int:
-    """A message's term; where its event does not tell, the term of the node that wrote it."""
+    """Return the term of the message in an event, which defaults to the term of the node that logged it."""
     term: int = event["msg_term"] if "msg_term" in event else event["term"]
     return term
 

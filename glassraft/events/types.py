@@ -1,8 +1,7 @@
-"""The schema of the event log, as data: each event, its fields, their types and what they mean.
+"""The schema of the event log: every event type, with the names, types and meanings of its fields.
 
-Only the description lives here; tests hold a real run against it and docs/events.md is made
-from it. Whoever writes a new event adds it here first. Next: writer.py writes lines of this
-shape, fold.py turns them back into state.
+Tests validate real runs against this schema, and docs/events.md is generated from it. Declare a new event type
+here before you write it to the log.
 """
 
 from collections.abc import Callable, Mapping
@@ -11,7 +10,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Field:
-    """One field of an event: its type (a key of TYPES), what it means, whether it may be absent."""
+    """The schema of one event field: its type (a key of `TYPES`), its description and whether it is optional."""
 
     type: str
     help: str
@@ -20,7 +19,7 @@ class Field:
 
 @dataclass(frozen=True, slots=True)
 class EventType:
-    """One event: its own fields in the order in which they are written, after the common ones."""
+    """The schema of one event type. `fields` lists those that follow the common fields, in the order written."""
 
     name: str
     fields: Mapping[str, Field]
@@ -29,7 +28,7 @@ class EventType:
 
 @dataclass(frozen=True, slots=True)
 class ValueType:
-    """How a type is described to people, and how a value parsed from JSON is recognised as one."""
+    """A type of event field: its description, and a predicate that checks a parsed JSON value."""
 
     help: str
     accepts: Callable[[object], bool]
@@ -161,7 +160,7 @@ MESSAGE_FIELDS: Mapping[str, Mapping[str, Field]] = {
     "TimeoutNow": {},
     "TimeoutNowReply": {},
 }
-"""What a message's event carries beside to/from, kind and id, by kind."""
+"""The additional fields of `send` and `receive` events, by message kind."""
 
 _MESSAGE_TAIL = {
     "msg_term": Field("int", "the message's term", optional=True),
@@ -488,9 +487,9 @@ EVENTS: Mapping[str, EventType] = _events(
 
 
 def problems(event: Mapping[str, object]) -> list[str]:
-    """What is wrong with one parsed event by this schema, a sentence each; empty when nothing is.
+    """Return one message for each violation of the schema in a parsed event, or an empty list if it is valid.
 
-    An unknown event is a problem here, in a test; a reader of other versions' files ignores it.
+    An unknown event type counts as a violation, which suits tests. Readers of the log ignore such events instead.
     """
     found = _misfits("", COMMON, event)
     name = event.get("event")

@@ -1,8 +1,7 @@
-"""Writes one node's events: a line of JSON each, numbered, into a file that rotates and a ring in memory.
+"""Writing of one node's events, as numbered JSON lines, to a rotating file and an in-memory ring buffer.
 
-What belongs here is how a line is made and kept; what the lines say is types.py. The file's
-own rules: its first line is the node's whole state, a torn last line is cut off when it is
-opened again, and no trouble with the disk ever stops the node. Next: reader.py reads it back.
+The first line of each file is a `state` event with the node's full state. A torn last line is removed when the
+file is reopened. Once the file is open, disk errors never stop the node. types.py defines the fields.
 """
 
 import json.encoder
@@ -16,25 +15,25 @@ from glassraft.util.diagnostics import log_warning
 from glassraft.util.json_encoder import make_encoder
 
 DISK_RETRY_S = 1.0
-"""After a write failed, how long events are only counted before the disk is tried again."""
+"""Seconds to wait after a failed write before retrying. Until then, events are counted but not written."""
 
 _Buffered = tuple[int, int, float, float, str, int, str, dict[str, object] | str]
-"""An event without its line yet: number, Lamport clock, wall and monotonic clock, name, term, why, fields."""
+"""An event not yet serialized: (seq, Lamport clock, wall clock, monotonic clock, name, term, why, fields)."""
 
 
 class EventWriter:
-    """The event log of one node. All methods may be called from any thread.
+    """The writer of one node's event log. All methods are thread-safe.
 
-    `write` numbers an event, raises the Lamport clock and buffers the line; `flush` writes what
-    is buffered with one system call, without an fsync: a killed process loses only what it had
-    not flushed, a power failure a little more. `whole_state` gives the fields of a `state` event
-    and `term`; it is called by the first `write`, after `write("start", ...)` and by `flush`, on
-    the caller's thread, so flush belongs to the thread that owns the state. Nobody else needs to
-    write `state`. With `path` None events go to the ring alone.
+    `write` numbers an event, advances the Lamport clock and buffers the event. `flush` writes the buffer with one
+    system call and no fsync: a killed process loses only unflushed events, and a power loss a few more.
 
-    `max_bytes` is the size at which the file rotates, `keep` how many rotated files stay,
-    `ring` how many lines `since` can look back. Raises StorageError where the file cannot be
-    opened; errors of the disk later are counted in `dropped` and reported once on stderr.
+    `whole_state` returns `term` and the fields of a `state` event, which the writer adds automatically. It is
+    called on the caller's thread by the first `write`, after a `start` event and by `flush`, so flush only from
+    the thread that owns the node's state.
+
+    The file rotates at `max_bytes`, and `keep` rotated files are retained. `ring` is the number of lines in the
+    ring buffer that `since` reads. If `path` is None, only the ring buffer is used. `StorageError` is raised if
+    the file cannot be opened. Later disk errors are logged once, and `dropped` counts the lost events.
     """
 
     def __init__(
@@ -54,8 +53,8 @@ class EventWriter:
         self._whole_state = whole_state
         self._now = now
         self._mono = mono
-        self._lock = threading.Lock()  # numbering, buffer and ring
-        self._io_lock = threading.Lock()  # the file; taken before _lock, never after
+        self._lock = threading.Lock()  # Guards the counters, the buffer and the ring buffer.
+        self._io_lock = threading.Lock()  # Guards the file. Acquire it before `_lock`, never after.
         self._file = EventFile(path, keep) if path is not None else None
         last = self._file.last_event if self._file else None
         self._seq = last.seq if last else 0
@@ -73,25 +72,25 @@ class EventWriter:
 
     @property
     def clock(self) -> int:
-        """The Lamport clock: that of the last event written, or higher if a higher one was heard."""
+        """The Lamport clock: the maximum of the last event's clock and the clocks of received messages."""
         return self._clock
 
     @property
     def seq(self) -> int:
-        """The number of the last event written."""
+        """The sequence number of the last event written."""
         return self._seq
 
     def heard(self, clock: int) -> None:
-        """A message with this Lamport clock came in: every event written from now on is above it."""
+        """Advance the Lamport clock to that of a received message, so that later events are ordered after it."""
         if clock > self._clock:
             with self._lock:
                 self._clock = max(self._clock, clock)
 
     def write(self, event: str, term: int, /, why: str = "", **fields: object) -> None:
-        """Number and buffer one event. `event` is a name of types.EVENTS, the fields are its own.
+        """Number and buffer one event. `event` is a key of `EVENT_TYPES`, and `fields` are that type's fields.
 
-        The line is made by the flush, when nobody waits for an answer any more: what the fields hold
-        must not change until then.
+        Serialization is deferred until `flush`, so that it does not delay responses. The caller must not mutate
+        the field values before then.
         """
         if self._state_due:
             self._write_state()
@@ -101,14 +100,14 @@ class EventWriter:
             self._write_state()
 
     def write_encoded(self, event: str, term: int, fields: str) -> None:
-        """As `write`, of fields that are a compact JSON object in ASCII already."""
+        """Buffer an event like `write`, but with `fields` already encoded as a compact ASCII JSON object."""
         if self._state_due:
             self._write_state()
         with self._lock:
             self._add(event, term, "", fields)
 
     def flush(self) -> None:
-        """Write what is buffered and show it to `since`; rotate the file when it is over its size."""
+        """Write the buffered events and make them visible to `since`. Rotate the file if it is too large."""
         with self._io_lock:
             if self._seq - self._state_seq >= len(self._ring) // 2:
                 self._write_state()
@@ -122,14 +121,14 @@ class EventWriter:
                 self._put(self._file, self._take())
 
     def write_state(self) -> None:
-        """Write a `state` event now: a sign of life, where a run that is recorded ends while its clocks stand still."""
+        """Write a `state` event, for example to show that a node was alive at the end of a recorded scenario."""
         self._write_state()
 
     def since(self, seq: int, limit: int) -> tuple[list[str], int]:
-        """Up to `limit` flushed lines after number `seq`, and the number to ask with next time.
+        """Return up to `limit` flushed lines after sequence number `seq`, and the `seq` for the next call.
 
-        Where the ring does not reach back that far (or `seq` is of a longer life than this log's),
-        the answer begins at the latest `state` line instead, which is never older than half a ring.
+        If `seq` is older than the ring buffer or beyond the end of this log, the result starts at the latest
+        `state` event instead. That event is never more than half a ring buffer old.
         """
         size = len(self._ring)
         with self._lock:
@@ -143,7 +142,7 @@ class EventWriter:
             return [self._ring[number % size] for number in range(first, end)], end - 1
 
     def close(self) -> None:
-        """Flush and close the file. Writing afterwards goes to the ring alone."""
+        """Flush and close the file. Later events are written only to the ring buffer."""
         self.flush()
         with self._io_lock:
             if self._file is not None:
@@ -151,19 +150,19 @@ class EventWriter:
                 self._file = None
 
     def _add(self, event: str, term: int, why: str, fields: dict[str, object] | str) -> None:
-        """Number, stamp and buffer one event; the caller holds the lock."""
+        """Number, timestamp and buffer one event. The caller must hold `_lock`."""
         self._seq += 1
         self._clock += 1
         self._buffer.append((self._seq, self._clock, self._now(), self._mono(), event, term, why, fields))
 
     def _add_state(self, fields: dict[str, object]) -> None:
         term = fields.pop("term", 0)
-        # The state goes on changing, so it is put into words at once.
+        # Encode immediately, because the node's state keeps changing.
         self._add("state", int(term) if isinstance(term, int) else 0, "", _encode(fields))
         self._state_seq = self._seq
 
     def _line(self, event: _Buffered) -> str:
-        """Make an event's line and remember it; the caller holds the lock."""
+        """Serialize an event, store the line in the ring buffer and return it. The caller must hold `_lock`."""
         seq, clock, ts, mono, name, term, why, fields = event
         text = fields if isinstance(fields, str) else _encode(fields)
         reason = f',"why":{_quote(why)}' if why else ""
@@ -182,7 +181,7 @@ class EventWriter:
             self._add_state(fields)
 
     def _take(self) -> list[str]:
-        """The buffered lines, which count as shown from now on."""
+        """Empty the buffer and return its events as lines, which become visible to `since`."""
         with self._lock:
             lines = [self._line(event) for event in self._buffer]
             self._buffer.clear()
@@ -190,7 +189,7 @@ class EventWriter:
         return lines
 
     def _take_before_state(self) -> tuple[list[str], str]:
-        """The buffered lines, and a new `state` line that comes right after them."""
+        """Empty the buffer, and return its lines and a new `state` line that directly follows them."""
         fields = dict(self._whole_state())
         with self._lock:
             self._add_state(fields)
@@ -206,13 +205,14 @@ class EventWriter:
         try:
             file.rotate()
             self._rotate_at = self._max_bytes
-        except OSError as error:  # Windows, while somebody reads the file: go on in it for a while
+        # Windows cannot rename a file that is being read. Keep appending, and retry later.
+        except OSError as error:
             self._rotate_at = file.size + self._max_bytes // 4
             self._complain(error, file, "it grows beyond its size until it can be rotated")
         self._put(file, [state])
 
     def _try_disk_again(self, file: EventFile) -> None:
-        """Once a retry is due, begin again with a whole state, since lines before it are missing."""
+        """Drop the buffered events. If a retry is due, resume with a `state` event, because the file has a gap."""
         if self._retry_at is None or self._mono() < self._retry_at:
             self.dropped += len(self._take())
             return
@@ -247,7 +247,7 @@ _quote: Callable[[str], str] = json.encoder.encode_basestring_ascii
 
 
 def _encode(fields: dict[str, object]) -> str:
-    """The fields as a JSON object; a number that JSON has no word for (inf, nan) as its text."""
+    """Encode `fields` as a JSON object. Values that JSON cannot represent (inf, nan) become strings."""
     try:
         return _encode_strict(fields)
     except ValueError:

@@ -1,27 +1,20 @@
-"""Why something does not happen, and what may still come: worked out from folded events alone.
+"""Explanations of a cluster's behaviour: why something has not happened, and what can still happen.
 
-So it is the same for live, recorded and simulated runs:
+They are derived only from replayed events, so they work for live, recorded and simulated runs. Each function
+accepts a `ClusterState`, such as `ClusterState.of(fold, running={1, 2, 3})`. The `why_` functions return an
+`Answer`: a question, its conditions in order and a conclusion. Read the modules in this order:
 
-    moment = Moment.of(fold, running={1, 2, 3})
-
-    why_not_committed(moment, index, term, node=None)   why an entry is not committed, or why the node does not know it
-    why_not_leading(moment, node)                       why a node does not lead
-    why_standing(moment, node, rule)                    why a node has just begun an election
-    why_refused(moment, message)                        why a vote or entries were refused, by the message's id
-    why_voted(moment, voter, candidate, rule, ...)      why a node has just given its vote, or refused it
-    why_no_vote(moment, message)                        why a candidate got no vote for this request
-    why_read_waits(moment, node)                        why a read gets no answer there
-    why_not_reached(moment, node, other)                why the one cannot reach the other
-
-    can_vanish(moment, index, term)                     whether an entry can still get lost, and by whom: a Fate
-    how_to_lose(moment, index, term)                    the loss, as lines of a scenario that play it
-    how_to_keep(moment, index, term)                    what would have it committed, likewise
-    who_could_win(moment)                               each node's Chance in an election
-
-    known_by(moment, node)                              what it last heard of each other node
-    majorities(moment, index, term)                     who has the entry, who elected the leader, and who did both
-
-Each `why` gives an `Answer`: a question, its conditions in order and a conclusion. moment.py comes first.
+    cluster_state.py    the state that all questions are asked about
+    node_names.py       formatting of node IDs
+    commit.py           why an entry is not committed
+    votes.py            why a node granted or denied a vote, or rejected entries
+    elections.py        why a node is not the leader, and which nodes could win an election
+    reads.py            why a read is waiting
+    links.py            why one node cannot reach another
+    node_knowledge.py   what a node knows about its peers, and how majorities overlap
+    reachability.py     a search of the states that the messages in flight can lead to
+    entry_loss.py       whether an entry can still be lost
+    counterexample.py   scenarios that lose or commit an entry
 """
 
 from glassraft.explain.cluster_state import ClusterState

@@ -1,7 +1,7 @@
-"""Why an entry is not committed, or why one node does not know that it is (§5.3, §5.4.2).
+"""Explanations of why an entry is not committed, or why a node does not know that it is (§5.3, §5.4.2).
 
-The leader decides by what it knows: its matchIndex counts, and what the others' logs hold only once it has heard so.
-Next: vanish.py, which says whether the entry can still get lost.
+The leader decides by its matchIndex values, so an entry in a follower's log counts only once the follower's
+acknowledgement has arrived.
 """
 
 from collections.abc import Iterable
@@ -12,7 +12,7 @@ from glassraft.explain.node_names import Answer, Condition, answer, listed, name
 
 
 def why_not_committed(moment: ClusterState, index: int, term: int, node: int | None = None) -> Answer:
-    """Why the entry of this term at this index is not committed; with `node`, why that one does not know it is."""
+    """Explain why the entry is not committed or, if `node` is given, why that node does not know that it is."""
     if is_committed(moment, index, term):
         if node is None or moment.node(node).commit_index >= index:
             return _is_committed(moment, index, term)
@@ -33,7 +33,8 @@ def why_not_committed(moment: ClusterState, index: int, term: int, node: int | N
         lacks = f"the log of n{leader.id} ends at {leader.last_index}"
         if there:
             lacks = f"n{leader.id} has one of term {there}"
-        elif index < leader.first_log_index:  # another was committed there, and went (§7)
+        # A different entry was committed at this index and compacted (§7).
+        elif index < leader.first_log_index:
             lacks = f"the log of n{leader.id} begins at {leader.first_log_index}"
         has = Condition("the leader has it", False, lacks, "§5.3")
         return answer(
@@ -48,12 +49,13 @@ def why_not_committed(moment: ClusterState, index: int, term: int, node: int | N
 
 
 def is_committed(moment: ClusterState, index: int, term: int) -> bool:
-    """Whether some node knows that the entry of this term at this index is committed."""
+    """Return whether any node knows that the entry with this index and term is committed."""
     known = [node for node in moment.nodes.values() if node.commit_index >= index]
     if any(holds(node, index, term) for node in known):
         return True
-    # Where it went from their logs (§7), the last entry that went tells: one leader has made all of a term, in order,
-    # and who has that last one, too, has the same before it. So has who told a leader up to where their logs agree.
+    # If those nodes have compacted the entry (§7), use the last compacted entry. If that has the same term, the
+    # same leader created both, in order. Otherwise, any log that contains it agrees on all earlier entries, and
+    # so does the log of a follower up to the leader's matchIndex for it.
     gone = {(node.first_log_index - 1, node.base_term) for node in known if node.first_log_index > index}
     return any(base_term == term for _, base_term in gone) or any(
         holds(node, index, term)
@@ -66,14 +68,16 @@ def is_committed(moment: ClusterState, index: int, term: int) -> bool:
 
 
 def is_forgotten(moment: ClusterState, index: int, term: int) -> bool:
-    """Whether an entry was committed there and went from the logs (§7), so that nobody can tell if it was this one."""
+    """Return whether the entry committed at `index` was compacted (§7) and cannot be identified as this one or
+    another.
+    """
     known = [node for node in moment.nodes.values() if node.commit_index >= index]
     may_be_it = (node.first_log_index > index and not 0 < node.base_term < term for node in known)
     return bool(known) and all(may_be_it) and not is_committed(moment, index, term)
 
 
 def who_has(moment: ClusterState, index: int, term: int) -> list[int]:
-    """Who has this entry in its log, or has run it and let it go (§7)."""
+    """Return the nodes that have the entry in their logs, or have applied and compacted it (§7)."""
     went = is_committed(moment, index, term)
     return [
         node.id
@@ -83,7 +87,7 @@ def who_has(moment: ClusterState, index: int, term: int) -> list[int]:
 
 
 def holders(leader: NodeFold, index: int) -> list[int]:
-    """The voters of whom the leader knows that they have its entry at this index."""
+    """Return the voters that the leader knows to have its entry at `index`."""
     return [
         voter
         for voter in leader.members
@@ -92,7 +96,7 @@ def holders(leader: NodeFold, index: int) -> list[int]:
 
 
 def _having(moment: ClusterState, leader: NodeFold, index: int) -> list[int]:
-    """The voters who have the leader's entry at this index, whether it has heard so or not."""
+    """Return the voters that have the leader's entry at `index`, whether or not the leader knows it."""
     term = leader.term_at(index)
     return [
         voter
@@ -102,7 +106,7 @@ def _having(moment: ClusterState, leader: NodeFold, index: int) -> list[int]:
 
 
 def _counted(moment: ClusterState, leader: NodeFold, index: int, term: int) -> list[Condition]:
-    """What the leader asks before it calls the entry committed (Figure 2: Rules for Servers, Leaders)."""
+    """Return the conditions for the leader to commit the entry (Figure 2: Rules for Servers, Leaders)."""
     have, told = _having(moment, leader, index), holders(leader, index)
     on_majority = Condition(
         "on a majority", is_majority(have, leader.members), share(have, leader.members), "§5.3"
@@ -128,7 +132,7 @@ def _counted(moment: ClusterState, leader: NodeFold, index: int, term: int) -> l
 
 
 def _what_lacks(moment: ClusterState, leader: NodeFold, index: int, term: int) -> str:
-    """What the leader waits for, in a sentence."""
+    """Return a sentence that describes what the leader needs before it can commit the entry."""
     wanted = index
     if is_majority(_having(moment, leader, index), leader.members) and term != leader.term:
         first = next((run[0] for run in leader.log if run[2] == leader.term), None)
@@ -149,14 +153,14 @@ def _what_lacks(moment: ClusterState, leader: NodeFold, index: int, term: int) -
 
 
 def how_few_it_reaches(moment: ClusterState, leader: NodeFold) -> str:
-    """ "n1 reaches only n2: 2 of 5, and 3 are needed", of one that can talk with no majority."""
+    """Describe a leader that cannot reach a majority, as in "n1 reaches only n2: 2 of 5, and 3 are needed"."""
     reached, voters = moment.heard_by(leader.id), leader.members
     others = f"only {listed(set(reached) - {leader.id})}" if len(reached) > 1 else "nobody"
     return f"n{leader.id} reaches {others}: {len(reached)} of {len(voters)}, and {needed(voters)} are needed"
 
 
 def _grouped(moment: ClusterState, leader: NodeFold, voters: Iterable[int], index: int) -> list[str]:
-    """Why the leader does not know of these voters that they have its entry, those alike together."""
+    """Describe why these voters have not acknowledged the entry, with one phrase per distinct reason."""
     groups: dict[str, list[int]] = {}
     for voter in voters:
         groups.setdefault(_why_lacking(moment, leader, voter, index), []).append(voter)
@@ -167,7 +171,7 @@ def _grouped(moment: ClusterState, leader: NodeFold, voters: Iterable[int], inde
 
 
 def _why_lacking(moment: ClusterState, leader: NodeFold, voter: int, index: int) -> str:
-    """Why the leader does not know that this voter has its entry, with places for who it is."""
+    """Return why the voter has not acknowledged the entry, as a format string with `{who}`, `{does}` and `{s}`."""
     if voter not in moment.running:
         return "{who} {does} not run"
     if not moment.reaches(leader.id, voter):
@@ -216,7 +220,7 @@ def _is_committed(moment: ClusterState, index: int, term: int) -> Answer:
 
 
 def _why_not_told(moment: ClusterState, index: int, term: int, id: int) -> Answer:
-    """The entry is committed; why this node does not know that."""
+    """Explain why the node does not know that a committed entry is committed."""
     node, leader = moment.node(id), moment.leader
     question = f"Why does n{id} not know that entry {index} is committed?"
     runs = Condition("it runs", id in moment.running, f"n{id}")
@@ -244,6 +248,6 @@ def _why_not_told(moment: ClusterState, index: int, term: int, id: int) -> Answe
 
 
 def _place(node: NodeFold, index: int) -> str:
-    """What the node's log has there."""
+    """Describe the node's entry at `index`, or the end of its log if it has no such entry."""
     there = node.term_at(index)
     return f"of term {there}" if there else f"its log ends at {node.last_index}"

@@ -1,7 +1,7 @@
-"""A way to lose an entry, or to keep it, as the lines of a scenario that play it by the rules alone.
+"""Generation of scenario scripts that lose or commit a given log entry without breaking any rule of Raft.
 
-The words are those of simulation/scenario. They begin from the moment that was asked about, in a cluster in which
-all messages wait until somebody lets them go (`hold * -> *`), and leave it so.
+The scripts use the commands of simulation/scenario. They start from the given cluster state, assume that all
+messages are held until they are released (`hold * -> *`), and leave that setting unchanged.
 """
 
 from collections.abc import Collection, Sequence
@@ -14,24 +14,22 @@ from glassraft.explain.node_names import listed
 from glassraft.explain.reachability import Arrival, Server, Way, Writing
 
 MOST_PROPOSED: Final = 20
-"""An entry leaves all logs with the first that takes its place, or that of one before it."""
+"""Maximum number of entries that a script proposes. Overwriting an earlier entry also removes the target entry."""
 
 
 def how_to_lose(moment: ClusterState, index: int, term: int) -> tuple[str, ...]:
-    """Lines after which another entry is committed in the place of this one; none where that cannot be."""
+    """Return scenario lines that commit a different entry at `index`, or an empty tuple if none are found."""
     way, _ = way_to_lose(moment, index, term)
     return () if way is None else Script(moment).play(way, index)
 
 
 def how_to_keep(moment: ClusterState, index: int, term: int) -> tuple[str, ...]:
-    """Lines after which the entry is committed; none where nobody who has it can lead."""
+    """Return scenario lines that commit the entry, or an empty tuple if no server that has it can be elected."""
     way = way_to_keep(moment, index, term)
     return () if way is None else Script(moment).play(way, index)
 
 
 class Waiting(NamedTuple):
-    """A message that is held."""
-
     src: int
     dst: int
     kind: str
@@ -39,7 +37,7 @@ class Waiting(NamedTuple):
 
 
 class Script:
-    """Writes lines, and keeps track of what they change: who leads, and which messages wait, in their order."""
+    """A builder of scenario lines that tracks their effects: the current leaders, and the held messages in order."""
 
     def __init__(self, moment: ClusterState) -> None:
         self._lines: list[str] = []
@@ -49,7 +47,9 @@ class Script:
         self._waiting = [Waiting(each.src, each.dst, each.kind, each.id) for each in moment.under_way]
 
     def play(self, way: Way, index: int) -> tuple[str, ...]:
-        """The way's steps; then its choice leads, has an entry at `index` committed, and tells everybody."""
+        """Return lines that follow `path`, elect its winner, commit an entry at `index` and replicate it to all
+        nodes.
+        """
         winner, voters = way.choice
         group = {winner, *voters}
         self._wake(
@@ -72,13 +72,14 @@ class Script:
         if apart:
             self._lines += ["# All others get its log.", "heal", f"heartbeat n{winner}", "flow"]
         newest = max((way.servers[id].term for id in apart), default=0)
-        if newest > term:  # one of them has deposed it by its term, and none can win
+        # A rejoining node has deposed the leader with its higher term, but cannot win itself.
+        if newest > term:
             self._leading.clear()
             self._elect(leader.enters(newest), [other.enters(term) for other in others])
         return tuple(self._lines)
 
     def _wake(self, ids: Collection[int]) -> None:
-        """Whoever takes part runs, and can be reached."""
+        """Add lines that heal all links and restart or resume the given nodes."""
         if any(node.ways for node in self._moment.nodes.values()):
             self._lines.append("heal")
         paused = set(ids) & set(self._moment.paused)
@@ -96,7 +97,7 @@ class Script:
                 self._deliver(step.flight, comes_again)
 
     def _deliver(self, flight: Flight, comes_again: bool) -> None:
-        """One message arrives. A vote that comes of it goes on to the candidate."""
+        """Add lines that deliver a message and, for a RequestVote, its reply."""
         message = Waiting(flight.src, flight.dst, flight.kind, flight.id)
         if comes_again:
             self._name("duplicate", message)
@@ -115,17 +116,19 @@ class Script:
         self._waiting.remove(message)
 
     def _name(self, word: str, message: Waiting) -> None:
-        """A line about one message: by its place, where several alike wait."""
+        """Add a command for one held message, with its position if several have the same sender, receiver and kind."""
         alike = [each for each in self._waiting if each[:3] == message[:3]]
         place = f" {alike.index(message) + 1}" if len(alike) > 1 else ""
         self._lines.append(f"{word} n{message.src} -> n{message.dst} {message.kind}{place}")
 
     def _elect(self, candidate: Server, voters: Sequence[Server]) -> int:
-        """Let its timer run out until it stands in a term in which all of them are free. The term in which it leads."""
+        """Add election timeouts until `candidate` reaches a term in which all `voters` can vote for it. Return
+        that term.
+        """
         id, term = candidate.id, candidate.term
         if id in self._leading:
             if all(voter.term <= term for voter in voters):
-                return term  # they follow it as it is
+                return term  # The voters already accept this leader's term.
             self._restart([id])
         if self._make_free([voter.id for voter in voters]):
             self._lines.append("drop")
@@ -147,7 +150,10 @@ class Script:
             term = max(term, *(voter.term for voter in refusing))
 
     def _make_free(self, ids: Collection[int]) -> bool:
-        """Voters stand by a leader whom they hear, until they have waited for it in vain (diss. §4.2.3)."""
+        """Add lines that make voters forget their leader, so that they can vote (diss. §4.2.3).
+
+        Return False if the cluster's settings make this unnecessary, or if `ids` is empty.
+        """
         settings = self._moment.node(min(ids, default=0)).settings
         if not ids or not (settings.get("pre_vote") or settings.get("check_quorum")):
             return False
@@ -159,7 +165,7 @@ class Script:
         return True
 
     def _restart(self, ids: Collection[int]) -> None:
-        """A process that begins anew follows nobody, and has heard nobody."""
+        """Add lines that crash and restart the nodes, which makes them followers with no known leader."""
         if ids:
             self._lines += [_line("crash", ids), _line("restart", ids)]
             self._leading -= set(ids)

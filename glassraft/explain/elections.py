@@ -1,4 +1,4 @@
-"""Why a node does not lead, and who could win an election (§5.2, §5.4.1)."""
+"""Explanations of why a node is not the leader, and of which nodes could win an election (§5.2, §5.4.1)."""
 
 from dataclasses import dataclass
 
@@ -11,19 +11,19 @@ from glassraft.explain.votes import what_became_of_the_vote
 
 @dataclass(frozen=True, slots=True)
 class Chance:
-    """Whether a node could win an election that begins now, by the logs alone."""
+    """Whether a node could win an election that started now, judging only by the logs."""
 
     node: int
     now: tuple[int, ...]
-    """A majority that would elect it and can be reached, itself among them; nobody where it could not win."""
+    """The reachable voters that would elect the node, including itself. Empty if they are not a majority."""
     later: tuple[int, ...]
-    """The same once all nodes are back and can reach each other."""
+    """The voters that would elect the node once all nodes are up and connected. Empty if they are not a majority."""
     term: int
-    """The first term after its own in which a majority of those who would elect it are free to."""
+    """The first term after the node's own in which a majority of voters both would and could vote for it."""
 
 
 def who_could_win(moment: ClusterState) -> tuple[Chance, ...]:
-    """The chances of all who may stand, by their ids."""
+    """Return the election chances of every node that may become a candidate, ordered by node ID."""
     future = Future(moment)
     return tuple(
         _chance(moment, future, server) for server in future.servers.values() if future.may_campaign(server)
@@ -43,7 +43,7 @@ def _chance(moment: ClusterState, future: Future, server: Server) -> Chance:
 
 
 def why_not_leading(moment: ClusterState, id: int) -> Answer:
-    """Why this node does not lead."""
+    """Explain why the node is not the leader or, if it is, how it was elected."""
     node = moment.node(id)
     if node.role == "leader" and id in moment.running:
         return _leads(moment, node)
@@ -72,7 +72,7 @@ def why_not_leading(moment: ClusterState, id: int) -> Answer:
 
 
 def why_standing(moment: ClusterState, id: int, rule: str) -> Answer:
-    """Why this node has just begun an election, by the rule of that name."""
+    """Explain why the node has just started an election. `rule` names the rule that triggered it."""
     node = moment.node(id)
     waited = f"{node.timer_duration:.2f} s" if node.timer_duration else ""
     conditions = [Condition("its timer ran out before it heard a leader", True, waited, "§5.2")]
@@ -102,7 +102,7 @@ def _leads(moment: ClusterState, node: NodeFold) -> Answer:
 
 
 def _who_stood(moment: ClusterState, term: int) -> list[int]:
-    """Who voted for itself in that term, as far as it is in it still."""
+    """Return the nodes that voted for themselves in `term` and are still in that term."""
     return [id for id, node in sorted(moment.nodes.items()) if (node.term, node.voted_for) == (term, id)]
 
 
@@ -111,7 +111,7 @@ def _voted_for(moment: ClusterState, candidate: int, term: int) -> list[int]:
 
 
 def who_elected(moment: ClusterState, leader: int) -> tuple[int, ...]:
-    """The voters behind a leader: those whom it counted, or where that was not seen, those who say so themselves."""
+    """Return the voters that the leader counted or, if its election was not seen, those that record a vote for it."""
     node = moment.node(leader)
     return tuple(sorted(node.elected_by or _voted_for(moment, leader, node.term)))
 
@@ -144,7 +144,7 @@ def _why_it_waits(moment: ClusterState, node: NodeFold) -> str:
 def _what_the_others_said(
     moment: ClusterState, node: NodeFold, voters: tuple[int, ...], *, pre_vote: bool
 ) -> str:
-    """Why it has too few votes: what became of each that it has not got, those alike together."""
+    """Describe why the node has too few votes, grouping the missing voters by reason."""
     has = node.pre_votes_granted if pre_vote else node.votes_granted
     reasons: dict[str, list[int]] = {}
     for voter in voters:
@@ -159,7 +159,7 @@ def _what_the_others_said(
 
 
 def _why_it_is_over(moment: ClusterState, node: NodeFold) -> str:
-    """Why this candidate cannot win its term any more; "" while it can (§5.2)."""
+    """Describe why the candidate cannot win its term, or return "" if it still can (§5.2)."""
     term, future = node.term, Future(moment)
     winner = next(
         (each.id for each in moment.nodes.values() if (each.role, each.term) == ("leader", term)), None
@@ -176,7 +176,7 @@ def _why_it_is_over(moment: ClusterState, node: NodeFold) -> str:
 
 
 def _can_win(moment: ClusterState, future: Future, id: int) -> bool:
-    """Whether a majority has voted for this candidate, or still may in its term."""
+    """Return whether a majority has voted, or can still vote, for the candidate in its current term."""
     node, server = moment.node(id), future.servers[id]
     free = [
         voter

@@ -1,9 +1,9 @@
-"""Whether an entry can still get lost, and by whose votes (§5.4).
+"""Analysis of whether a log entry can still be lost, and which voters would cause that (§5.4).
 
-It can if a server without it can be elected: then that one's entries take its place, on a majority, for ever. Comparing
-logs as they stand is not enough, since what is under way may change them first (future.py). Time, pre-votes and
-leaders that are heard do not save an entry, dead servers may return with what their disks have, and no disk is lost.
-Next: script.py, which plays it.
+An entry can be lost if a server that lacks it can be elected, because that leader overwrites it. Comparing the
+current logs is not enough: messages in flight may change them first (reachability.py). The analysis assumes that
+timeouts, pre-votes and leader stickiness do not protect an entry, that crashed servers may restart with their
+persistent state, and that no disk is lost.
 """
 
 from collections.abc import Callable
@@ -20,22 +20,23 @@ Verdict = Literal["committed", "safe", "can vanish", "not known"]
 
 @dataclass(frozen=True, slots=True)
 class Fate:
-    """What may still become of an entry.
+    """The verdict on whether a log entry can still be lost.
 
-    "safe" is an entry that nobody knows to be committed yet, and that all who can still win an election have.
-    "not known" means that too much is under way to try it all, or that no log tells any more what was committed there.
+    "safe" means that no node knows the entry to be committed, but every node that can still win an election has
+    it. "not known" means that too many messages are in flight to search all outcomes, or that the index was
+    compacted and no log shows which entry was committed there.
     """
 
     verdict: Verdict
     conclusion: str
     winner: int | None = None
-    """Who could win without it."""
+    """A node that lacks the entry and could be elected, if there is one."""
     voters: tuple[int, ...] = ()
-    """Who would elect that one, itself among them."""
+    """The voters that would elect `winner`, including the winner itself."""
 
 
 def can_vanish(moment: ClusterState, index: int, term: int) -> Fate:
-    """Whether another entry can still be committed in the place of this one."""
+    """Determine whether a different entry can still be committed at this entry's index."""
     if is_committed(moment, index, term):
         return Fate("committed", "No: it is committed.")
     if is_forgotten(moment, index, term):
@@ -57,12 +58,12 @@ def can_vanish(moment: ClusterState, index: int, term: int) -> Fate:
 
 
 def way_to_lose(moment: ClusterState, index: int, term: int) -> tuple[Way | None, bool]:
-    """How a server without the entry can come to lead; and whether all was tried."""
+    """Return a path on which a server without the entry becomes leader, and whether the search was complete."""
     return _way(moment, lambda node_term: node_term != term, index)
 
 
 def way_to_keep(moment: ClusterState, index: int, term: int) -> Way | None:
-    """How a server with the entry can come to lead, or go on leading."""
+    """Return a path on which a server with the entry becomes or remains the leader, or None if none is found."""
     way, _ = _way(moment, lambda node_term: node_term == term, index)
     return way
 
@@ -78,7 +79,7 @@ def _way(moment: ClusterState, suits: Callable[[int], bool], index: int) -> tupl
             if suits(server.log.term_at(index))
             and (choice := future.majority(servers, server, up)) is not None
         ]
-        # Rather somebody who runs, elected by those who run, and best of all who leads already.
+        # Prefer the election that involves the fewest stopped nodes, and then the current leader.
         return min(
             choices,
             key=lambda choice: (len({choice[0], *choice[1]} - up), choice[0] != leads, choice),

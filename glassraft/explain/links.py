@@ -1,11 +1,11 @@
-"""Why a message does not come through (§5.5)."""
+"""Explanation of why one node cannot reach another (§5.5)."""
 
 from glassraft.explain.cluster_state import ClusterState
 from glassraft.explain.node_names import Answer, Condition, answer
 
 
 def why_not_reached(moment: ClusterState, src: int, dst: int) -> Answer:
-    """Why the one node cannot reach the other, or hears no answer."""
+    """Explain why node `src` cannot reach node `dst`, or receives no response from it."""
     state = "" if dst in moment.running else "paused" if dst in moment.paused else "gone"
     conditions = {
         Condition(f"n{dst} runs", not state, state, "§5.5"): f"n{src} goes on trying until n{dst} is back.",

@@ -1,4 +1,4 @@
-"""What a node can know of the others, and the majorities that meet in one voter (§5.4.3)."""
+"""A node's knowledge of its peers, and the overlap between commit and election majorities (§5.4.3)."""
 
 from typing import NamedTuple
 
@@ -9,18 +9,18 @@ from glassraft.explain.elections import who_elected
 
 
 class Known(NamedTuple):
-    """What one node last heard of another: what has become of that one since is not known."""
+    """The state of a peer according to its last message to a node. The peer may have changed since then."""
 
     as_of: float
-    """When it was sent, by its sender's clock."""
+    """Time at which the peer sent the message, by the peer's clock."""
     term: int
-    """The term that it told."""
+    """The peer's term when it sent the message."""
     last_index: int
-    """Up to there it told its log; 0 where it said nothing of that."""
+    """The highest index that the peer's log is known to reach, or 0 if its messages did not reveal one."""
 
 
 def known_by(moment: ClusterState, id: int) -> dict[int, Known | None]:
-    """What this node can know of each other one, by the messages that it has got; None where it has heard nothing."""
+    """Return what the node knows about each peer from received messages, or None for a peer that sent none."""
     node = moment.node(id)
     return {
         other: Known(flight.sent_ts, _own_term(flight), max(_told(flight), node.match_index.get(other, 0)))
@@ -32,13 +32,13 @@ def known_by(moment: ClusterState, id: int) -> dict[int, Known | None]:
 
 
 def _own_term(flight: Flight) -> int:
-    """The sender's: whoever asks for pre-votes does so for the term after its own (diss. §9.6)."""
+    """Return the sender's current term. A pre-vote request carries the following term (diss. §9.6)."""
     is_ahead = flight.kind == "RequestVote" and flight.fields.get("pre_vote")
     return flight.term - 1 if is_ahead else flight.term
 
 
 def _told(flight: Flight) -> int:
-    """How far a message shows its sender's log."""
+    """Return the index up to which a message shows that its sender has log entries, or 0."""
     match flight.kind:
         case "RequestVote":
             return int(flight.fields["last"][1])
@@ -51,23 +51,23 @@ def _told(flight: Flight) -> int:
 
 
 class Majorities(NamedTuple):
-    """Two majorities of the same voters share one: it has the entry, and voted."""
+    """The voters that store an entry and those that elected the leader. Any two majorities share a voter."""
 
     entry: tuple[int, int]
-    """Its index and its term."""
+    """The entry's index and term."""
     holders: tuple[int, ...]
-    """The voters who have the entry in their logs, or had it until it went (§7)."""
+    """The voters that have the entry in their logs, or had it until it was compacted (§7)."""
     electors: tuple[int, ...]
-    """The voters who made the leader."""
+    """The voters that elected the leader."""
 
     @property
     def both(self) -> tuple[int, ...]:
-        """Who saw to it that the leader has what was committed before."""
+        """The voters that both store the entry and elected the leader. They ensure that the leader has the entry."""
         return tuple(sorted(set(self.holders) & set(self.electors)))
 
 
 def majorities(moment: ClusterState, index: int, term: int) -> Majorities:
-    """Behind this entry, and behind who leads; nobody elected where nobody leads."""
+    """Return the voters that store the entry, and those that elected the current leader, if one exists."""
     leader = moment.leader
     voters = leader.members if leader else sorted(moment.nodes)
     has = who_has(moment, index, term)

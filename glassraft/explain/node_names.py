@@ -1,4 +1,4 @@
-"""Names of nodes in the words of an answer. Next: entry.py, the question that is asked most."""
+"""Formatting of node IDs for explanations."""
 
 from collections.abc import Collection, Iterable
 
@@ -8,17 +8,17 @@ __all__ = ["Answer", "Condition", "answer", "listed", "names", "share"]
 
 
 def names(ids: Iterable[int]) -> str:
-    """ "n1 n2 n3", for a row of values; "nobody" where there is none."""
+    """Format node IDs for a row of values, as in "n1 n2 n3", with a placeholder if there are none."""
     return " ".join(f"n{id}" for id in sorted(ids)) or "nobody"
 
 
 def listed(ids: Iterable[int]) -> str:
-    """ "n1, n2 and n3", for a sentence."""
+    """Format node IDs for a sentence, as in "n1, n2 and n3"."""
     words = [f"n{id}" for id in sorted(ids)]
     return " and ".join([", ".join(words[:-1]), words[-1]]) if len(words) > 1 else "".join(words) or "nobody"
 
 
 def share(ids: Collection[int], voters: Collection[int]) -> str:
-    """ "n1 n2 n3: 3 of 5"."""
+    """Format the voters among `ids` and their count, as in "n1 n2 n3: 3 of 5"."""
     counted = set(ids) & set(voters)
     return f"{names(counted)}: {len(counted)} of {len(voters)}"

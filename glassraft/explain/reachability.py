@@ -1,11 +1,9 @@
-"""What can come of a moment by the rules alone, as far as it depends on messages that are under way.
+"""A search of the states that a cluster can reach through the messages that are in flight.
 
-Elections that are still to begin need no search: who could win them follows from the logs (§5.4.1). But a vote or an
-entry that was sent long ago may arrive late, and then other logs stand there. So those arrivals are tried, in any
-order and any number, on servers that have nothing but their terms, votes and logs. Time does not count: pre-votes and
-leaders that are heard change when something happens, and never whether. Next: vanish.py, which asks here.
-
-A log as far as elections and repairs look at it: the terms of its entries, as runs (§5.3, §5.4.1).
+Future elections need no search, because the logs determine which servers can win them (§5.4.1). But a delayed
+vote or AppendEntries request can change the leader or the logs first. The search therefore delivers those
+messages in any order and any number of times, to model servers that have only a term, a vote, a role and a log.
+Time is not modelled: pre-votes and leader stickiness affect when something happens, but not whether it can.
 """
 
 from collections import deque
@@ -17,43 +15,44 @@ from glassraft.events.replay import Run
 from glassraft.explain.cluster_state import ClusterState, is_majority, needed
 
 MOST_STATES: Final = 4_000
-"""A search that has seen so many states gives up: about a quarter of a second."""
+"""Number of states after which a search gives up. Visiting them takes about a quarter of a second."""
 
 NOBODY: Final[frozenset[int]] = frozenset()
 
 
 Position = tuple[int, int]
-"""Term and index of an entry, in the order in which voters compare logs (§5.4.1)."""
+"""Term and index of an entry. Tuples in this order compare the way voters compare logs (§5.4.1)."""
 
 
 class Log(NamedTuple):
-    """`base` is the entry before the first that it holds."""
+    """A log reduced to the terms of its entries, as runs. `base` is the position before the first entry."""
 
     base: Position
     runs: tuple[Run, ...]
 
     @classmethod
     def of(cls, node: NodeFold) -> "Log":
-        """What the node's events tell."""
         base = (node.base_term, node.first_log_index - 1)
         return cls(base, tuple((first, last, term) for first, last, term in node.log))
 
     @property
     def last(self) -> Position:
-        """Its end."""
+        """The position of the last entry, or `base` if the log is empty."""
         return (self.runs[-1][2], self.runs[-1][1]) if self.runs else self.base
 
     def term_at(self, index: int) -> int:
-        """The term of the entry at this index, 0 where it holds none."""
+        """Return the term of the entry at `index`, or 0 if the log has no such entry."""
         return next((term for first, last, term in self.runs if first <= index <= last), 0)
 
     def matches(self, prev: Position) -> bool:
-        """Whether entries that come after this one can be appended; what went from the log was committed (§7)."""
+        """Return whether `prev` passes the consistency check (§5.3). Compacted entries were committed, so they do
+        (§7).
+        """
         term, index = prev
         return index < self.base[1] or prev == self.base or self.term_at(index) == term != 0
 
     def with_entries(self, entries: tuple[Run, ...]) -> "Log":
-        """After a leader's entries: those that conflict go with all behind them, and what is new is appended (§5.3)."""
+        """Return the log after receiving `entries`: truncated at the first conflict, then extended (§5.3)."""
         for first, last, term in entries:
             index = max(first, self.base[1] + 1)
             while index <= last:
@@ -81,7 +80,7 @@ class Log(NamedTuple):
 
 
 class Server(NamedTuple):
-    """One server; what a process that ended has forgotten is gone."""
+    """The state of one server in the search. A server whose process has exited is modelled as a follower."""
 
     id: int
     term: int
@@ -91,11 +90,11 @@ class Server(NamedTuple):
     log: Log
 
     def enters(self, term: int) -> "Server":
-        """Whoever hears of a newer term follows in it, and may vote anew (§5.1)."""
+        """Return this server after it sees `term`. A newer term makes it a follower that has not voted (§5.1)."""
         return self if term <= self.term else Server(self.id, term, None, "follower", NOBODY, self.log)
 
     def is_free(self, term: int, candidate: int) -> bool:
-        """Whether it can vote for the candidate in this term (§5.2)."""
+        """Return whether this server's term and earlier vote allow it to vote for `candidate` in `term` (§5.2)."""
         return self.term < term or (self.term == term and self.vote in (None, candidate))
 
 
@@ -103,13 +102,13 @@ Servers = dict[int, Server]
 
 
 class Arrival(NamedTuple):
-    """A message that is under way arrives. A request for a vote brings the candidate its answer, too."""
+    """A search step that delivers a message in flight. Delivering a RequestVote also delivers its reply."""
 
     flight: Flight
 
 
 class Writing(NamedTuple):
-    """A leader appends an entry of its own term."""
+    """A search step in which a leader appends an entry of its own term."""
 
     leader: int
 
@@ -118,11 +117,11 @@ Step = Arrival | Writing
 
 
 Choice = tuple[int, tuple[int, ...]]
-"""A server, and the majority that would make it the leader, itself first where it votes."""
+"""A candidate's ID and a majority that would elect it. The candidate is listed first if it is a voter."""
 
 
 class Way(NamedTuple):
-    """Steps, the servers as they are after them, and who can lead then."""
+    """A search result: the steps taken, the resulting servers, and an election that is then possible."""
 
     steps: tuple[Step, ...]
     servers: Servers
@@ -130,7 +129,7 @@ class Way(NamedTuple):
 
 
 class Future:
-    """The servers of a moment, its messages, and who votes by which log."""
+    """The states that are reachable from a `ClusterState`, and the voting rules that apply in them."""
 
     def __init__(self, moment: ClusterState) -> None:
         self.messages = moment.under_way
@@ -139,7 +138,7 @@ class Future:
         self._first: dict[int, tuple[int, ...]] = {}
         self._committed: dict[int, int] = {}
         self.gave_up = False
-        """The last search saw so many states that it ended before all was tried."""
+        """Whether the last search reached `MAX_SEARCH_STATES` before it had explored every state."""
         for id, node in sorted(moment.nodes.items()):
             role = node.role if id in moment.running or id in moment.paused else "follower"
             votes = frozenset({*node.votes_granted, id}) if role == "candidate" else NOBODY
@@ -151,19 +150,21 @@ class Future:
         self._configurations.sort(reverse=True)
 
     def voters(self, server: Server, up_to: int | None = None) -> tuple[int, ...]:
-        """Who elects by this server's log: the newest configuration in it counts, committed or not (diss. §4.1)."""
+        """Return the voters of the latest configuration in the server's log, committed or not (diss. §4.1)."""
         for index, term, voters in self._configurations:
             if (up_to is None or index <= up_to) and term and server.log.term_at(index) == term:
                 return voters
         return self._first[server.id]
 
     def may_campaign(self, server: Server) -> bool:
-        """Voters do, and who is being removed as long as that is not committed (diss. §4.2.2)."""
+        """Return whether the server is a voter, or its removal is not yet committed (diss. §4.2.2)."""
         committed = self.voters(server, self._committed[server.id])
         return server.id in self.voters(server) or server.id in committed
 
     def willing(self, servers: Servers, candidate: Server) -> list[int]:
-        """The voters whose logs are no newer than the candidate's (§5.4.1), and who know their cluster."""
+        """Return the voters that have a configuration and whose logs are no more up to date than the candidate's
+        (§5.4.1).
+        """
         return [
             id
             for id in self.voters(candidate)
@@ -172,10 +173,10 @@ class Future:
         ]
 
     def majority(self, servers: Servers, candidate: Server, preferred: Collection[int]) -> Choice | None:
-        """Who would make this one the leader in a term in which all are free: logs no newer than its own (§5.4.1).
+        """Return a minimal majority that would elect `candidate` in a new term (§5.4.1).
 
-        Just enough of them, the preferred first, and the shortest logs; None where they are too few, or it may not
-        stand.
+        Voters in `preferred` are chosen first, then those with the least up-to-date logs. The result is None if
+        too few would vote for the candidate, or if it may not campaign.
         """
         voters, willing = self.voters(candidate), self.willing(servers, candidate)
         if len(willing) < needed(voters) or not self.may_campaign(candidate):
@@ -185,7 +186,7 @@ class Future:
         return candidate.id, (first, *sorted(others))
 
     def search(self, goal: Callable[[Servers], Choice | None]) -> Way | None:
-        """The fewest steps after which `goal` finds somebody."""
+        """Return the shortest path to a state in which `goal` returns an election, or None if none is found."""
         self.gave_up = False
         seen = {tuple(self.servers.values())}
         waiting: deque[tuple[tuple[Step, ...], Servers]] = deque([((), self.servers)])
@@ -206,7 +207,7 @@ class Future:
         return None
 
     def _next(self, servers: Servers) -> Iterator[tuple[Step, Servers]]:
-        """Each step that changes a log, or makes a leader."""
+        """Yield each step that changes a log or adds a vote, with the servers that it changes."""
         for flight in self.messages:
             if flight.src in servers and flight.dst in servers:
                 changed = _ARRIVALS.get(flight.kind, _nothing)(self, servers, flight)
@@ -219,7 +220,7 @@ class Future:
                 yield Writing(server.id), {server.id: server._replace(log=log)}
 
     def entries_arrive(self, servers: Servers, flight: Flight) -> Servers:
-        """A leader's entries, unless its term is over or the one before them is missing (§5.1, §5.3)."""
+        """Return the servers changed by an AppendEntries: none if its term is stale or `prev` differs (§5.1, §5.3)."""
         receiver = servers[flight.dst]
         term, index = flight.fields["prev"]
         if not flight.entries or flight.term < receiver.term or not receiver.log.matches((term, index)):
@@ -230,13 +231,13 @@ class Future:
         return {receiver.id: receiver.enters(flight.term)._replace(log=log, role="follower", votes=NOBODY)}
 
     def vote_arrives(self, servers: Servers, flight: Flight) -> Servers:
-        """A vote counts for who still stands in its term (§5.2)."""
+        """Count a granted vote if its receiver is still a candidate in that term (§5.2). Return the changed servers."""
         candidate = servers[flight.dst]
         is_vote = flight.fields["granted"] and not flight.fields.get("pre_vote")
         return self._counted(candidate, flight.src) if is_vote and flight.term == candidate.term else {}
 
     def request_arrives(self, servers: Servers, flight: Flight) -> Servers:
-        """A voter whose vote is free gives it to a log that is no older than its own (§5.2, §5.4.1)."""
+        """Grant and count the requested vote if the voter may give it (§5.2, §5.4.1). Return the changed servers."""
         candidate, voter = servers[flight.src], servers[flight.dst].enters(flight.term)
         term, index = flight.fields["last"]
         is_free = voter.term == flight.term and voter.vote in (None, candidate.id) and self._first[voter.id]

@@ -1,4 +1,4 @@
-"""Why a linearizable read gets no answer (diss. §6.4)."""
+"""Explanation of why a linearizable read is waiting (diss. §6.4)."""
 
 from glassraft.events import NodeFold
 from glassraft.explain.cluster_state import ClusterState, is_majority
@@ -7,7 +7,7 @@ from glassraft.explain.node_names import Answer, Condition, answer, share
 
 
 def why_read_waits(moment: ClusterState, id: int) -> Answer:
-    """Why a read that was sent to this node waits, or would."""
+    """Explain why a read sent to this node has to wait, or would have to."""
     node = moment.node(id)
     question = f"Why does a read at n{id} get no answer?"
     runs = Condition("it runs", id in moment.running)
@@ -60,7 +60,7 @@ def _who_can_answer(moment: ClusterState, node: NodeFold) -> str:
 
 
 def _has_answered(moment: ClusterState, leader: NodeFold, voter: int) -> bool:
-    """Whether the leader has heard an answer to the last that it sent there."""
+    """Return whether the leader has received the voter's reply to the latest AppendEntries sent to it."""
     heard = leader.heard.get(voter)
     if heard is None or heard.kind != "AppendEntriesReply" or heard.term != leader.term:
         return False

@@ -1,4 +1,4 @@
-"""Why a node refused a vote or entries, and what became of a vote that a candidate has not got."""
+"""Explanations of why a node denied a vote or rejected entries, and why a candidate is missing a vote."""
 
 from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
@@ -8,16 +8,16 @@ from glassraft.events.replay import Voter
 from glassraft.explain.cluster_state import ClusterState
 from glassraft.explain.node_names import Answer, Condition, answer
 
-# Refusals
+# Denied votes and rejected entries
 
 
 class Rule(NamedTuple):
-    """What a voter or a follower asks, as it is said to people, and its section."""
+    """A check that a node applies to a request: its wording for users, and its section of the paper."""
 
     words: str
     section: str
     values: Callable[[Flight | None, Flight], str]
-    """What it compared, by the request, where that is still known, and the answer."""
+    """A function that formats the compared values, given the request (None if unknown) and the reply."""
 
 
 def _terms(request: Flight | None, reply: Flight) -> str:
@@ -32,7 +32,7 @@ def _logs(request: Flight | None, reply: Flight) -> str:
 
 
 def _whose_is_newer(request: Flight | None, reply: Flight) -> str:
-    """How two logs compare: the last entry's term counts first, then its index (§5.4.1)."""
+    """Describe why the voter's log is more up to date: a later last term, or else a greater length (§5.4.1)."""
     if request is None or reply.voter is None:
         return f"n{reply.src}'s log is more up to date"
     term = request.fields["last"][0]
@@ -82,11 +82,11 @@ ENTRIES: Final[Mapping[str, Rule]] = {
     "term_is_stale": STALE,
     "log_holds_previous_entry": Rule("it has the entry before them", "§5.3", _previous),
 }
-"""What is asked, in this order, by the names that the events have in `why` (raft/election.py, raft/replication.py)."""
+"""The checks on AppendEntries, in order. As in the tables above, each key is a rule name from the `why` event field."""
 
 
 def why_refused(moment: ClusterState, message: str) -> Answer:
-    """Why the answer with this id is a refusal; or the answer to the request with this id."""
+    """Explain why a request was rejected. `message` is the ID of either the request or its reply."""
     flight = moment.messages[message]
     reply = flight if flight.kind.endswith("Reply") else answer_to(moment, flight)
     if reply is None:
@@ -100,7 +100,7 @@ def why_refused(moment: ClusterState, message: str) -> Answer:
 def why_voted(
     moment: ClusterState, voter: int, candidate: int, rule: str, *, granted: bool, pre_vote: bool = False
 ) -> Answer:
-    """Why this node has just given its vote, or refused it, by the rule of that name."""
+    """Explain why `voter` has just granted or denied its vote. `rule` names the rule that decided."""
     node = moment.node(voter)
     heard = node.heard.get(candidate)
     fields = {"granted": granted, "pre_vote": pre_vote}
@@ -112,7 +112,7 @@ def why_voted(
 
 
 def _why(request: Flight | None, reply: Flight) -> Answer:
-    """By which rule an answer is what it is."""
+    """Explain which checks a request passed and, if it was rejected, which one it failed."""
     is_vote = reply.kind == "RequestVoteReply"
     rules = (PRE_VOTE if reply.fields.get("pre_vote") else VOTE) if is_vote else ENTRIES
     what = "its vote" if is_vote else "entries"
@@ -137,7 +137,7 @@ def _why(request: Flight | None, reply: Flight) -> Answer:
 
 
 def _so(request: Flight | None, reply: Flight) -> str:
-    """What comes of the refusal."""
+    """Return a sentence that describes the consequence of a rejection."""
     voter, asker = f"n{reply.src}", f"n{reply.dst}"
     match reply.why:
         case "term_is_stale":
@@ -156,11 +156,11 @@ def _so(request: Flight | None, reply: Flight) -> str:
             return f"{voter} votes for nobody until it knows whose member it is."
 
 
-# What became of a vote
+# Missing votes
 
 
 def why_no_vote(moment: ClusterState, message: str) -> Answer:
-    """Why the candidate got no vote for this request, whatever it is by now; or that it got one."""
+    """Explain why the RequestVote with this message ID did or did not gain a vote, even after the election."""
     request = moment.messages[message]
     candidate, voter, reply = request.src, request.dst, answer_to(moment, request)
     stands = Condition(f"n{candidate} stands for election", True, f"term {request.term}", "§5.2")
@@ -181,7 +181,7 @@ def why_no_vote(moment: ClusterState, message: str) -> Answer:
 
 
 def what_became_of_the_vote(moment: ClusterState, candidate: int, voter: int, pre_vote: bool) -> str:
-    """Of a vote that the candidate has not got, in a few words."""
+    """Return a short phrase that describes why the candidate does not have this voter's vote."""
     request = _last_request(moment, candidate, voter, pre_vote)
     if request is None and _knows_since(moment, moment.node(candidate).timer_started):
         return "not asked yet"
@@ -189,7 +189,7 @@ def what_became_of_the_vote(moment: ClusterState, candidate: int, voter: int, pr
 
 
 def _knows_since(moment: ClusterState, then: float) -> bool:
-    """Whether the messages that are still known go back so far."""
+    """Return whether the retained messages go back to before `timestamp`."""
     first = next(iter(moment.messages.values()), None)
     return first is not None and first.sent_ts < then
 
@@ -222,7 +222,7 @@ REASONS: Final[Mapping[str, str]] = {
 
 
 def answer_to(moment: ClusterState, request: Flight) -> Flight | None:
-    """The answer that its receiver sent, where it is still known."""
+    """Return the reply to `request`, or None if it is not among the retained messages."""
     wanted = (request.dst, request.src, f"{request.kind}Reply")
     is_later = False
     for flight in moment.messages.values():
@@ -242,7 +242,7 @@ def _request_of(moment: ClusterState, reply: Flight) -> Flight | None:
 
 
 def _belong(request: Flight, reply: Flight) -> bool:
-    """Rounds tell; a vote is answered in the order in which it came."""
+    """Return whether `reply` can be the reply to `request`: by round number, or by timing for votes."""
     if "round" in request.fields:
         return bool(reply.fields.get("round") == request.fields["round"])
     is_pre_vote = bool(request.fields.get("pre_vote"))
@@ -251,7 +251,7 @@ def _belong(request: Flight, reply: Flight) -> bool:
 
 
 def _last_request(moment: ClusterState, candidate: int, voter: int, pre_vote: bool) -> Flight | None:
-    """The last request for its vote, in the candidate's term."""
+    """Return the candidate's latest RequestVote to `voter` in its current term or later, or None."""
     term = moment.node(candidate).term
     found = None
     for flight in moment.messages.values():
@@ -266,6 +266,6 @@ def _has_come(flight: Flight) -> bool:
 
 
 def _place(position: "tuple[int, int] | list[int]") -> str:
-    """An entry, or what there is before the first."""
+    """Format a (term, index) position as "7 of term 2", or as "none" for index 0."""
     term, index = position
     return f"{index} of term {term}" if index else "none"
