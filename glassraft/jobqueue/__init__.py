@@ -1,5 +1,6 @@
-"""The job queue: what the log replicates, and the user's side of it.
+"""The replicated job queue: its commands, its state machine and the queries on its tables.
 
-What is replicated is pure: commands/ (what a command may say), machine/ (what it does, and the tables), reading/
-(what is read of them). The user's side: client/, tasks/, worker/, cli/. What it all means is in docs/guarantees.md.
+Read states.py (the job life cycle) and ids.py first. Then read commands/ (validating and encoding a log entry),
+machine/ (applying it) and queries/ (reading the result). The other modules support these. docs/guarantees.md
+describes the semantics.
 """

@@ -1,7 +1,7 @@
-"""A backup's file: the queue as an SQLite file, and behind it a line that says what it should be.
+"""The backup file format: the queue's SQLite database, followed by a JSON trailer with its size and checksum.
 
-SQLite passes over what follows its last page, so `sqlite3 FILE` opens a backup as it is. Nothing of votes or the log
-is in it. Every later release reads it. Next: machine/restoring.py, what becomes of it in a new cluster.
+SQLite ignores data after its last page, so `sqlite3 FILE` can open a backup directly. A backup contains no votes
+or log entries, and every later release can read it. machine/restoring.py describes how a new cluster adopts one.
 """
 
 import hashlib
@@ -21,7 +21,7 @@ from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.util.fsync import sync_file, sync_folder
 
 FORMAT: Final = 1
-"""Of the last line, and of what it is about."""
+"""Version of the backup file format, recorded in the trailer."""
 
 LONGEST_LINE: Final = 4_096
 READ_BYTES: Final = 1024 * 1024
@@ -34,29 +34,29 @@ _APPLIED: Final = (
 
 
 class BadBackup(StorageError):
-    """The file is no backup, or not whole, or of a newer Glassraft."""
+    """The file is not a backup, is damaged or inaccessible, or was written by a newer Glassraft."""
 
 
 @dataclass(frozen=True, slots=True)
 class Backup:
-    """What a backup's last line says of it."""
+    """A backup file and the metadata in its trailer."""
 
     path: Path
     size: int
-    """Of the queue's file, in bytes."""
+    """Size of the database in bytes, excluding the trailer."""
     sha256: str
-    """Of the same, in hex."""
+    """SHA-256 of the database, in hexadecimal."""
     made_ms: int
     release: str
-    """Of the program that wrote it."""
+    """Glassraft version that wrote the backup."""
 
     def check(self) -> None:
-        """Read all of it. Raises BadBackup where it is not what was written."""
+        """Read the whole backup and raise `BadBackup` if its checksum does not match."""
         for _ in self._content():
             pass
 
     def copy_to(self, target: Path) -> None:
-        """Write the queue's file out, while it is checked. Raises BadBackup; what is written is not synced."""
+        """Copy the database to `target` without syncing it. Raise `BadBackup` if its checksum does not match."""
         try:
             with refusing(self.path), target.open("wb") as copy:
                 copy.writelines(self._content())
@@ -65,7 +65,7 @@ class Backup:
             raise
 
     def _content(self) -> Iterator[bytes]:
-        """The queue's file in pieces. Raises BadBackup behind the last where they are not what was written."""
+        """Yield the database in chunks, then raise `BadBackup` if its checksum does not match."""
         digest, left = hashlib.sha256(), self.size
         with refusing(self.path), self.path.open("rb") as file:
             while left > 0 and (piece := file.read(min(left, READ_BYTES))):
@@ -78,7 +78,7 @@ class Backup:
 
 @dataclass(frozen=True, slots=True)
 class Applied:
-    """How far the queue of a backup had come."""
+    """The versions, cluster ID and last applied log entry of the queue in a backup."""
 
     format: int
     machine_version: int
@@ -90,7 +90,7 @@ class Applied:
 
 @contextmanager
 def refusing(path: Path) -> Any:
-    """What the system or SQLite says of the file becomes BadBackup."""
+    """Convert OS and SQLite errors raised inside the block to `BadBackup`."""
     try:
         yield
     except OSError as error:
@@ -100,9 +100,10 @@ def refusing(path: Path) -> Any:
 
 
 def write(path: Path, content: Iterable[bytes], sha256: str, made_ms: int, release: str) -> Backup:
-    """Write a backup of this content, the queue's file in pieces. It has its name once all of it is on disk.
+    """Write a backup atomically and durably from chunks of the queue's database.
 
-    A backup of that name is replaced then; another file is not. A link stays one. Raises BadBackup.
+    An existing backup at `path` is replaced, and a symbolic link is followed. Raise `BadBackup` if `path` is
+    another kind of file, if the content does not match `sha256`, or if writing fails.
     """
     if path.exists():
         read(path)
@@ -137,7 +138,7 @@ def _last_line(said: dict[str, Any]) -> bytes:
 
 
 def read(path: Path) -> Backup:
-    """What the file says of itself: check() sees whether that is true. Raises BadBackup."""
+    """Read a backup's trailer, or raise `BadBackup`. Use `Backup.check` to verify the checksum."""
     with refusing(path), path.open("rb") as file:
         beginning = file.read(len(_SQLITE))
         length = file.seek(0, os.SEEK_END)
@@ -169,9 +170,9 @@ def _is_newer(path: Path, what: str) -> BadBackup:
 
 @contextmanager
 def opened(path: Path) -> Any:
-    """A connection to the queue of a backup, which changes nothing. Raises BadBackup."""
+    """Open a read-only SQLite connection to a backup. Errors are raised as `BadBackup`."""
     place = path.resolve().as_uri()
-    if not place.startswith("file:///"):  # a share of Windows: SQLite wants its host as a part of the path
+    if not place.startswith("file:///"):  # a Windows network share: SQLite expects the host in the path
         place = place.replace("file://", "file:////", 1)
     with (
         refusing(path),
@@ -181,7 +182,7 @@ def opened(path: Path) -> Any:
 
 
 def applied(connection: sqlite3.Connection, path: Path) -> Applied:
-    """How far the queue had come. Raises BadBackup where this program does not know such tables or commands."""
+    """Return a backup's `AppliedState`. Raise `BadBackup` if its schema or state machine version is too new."""
     with refusing(path):
         row = connection.execute(_APPLIED).fetchone()
     found = Applied(*row)

@@ -1,8 +1,7 @@
-"""JSON in one spelling: equal values give equal text, on every node and in every version of Python.
+"""Canonical JSON: equal values produce the same string on every node and in every Python version.
 
-Arguments, results and answers are put into this form by the client and by the node that
-receives them, before they are proposed; the machine keeps the text and never looks inside.
-Next: commands.py, which puts checked input into command texts.
+The client and the receiving node convert arguments and results to this form before a command is proposed. The
+state machine stores the strings without parsing them. Responses use the same form.
 """
 
 import json
@@ -14,21 +13,24 @@ from glassraft.errors import BadArgument
 from glassraft.util.json_encoder import make_encoder
 
 MAX_NESTING = 100
-"""Deeper values are refused, so that no reader runs out of stack on what another accepted."""
+"""Maximum nesting depth of a JSON value, so that no parser overflows its stack on a value that another accepted."""
 
 _encode = make_encoder(sort_keys=True, may_be_long=True)
 
 as_json = make_encoder(sort_keys=True)
-"""The canonical JSON of a value that holds nothing to refuse, such as an answer made of what the queue keeps."""
+"""Encode canonical JSON without validation, for trusted values such as a response built from stored data."""
 
 
 def canonical(value: Any, max_nesting: int = MAX_NESTING) -> str:
-    """The canonical JSON of `value`: keys sorted, no spaces, ASCII with escapes.
+    """Return the canonical JSON of a value: ASCII only, with sorted keys and no whitespace.
 
-    Takes None, bool, int, float, str, lists, tuples (written as lists) and dicts whose keys are
-    all str. Integers of any size keep every digit (readers in other languages may round those
-    beyond 2^53). Raises BadArgument for anything else, for NaN and infinities, and for values
-    nested deeper than `max_nesting` levels.
+    Args:
+        value: None, a bool, int, float, str, list or tuple, or a dict with string keys. Integers keep every
+            digit, although parsers in other languages may round those above 2^53.
+        max_nesting: Maximum nesting depth.
+
+    Raises:
+        BadArgument: The value contains another type, NaN or an infinity, or is nested too deeply.
     """
     try:
         text = _encode(value)
@@ -36,7 +38,7 @@ def canonical(value: Any, max_nesting: int = MAX_NESTING) -> str:
         raise BadArgument(f"nested deeper than {max_nesting} levels") from None
     except (TypeError, ValueError) as error:
         with suppress(RecursionError):
-            _refuse_other_keys(value)  # sorting keys of several kinds says less
+            _refuse_other_keys(value)  # gives a clearer message than the error from sorting mixed keys
         raise BadArgument(f"not a JSON value: {error}") from None
     _refuse_deep(text, max_nesting)
     if "{" in text:
@@ -45,7 +47,7 @@ def canonical(value: Any, max_nesting: int = MAX_NESTING) -> str:
 
 
 def parse(text: str) -> Any:
-    """The value of a JSON text. Raises BadArgument when it is not one (NaN and Infinity are not JSON)."""
+    """Parse a JSON string. Raise `BadArgument` if it is invalid, too deeply nested, or contains NaN or Infinity."""
     try:
         _refuse_deep(text, MAX_NESTING)
         return _decode(text)
@@ -64,7 +66,7 @@ _decode = json.JSONDecoder(parse_constant=_refuse_constant).decode
 
 
 def _refuse_other_keys(value: Any) -> None:
-    """json writes the keys 1 and "1" alike, so two different values would get one text."""
+    """Reject non-string dict keys, because `json` would encode the keys 1 and "1" identically."""
     if isinstance(value, dict):
         for key, inner in value.items():
             if not isinstance(key, str):
@@ -76,7 +78,7 @@ def _refuse_other_keys(value: Any) -> None:
 
 
 def _has_more_brackets(text: str, count: int) -> bool:
-    """Steps from one to the next: str.count looks at each character, which takes as long as parsing does."""
+    """Return True if `text` has more than `count` opening brackets. `str.count` would be as slow as parsing."""
     for bracket in "[{":
         at = text.find(bracket)
         while at >= 0:
@@ -92,7 +94,7 @@ _BRACKETS = re.compile(r"[][{}]")
 
 
 def _refuse_deep(text: str, max_nesting: int) -> None:
-    """By two expressions: a command is megabytes, and a loop over its characters would take a second."""
+    """Reject JSON that is nested too deeply. Regular expressions keep this fast for commands of several megabytes."""
     if not _has_more_brackets(text, max_nesting):
         return
     depth = 0

@@ -1,6 +1,6 @@
-"""Checks of what users write, field by field: each gives the value as a command holds it, or a BadArgument. Pure.
+"""Size limits, and validators for the individual fields of a command.
 
-The whole of a job is checked in job_options.py, the whole of a command in commands.py.
+A validator returns the value in the form that the command stores, or raises `BadArgument`.
 """
 
 import os
@@ -17,32 +17,32 @@ SECOND_MS: Final = 1_000
 HOUR_MS: Final = 3_600 * SECOND_MS
 DAY_MS: Final = 24 * HOUR_MS
 LONGEST_MS: Final = 3_650 * DAY_MS
-"""No duration is longer than ten years, and no instant later than the year 9999."""
+"""Longest duration that a command can specify: ten years, in milliseconds."""
 LAST_INSTANT_MS: Final = 253_402_300_799_999
 LEAST_RETENTION_MS: Final = 600 * SECOND_MS
-"""A finished job is kept so long at least, so that a call which is repeated gets its first answer."""
+"""Minimum time for which a finished job is retained, so that a retried request gets its original response."""
 LATELY_MS: Final = 15 * SECOND_MS
-"""Whoever was not heard for longer is silent: workers tell of themselves more often, as they extend their leases."""
+"""Time without contact after which a worker counts as silent. Job lease renewals arrive more often than this."""
 MAX_TOKEN: Final = 2**53 - 1
 MAX_NAME: Final = 200
 MAX_PAYLOAD_BYTES: Final = 1024 * 1024
-"""The most that a cluster can allow: it fits a command, whatever the payload's JSON becomes inside one."""
+"""Highest payload limit that a cluster can set. Such a payload still fits in a command after JSON escaping."""
 MAX_PAYLOAD_NESTING: Final = 64
-"""Less than canonical.MAX_NESTING, so that an answer that shows a payload can always be written."""
+"""Maximum nesting depth of a payload. It is below `MAX_NESTING`, so a response can always wrap the payload."""
 MAX_ERROR_BYTES: Final = 2 * 1024
 MAX_TRACEBACK_BYTES: Final = 16 * 1024
 MAX_NOTE: Final = 200
 
 
 class TooLarge(BadArgument):
-    """A payload or command is larger than the limit that the message names."""
+    """A payload or command exceeds a size limit."""
 
     fault = "too_large"
 
 
 @dataclass(frozen=True, slots=True)
 class Limits:
-    """Sizes that are checked before anything is proposed."""
+    """Size limits that are checked before a command is proposed."""
 
     max_items: int = 1_000
     max_command_bytes: int = 4 * 1024 * 1024
@@ -51,34 +51,34 @@ class Limits:
 
 LIMITS: Final = Limits()
 WIDEST: Final = Limits(max_payload_bytes=MAX_PAYLOAD_BYTES)
-"""For whoever does not know what the cluster allows, and leaves that to the node that leads."""
+"""The most permissive limits, for callers that leave it to the leader to enforce the cluster's own."""
 
 Check: TypeAlias = Callable[[Any], Any]
-"""Takes what was written and returns what the command holds; raises BadArgument."""
+"""A function that returns a field's value as the command stores it, or raises `BadArgument`."""
 
 _name = re.compile(r"[^\x00-\x1f\x7f-\x9f\ud800-\udfff]{1,200}").fullmatch
 
 
 def typed_text(text: str) -> str:
-    """What was typed, also where the locale is not UTF-8's."""
+    """Return a command-line argument decoded as UTF-8, whatever the locale, or raise `BadArgument`."""
     if storable(text) == text:
         return text
-    try:  # what Python could not read there stands in the text as halves of surrogate pairs
+    try:  # Python represents the bytes that it could not decode as lone surrogates
         return os.fsencode(text).decode("utf-8")
     except UnicodeError:
         raise BadArgument(f"{shown(text)} is no text in UTF-8") from None
 
 
 def typed_name(text: str) -> str:
-    """A name as whoever typed it means it: no blanks around it, and an accent is no character of its own.
+    """Strip surrounding whitespace from a user-supplied name and normalise it to NFC.
 
-    File names on macOS have them so, and Python's names of functions never do.
+    File names on macOS have decomposed accents, whereas Python function names never do.
     """
     return unicodedata.normalize("NFC", text.strip())
 
 
 def check_name(value: Any, what: str = "name") -> str:
-    """1 to 200 characters, none of them a control character."""
+    """Return `value` if it is a string of 1 to 200 characters with no control characters, or raise `BadArgument`."""
     if not isinstance(value, str):
         raise BadArgument(f"{what} must be text, not {shown(value)}")
     if not _name(value):
@@ -124,14 +124,16 @@ def named(what: str) -> Callable[[Any], str]:
 
 
 def payload(value: Any, what: str, limits: Limits = WIDEST) -> str:
-    """The canonical JSON of a user's value. Raises TooLarge beyond the limit, BadArgument if not JSON."""
+    """Return a payload's canonical JSON. Raise `TooLarge` if it exceeds the limit, or `BadArgument` if it is not
+    JSON.
+    """
     text = unmeasured(value, what)
     refuse_large(text, what, limits)
     return text
 
 
 def unmeasured(value: Any, what: str) -> str:
-    """As `payload`, of any size: for whoever asks refuse_large once he knows the limit."""
+    """Return a payload's canonical JSON. The caller must call `check_payload_size` once it knows the limit."""
     try:
         return canonical(value, MAX_PAYLOAD_NESTING)
     except BadArgument as error:
@@ -139,7 +141,7 @@ def unmeasured(value: Any, what: str) -> str:
 
 
 def refuse_large(text: str, what: str, limits: Limits) -> None:
-    """Raises TooLarge where a payload's JSON is beyond the limit."""
+    """Raise `TooLarge` if a payload's JSON exceeds `limits.max_payload_bytes`."""
     if len(text) > limits.max_payload_bytes:
         limit = f"{limits.max_payload_bytes:,}"
         if limits is WIDEST:
@@ -156,21 +158,21 @@ def refuse_unknown(given: Mapping[str, Any], known: Collection[str], what: str) 
         raise BadArgument(f"{what} {shown(unknown[0])}; those known are {', '.join(known)}")
 
 
-# Texts that are cut rather than refused
+# Strings that are truncated instead of rejected
 
 
 def storable(text: str) -> str:
-    """The text without what UTF-8 cannot hold: lone surrogates become question marks."""
+    """Replace lone surrogates, which UTF-8 cannot encode, with question marks."""
     return text.encode("utf-8", "replace").decode("utf-8")
 
 
 def cut_end(text: str, limit_bytes: int) -> str:
-    """At most `limit_bytes` of UTF-8, the beginning kept."""
+    """Return the longest prefix of `text` that fits in `limit_bytes` of UTF-8."""
     data = text.encode("utf-8", "replace")
     return data[:limit_bytes].decode("utf-8", "ignore")
 
 
 def cut_start(text: str, limit_bytes: int) -> str:
-    """At most `limit_bytes` of UTF-8, the end kept: the last lines of a traceback say the most."""
+    """Return the longest suffix of `text` that fits in `limit_bytes` of UTF-8, such as the end of a traceback."""
     data = text.encode("utf-8", "replace")
     return data[-limit_bytes:].decode("utf-8", "ignore")

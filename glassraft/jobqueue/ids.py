@@ -1,8 +1,9 @@
-"""A job's id: its place in the log, as a number for the tables and as a short text for people.
+"""Job IDs, which are derived from the log: an integer in the tables, and a short string for users.
 
-The number is entry * 1024 + position in the command, so ids rise with submission; entries are counted from where the
-cluster's ids begin (origin.py). The text is the number in Crockford's base 32 (no i, l, o, u) behind one letter
-that tells how many digits follow; so sorting texts sorts numbers. Entry 1234, position 0 is "c16j00".
+The integer is `entry * 1024 + position`, where `entry` is the log index plus the cluster's offset
+(machine/initial_state.py) and `position` is the job's position in its command. IDs therefore increase in
+submission order. The string is the integer in Crockford's base 32, after a letter that encodes the number of
+digits, so strings sort like integers. Entry 1234, position 0 is "c16j00".
 """
 
 from bisect import bisect_left
@@ -12,7 +13,7 @@ from functools import lru_cache
 from glassraft.errors import BadArgument
 
 POSITIONS = 1024
-"""How many ids one log entry can give: exactly two digits of base 32."""
+"""Number of job IDs available to one log entry: exactly two base-32 digits."""
 
 MAX_INDEX = 2**53 - 1
 
@@ -25,21 +26,21 @@ _PAIRS = [high + low for high in _DIGITS for low in _DIGITS]
 _POSITION_OF_PAIR = {pair: position for position, pair in enumerate(_PAIRS)}
 _TYPED = str.maketrans("OoIiLl", "001111")
 _CACHED = 64
-"""Entries whose jobs are under way. More would lie scattered among what a node makes and drops, and slow that."""
+"""Number of entries whose ID prefixes are cached. A larger cache would fragment the heap and slow down allocation."""
 
 
 def number(entry: int, position: int) -> int:
-    """The number of the job at `position` (0 to 1023) of the command in this entry."""
+    """Return the numeric ID of the job at `position` (0 to 1023) in an entry's command."""
     return entry * POSITIONS + position
 
 
 def to_text(job: int) -> str:
-    """The id as people see it."""
+    """Return the string form of a numeric job ID."""
     return _beginning(job // POSITIONS) + _PAIRS[job % POSITIONS]
 
 
 def joined(jobs: Sequence[int], between: str) -> str:
-    """The texts of rising ids with this between them. Those of one entry are joined without making each."""
+    """Format ascending job IDs and join them with `separator`, without building a string for each ID."""
     entries, at = [], 0
     while at < len(jobs):
         entry = jobs[at] // POSITIONS
@@ -53,7 +54,7 @@ def joined(jobs: Sequence[int], between: str) -> str:
 
 @lru_cache(_CACHED)
 def _beginning(entry: int) -> str:
-    """What all ids of an entry begin with: they are asked for many times while its jobs are under way."""
+    """Return the prefix that all job IDs of an entry share. It is cached because active jobs need it often."""
     digits = ""
     while entry:
         digits = _PAIRS[entry % POSITIONS] + digits
@@ -63,9 +64,9 @@ def _beginning(entry: int) -> str:
 
 
 def from_text(text: str) -> int:
-    """The number of an id. Capitals are taken, and O for 0, I and L for 1, as people mistype them.
+    """Return the numeric form of a job ID string, or raise `BadArgument`.
 
-    Raises BadArgument when the text cannot be an id.
+    To tolerate typing errors, upper case is accepted, O is read as 0, and I and L are read as 1.
     """
     try:
         return number(_entry_of(text[:-2]), _POSITION_OF_PAIR[text[-2:]])
@@ -75,7 +76,7 @@ def from_text(text: str) -> int:
 
 @lru_cache(_CACHED)
 def _entry_of(beginning: str) -> int:
-    """The opposite of _beginning. Raises BadArgument or KeyError for what it does not return."""
+    """Return the entry that a job ID prefix encodes. Raise `BadArgument` or `KeyError` if it is not canonical."""
     entry = _as_typed(f"{beginning}00") // POSITIONS
     if _beginning(entry) != beginning:
         raise KeyError(beginning)

@@ -1,7 +1,7 @@
-"""A job's states and every transition between them, as data.
+"""The job states and the table of allowed transitions between them.
 
-The machine asks `check` before it moves a job, so what is not in the table cannot happen;
-docs/reference.md shows the same table. Next: book.py, where a job is moved.
+The state machine calls `check_transition` before it changes a job's state, so no other transition can occur.
+docs/reference.md shows the same table.
 """
 
 from collections.abc import Mapping
@@ -18,7 +18,7 @@ DEAD: Final = "dead"
 CANCELLED: Final = "cancelled"
 
 NOWHERE: Final = ""
-"""Where a job is before it is submitted and after it is purged or pruned."""
+"""Pseudo-state of a job before it is submitted and after it is purged or pruned."""
 
 UNFINISHED: Final = (WAITING, SCHEDULED, READY, RUNNING)
 FINISHED: Final = (SUCCEEDED, DEAD, CANCELLED)
@@ -56,7 +56,7 @@ TRANSITIONS: Final[Mapping[str, Mapping[str, tuple[str, ...]]]] = {
     "purged": {SUCCEEDED: (NOWHERE,), DEAD: (NOWHERE,), CANCELLED: (NOWHERE,)},
     "pruned": {SUCCEEDED: (NOWHERE,), DEAD: (NOWHERE,), CANCELLED: (NOWHERE,)},
 }
-"""What happened -> the state it starts from -> the states it may lead to."""
+"""The allowed job state transitions, as event -> current state -> possible next states."""
 
 _ALLOWED: Final = frozenset(
     (event, before, after)
@@ -67,10 +67,10 @@ _ALLOWED: Final = frozenset(
 
 
 class ImpossibleTransition(GlassraftError):
-    """The machine was about to move a job along no line of the table: a bug, which must stop the node."""
+    """The state machine attempted a job transition that is not allowed. This is a bug, and must stop the node."""
 
 
 def check(event: str, before: str, after: str) -> None:
-    """Raises ImpossibleTransition unless the table has this move."""
+    """Raise `ImpossibleTransition` unless `event` may move a job from state `before` to state `after`."""
     if (event, before, after) not in _ALLOWED:
         raise ImpossibleTransition(f"no transition {event!r} leads from {before!r} to {after!r}")

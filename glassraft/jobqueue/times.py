@@ -1,7 +1,4 @@
-"""Times as people write them, read alike wherever they are written: on the command line, in files, in programs.
-
-Next: job_specs.py, which puts them as the nodes take them.
-"""
+"""Parsing of durations and timestamps, shared by the command line, job files and the Python API."""
 
 import re
 import time
@@ -33,24 +30,24 @@ _DATE: Final = re.compile(r"(\d{4})-(\d{1,2})-(\d{1,2})(?:(?:\s*T\s*|\s+)(\d{1,2
 
 _DATES: Final = range(1900_01_01, 2100_12_32)
 LONG_AGO_S: Final = 365 * 86_400.0
-"""Nobody means a moment further back, where he says when something is to happen."""
+"""Maximum age of a requested time, in seconds. An older timestamp is assumed to be a mistake."""
 
 
 def seconds(text: str) -> float:
-    """A duration such as 90, 1.5s, 10m, 1h30m or "5 minutes", in seconds. Raises BadArgument."""
+    """Convert a duration such as "90", "1.5s", "1h30m" or "5 minutes" to seconds, or raise `BadArgument`."""
     said = text.strip().lower()
     if _NUMBER.fullmatch(said):
         return float(said)
     parts = _PART.findall(said)
     units = [_UNIT_OF.get(unit) for _, unit in parts]
-    # The larger first, each once: whoever writes 5m1h has slipped.
+    # Units must be in descending order and appear once each, so "5m1h" is treated as a typo.
     if _PART.sub("", said) or not parts or units != [unit for unit in _UNITS_S if unit in units]:
         raise BadArgument(f"a time is seconds, or such as 10m, 1h30m or 7d, not {text!r}")
     return sum(float(number) * _UNITS_S[_UNIT_OF[unit]] for number, unit in parts)
 
 
 def instant(text: str) -> float:
-    """A moment such as 2026-12-24 18:00, local unless it has an offset, in seconds since 1970. Raises BadArgument."""
+    """Convert a time such as "2026-12-24 18:00" (local by default) to Unix time, or raise `BadArgument`."""
     said = text.strip()
     if _NUMBER.fullmatch(said) and len(said) != len("20261224"):
         return float(said)
@@ -69,7 +66,7 @@ def instant(text: str) -> float:
 
 
 def to_come(at: float) -> float:
-    """The same moment. Raises BadArgument where it is years ago: something else was meant."""
+    """Return the Unix time `at`, or raise `BadArgument` if it is more than a year in the past."""
     if at < time.time() - LONG_AGO_S:
         then = time.strftime("%Y-%m-%d", time.gmtime(at))
         raise BadArgument(
@@ -79,6 +76,6 @@ def to_come(at: float) -> float:
 
 
 def refuse_date(at: object) -> None:
-    """Raises BadArgument for a number that is a date: as seconds since 1970 it would be in that year."""
+    """Raise `BadArgument` for an integer such as 20261224, which is meant as a date but would be read as Unix time."""
     if type(at) is int and at in _DATES:
         raise BadArgument(f"{at} is read as seconds since 1970: write a date as a text, such as '2026-12-24'")

@@ -1,5 +1,6 @@
-"""What a command may say: each is checked and written as canonical text before it goes into the log.
+"""Validation and canonical encoding of the queue's commands, before they are appended to the log.
 
-commands.py has the envelope and the operations' arguments; the others what may be set of a job, a queue,
-a schedule and a cluster. Next: machine/, what a command does.
+Read commands.py (the envelope and each operation's arguments) first. job_options.py, queue_options.py,
+schedule_options.py and cluster_settings.py define the options, filters.py the job filters, and cron.py the cron
+syntax. None of these modules performs I/O.
 """

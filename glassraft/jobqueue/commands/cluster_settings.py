@@ -1,9 +1,8 @@
-"""What the whole cluster allows: replicated, so that every node applies by the same. Pure.
+"""Cluster-wide limits and retention settings, which are replicated so that all nodes apply the same values.
 
-What depends on the queue's state (a full queue, sessions, how long jobs are kept) is looked at only while
-applying. The size of a payload is checked before a command is proposed, by the node that leads, and the
-size of the queue's file by the leader (replica/disk_space.py). docs/reference.md shows the same table.
-Next: cluster.py, the commands that change it.
+Limits that depend on the queue's state (unfinished jobs, sessions, retention) are enforced only when a command is
+applied. The leader checks the payload size and the database size before it proposes a command. docs/reference.md
+shows the same table.
 """
 
 from collections.abc import Mapping
@@ -27,12 +26,12 @@ from glassraft.jobqueue.fields import (
 from glassraft.jobqueue.states import CANCELLED, DEAD, FINISHED, SUCCEEDED
 
 KEPT_AT_LEAST: Final = 1_000
-"""Pruning looks at the counts from here on only (counts.LARGE), so that it costs nothing where few are kept."""
+"""Lowest value of the `kept_*` settings. Pruning ignores smaller job counts, so it costs small queues nothing."""
 
 
 @dataclass(frozen=True, slots=True)
 class ClusterSettings:
-    """Every setting with its default; MEANING says what each is. A name that ends in _ms is a time."""
+    """The cluster-wide settings and their defaults. `SETTING_DESCRIPTIONS` explains each field."""
 
     payload_bytes: int = 256 * 1024
     max_unfinished: int = 10_000_000
@@ -51,7 +50,7 @@ class ClusterSettings:
 
     @property
     def retention_ms(self) -> Mapping[str, int]:
-        """By finished state."""
+        """Retention period of finished jobs in milliseconds, by state."""
         return {
             SUCCEEDED: self.retention_succeeded_ms,
             DEAD: self.retention_dead_ms,
@@ -60,7 +59,7 @@ class ClusterSettings:
 
     @property
     def kept(self) -> Mapping[str, int]:
-        """By finished state."""
+        """Maximum number of finished jobs that each queue retains, by state."""
         return {SUCCEEDED: self.kept_succeeded, DEAD: self.kept_dead, CANCELLED: self.kept_cancelled}
 
 
@@ -85,7 +84,7 @@ RANGES: Final[Mapping[str, tuple[int, int]]] = {
     "kept_cancelled": _kept,
     "paused": (0, 1),
 }
-"""The least and the most of each setting."""
+"""Minimum and maximum value of each cluster setting."""
 
 MEANING: Final[Mapping[str, str]] = {
     "payload_bytes": "args, kwargs and a result, as JSON each",
@@ -99,13 +98,13 @@ MEANING: Final[Mapping[str, str]] = {
     **{f"kept_{state}": f"{state} jobs that one queue keeps" for state in FINISHED},
     "paused": "1: no job starts, and schedules pass over their times",
 }
-"""What each setting bounds."""
+"""User-facing description of each cluster setting."""
 
 _CHECKS: Final[Mapping[str, Check]] = {name: integer(name, *RANGES[name]) for name in RANGES}
 
 
 def check_set_cluster(settings: Any) -> str:
-    """SetCluster's arguments: any of the settings; null brings its default back. Raises BadArgument."""
+    """Validate and encode the arguments of SetCluster. A value of None restores the setting's default."""
     if not isinstance(settings, Mapping):
         raise BadArgument(f"settings must be an object, not {shown(settings)}")
     refuse_unknown(settings, _CHECKS, "a cluster has no setting")

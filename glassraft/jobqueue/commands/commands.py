@@ -1,14 +1,13 @@
-"""What the log holds: the text of a command, made from input that was checked first. Pure.
+"""Validation and encoding of the commands that the log stores.
 
-The client and the node that receives a call both come through the `check_` functions here, so
-that the machine (machine.py) applies what is committed without ever meeting a wrong value. A
-job's options are in job_options.py, single values in fields.py.
-A command is one JSON object whose keys stand in a fixed order, so that its head can be read
-without parsing the rest:
+Both the client and the receiving node pass input through the `check_` functions, so the state machine never sees
+an invalid value. They return the arguments as canonical JSON, or raise `BadArgument`.
+
+A command is a JSON object with its keys in a fixed order, so its header can be read without parsing the rest:
 
     {"op":"Submit","t":<cluster time, ms>,"v":1,"s":"<session>","n":<number>,"low":<lowest awaited>,"a":{...}}
 
-The empty entry that begins a term is {"op":"Noop","t":<cluster time, ms>}.
+The no-op entry that starts a term is {"op":"Noop","t":<cluster time, ms>}.
 """
 
 import re
@@ -42,9 +41,9 @@ from glassraft.jobqueue.fields import (
 )
 
 MAX_LINKS: Final = 10_000
-"""How many jobs those of one command may come after, all together: what a command does is bounded."""
+"""Maximum total number of dependencies of the jobs in one command, which bounds the work of applying it."""
 MAX_OPEN: Final = 64
-"""How many commands of one session may be unanswered at a time."""
+"""Maximum number of a session's commands that may be awaiting a response at the same time."""
 
 # The envelope
 
@@ -58,16 +57,16 @@ def envelope(
     low: int = 0,
     version: int = 1,
 ) -> str:
-    """The command's text. `arguments` comes from a `check_` function, the session from `check_session`.
+    """Return the JSON of a command, given arguments and a session that the `check_` functions have validated.
 
-    `version` is that of the machine which the operation needs.
+    `version` is the state machine version that the operation requires.
     """
     head = f'{{"op":"{op}","t":{stamp_ms},"v":{version}'
     return f'{head},"s":"{session}","n":{number},"low":{low},"a":{arguments}}}'
 
 
 def opening(stamp_ms: int) -> str:
-    """The text of the empty entry that begins a term: it carries the time and nothing else."""
+    """Return the no-op command that a new leader appends. It contains only a timestamp."""
     return f'{{"op":"Noop","t":{stamp_ms}}}'
 
 
@@ -76,13 +75,13 @@ _configuration = re.compile(r'\{"addresses":.*,"t":(\d+),"voters":\[[\d,]*]}').f
 
 
 def op_of(command: str) -> str:
-    """The name of the operation, read from the head alone; "" when there is none."""
+    """Return the operation name from a command's header, or "" if the string has no command header."""
     head = _head(command)
     return head[1] if head else ""
 
 
 def stamp_of(command: str) -> int:
-    """The cluster time in the command, or in a configuration's text, ms; 0 when there is none."""
+    """Return the cluster time of a command or configuration entry in milliseconds, or 0 if it has none."""
     head = _head(command)
     if head:
         return int(head[2])
@@ -94,11 +93,11 @@ _session = re.compile(r"[0-9a-fA-F]{32}(-[1-9][0-9]{1,4})?").fullmatch
 
 
 def check_session(session: str, number: int, low: int) -> str:
-    """The session as the log has it, in small letters.
+    """Validate a session ID and its sequence numbers, and return the ID in lower case.
 
-    It is 32 hex digits, and where its ttl is not an hour, `-` and the seconds (60 to 86400).
-    `number` counts the session's commands from 1; `low` is the lowest whose answer is still
-    awaited. The empty session is none: its command is not protected from being sent twice.
+    The ID is 32 hex digits, optionally followed by "-" and a TTL of 60 to 86400 seconds (the default is an hour).
+    `number` is the command's sequence number, from 1, and `low` is the lowest that still awaits a response. An
+    empty ID means no session, so the command is not deduplicated.
     """
     if session == "":
         return ""
@@ -113,15 +112,15 @@ def check_session(session: str, number: int, low: int) -> str:
     return session.lower()
 
 
-# The commands' arguments
+# Arguments of each operation
 
 _T = TypeVar("_T")
 
 
 def check_submit(items: Sequence[Any], limits: Limits = LIMITS, by: Sequence[Any] | None = None) -> str:
-    """Submit's arguments: all of the jobs, or a BadArgument that names the items that are wrong.
+    """Validate and encode the arguments of Submit. Raise `BadArgument`, naming the items, if any job is invalid.
 
-    `by` is a job and its token: the submission counts only while that is valid.
+    `by` is the ID and fencing token of the submitting job. The submission succeeds only while that token is valid.
     """
     more = {} if by is None else {"by": _job_and_token(by)}
     return _arguments({"jobs": _checked_jobs(items, limits), **more})
@@ -139,14 +138,14 @@ def _checked_jobs(items: Sequence[Any], limits: Limits) -> list[dict[str, Any]]:
 
 
 def check_update(items: Sequence[Any], limits: Limits = LIMITS) -> str:
-    """Update's arguments: objects of a job's id and what is to be different of it."""
+    """Validate and encode the arguments of Update. Each item has a job ID and the fields to change."""
     return _arguments({"items": _all_or_none(items, check_changes, limits)})
 
 
 def _all_or_none(items: Sequence[Any], check: Callable[[Any, Limits], _T], limits: Limits) -> list[_T]:
     _count_items(items)
     checked = []
-    # Texts: an exception here would hold this frame, and that the exception, with all items.
+    # Keep strings: a stored exception would form a reference cycle with this frame and keep all items alive.
     wrong: list[str] = []
     first = BadArgument
     for position, item in enumerate(items):
@@ -162,7 +161,7 @@ def _all_or_none(items: Sequence[Any], check: Callable[[Any, Limits], _T], limit
 
 
 def check_take(worker: Any, queues: Any, count: Any, lease_ms: Any) -> str:
-    """Take's arguments: up to `count` jobs of the queues, in the order given, leased for `lease_ms`."""
+    """Validate and encode the arguments of Take, which claims up to `count` jobs from `queues`, in that order."""
     check_name(worker, "worker")
     if not isinstance(queues, list | tuple) or not 1 <= len(queues) <= MAX_QUEUES_OF_TAKE:
         raise BadArgument(
@@ -182,19 +181,21 @@ def check_take(worker: Any, queues: Any, count: Any, lease_ms: Any) -> str:
 
 
 def with_chosen(take: str, jobs: Sequence[int]) -> str:
-    """A Take's arguments, which are to get these jobs, as far as they may still start."""
+    """Add to the encoded arguments of a Take the jobs that it should receive if they can still start."""
     return f'{take[:-1]},"chosen":{canonical([ids.to_text(job) for job in jobs])}}}'
 
 
 def check_extend(worker: Any, items: Any, lease_ms: Any) -> str:
-    """Extend's arguments; an item is [id, token], or with progress [id, token, fraction?, note?]."""
+    """Validate and encode the arguments of Extend. Each item is [id, token], plus optional progress fraction and
+    note.
+    """
     check_name(worker, "worker")
     checked = _each(items, 2, 4, _extend_item, "[id, token, fraction?, note?]")
     return _arguments({"items": checked, "lease_ms": check_lease(lease_ms), "worker": worker})
 
 
 def check_complete(items: Any, limits: Limits = LIMITS) -> str:
-    """Complete's arguments; an item is [id, token, result], or with what it submits [id, token, result, jobs]."""
+    """Validate and encode the arguments of Complete. Each item is [id, token, result], plus optional jobs to submit."""
     check = partial(_complete_item, limits=limits)
     checked = _each(items, 3, 4, check, "[id, token, result, jobs?]")
     if sum(len(item[3]) for item in checked if len(item) > 3) > LIMITS.max_items:
@@ -203,26 +204,27 @@ def check_complete(items: Any, limits: Limits = LIMITS) -> str:
 
 
 def check_fail(items: Any) -> str:
-    """Fail's arguments; an item is [id, token, error, traceback, retry]. Long texts are cut, not refused."""
+    """Validate and encode the arguments of Fail, truncating long errors and tracebacks."""
     shape = "[id, token, error, traceback, retry]"
     return _arguments({"items": _each(items, 5, 5, _fail_item, shape)})
 
 
 def check_release(items: Any) -> str:
-    """Release's arguments; an item is [id, token, delay_ms, reason?, task_is_unknown?, cancels_itself?]."""
+    """Validate and encode the arguments of Release, which returns claimed jobs to the queue."""
     shape = "[id, token, delay_ms, reason?, task_is_unknown?, cancels_itself?]"
     return _arguments({"items": _each(items, 3, 6, _release_item, shape)})
 
 
 def check_cancel(jobs: Any) -> str:
-    """Cancel's arguments: ids of jobs, or a filter (filters.py)."""
+    """Validate and encode the arguments of Cancel. `jobs` is a list of job IDs or a filter."""
     return _arguments(_wanted("Cancel", jobs))
 
 
 def check_retry(jobs: Any, attempts: Any = None, dependents: Any = True) -> str:
-    """Retry's arguments: ids of jobs or a filter, and how many attempts each gets; None for as many as at first.
+    """Validate and encode the arguments of Retry. `jobs` is a list of job IDs or a filter.
 
-    `dependents`: whether jobs that were cancelled because of these follow.
+    Each job is allowed `attempts` attempts, or its original number if that is None. If `dependents` is true, jobs
+    that were cancelled because they depend on these jobs are retried too.
     """
     more: dict[str, Any] = {} if attempts is None else {"attempts": check_attempts(attempts)}
     if not flag("dependents")(dependents):
@@ -231,12 +233,12 @@ def check_retry(jobs: Any, attempts: Any = None, dependents: Any = True) -> str:
 
 
 def check_purge(jobs: Any) -> str:
-    """Purge's arguments: ids of jobs, or a filter."""
+    """Validate and encode the arguments of Purge. `jobs` is a list of job IDs or a filter."""
     return _arguments(_wanted("Purge", jobs))
 
 
 def _wanted(op: str, jobs: Any) -> dict[str, Any]:
-    """Which jobs a command is about."""
+    """Return the arguments that select a command's jobs, either by ID or by filter."""
     if isinstance(jobs, Mapping):
         return {"filter": check_filter(op, jobs)}
     _count_items(jobs)
@@ -244,27 +246,27 @@ def _wanted(op: str, jobs: Any) -> dict[str, Any]:
 
 
 def check_open_batch(name: Any) -> str:
-    """OpenBatch's arguments: its name; "" for one that is called as its id is."""
+    """Validate and encode the arguments of OpenBatch. A batch with an empty name is named after its ID."""
     return canonical({"name": check_name(name, "a batch's name")} if name != "" else {})
 
 
 def check_close_batch(name: Any) -> str:
-    """CloseBatch's arguments."""
     return canonical({"name": check_name(name, "a batch's name")})
 
 
 def check_set_queue(queue: Any, settings: Any) -> str:
-    """SetQueue's arguments: any of a queue's settings (queue_options.py); a limit that is null is none."""
+    """Validate and encode the arguments of SetQueue. A limit of None removes that limit."""
     return _arguments({"queue": check_name(queue, "queue"), "set": check_settings(settings)})
 
 
 def check_drop_queue(queue: Any) -> str:
-    """DropQueue's arguments."""
     return canonical({"queue": check_name(queue, "queue")})
 
 
 def tick(slept_ms: int = 0) -> str:
-    """Tick's arguments. It only lets time advance; lease time by `slept_ms` less, for which the machines slept."""
+    """Encode the arguments of Tick, which only advances cluster time. Job leases ignore `slept_ms` of host
+    suspension.
+    """
     return f'{{"slept_ms":{slept_ms}}}' if slept_ms else "{}"
 
 

@@ -1,14 +1,12 @@
-"""Five-field cron lines: which minutes they mean, and when the next one comes in a time zone. Pure.
+"""Parsing of five-field cron expressions, and calculation of their next firing time in a time zone.
 
-A line says minute, hour, day of month, month and day of week, as cron(5) has them. It is read by
-the clocks of its time zone, and those are changed twice a year:
+The fields are minute, hour, day of month, month and day of week, as in cron(5). Daylight saving time is handled
+as follows (see also "Schedules" in docs/reference.md):
 
-- a line for set hours means each of its times once: one that the clocks pass over comes at the
-  moment at which they go forward, one that comes twice counts the first time;
-- a line that steps through the hours, such as */2, counts it both times: else a gap were longer than a step;
-- a line for every hour goes by the time that really passes: its minutes come whenever clocks show them.
-
-Next: replica/schedules.py, where the leader asks; docs/reference.md, "Schedules".
+- With fixed hours, each time fires once: a skipped time when the clocks go forward, and a repeated time at its
+  first occurrence.
+- With an hour step such as */2, a repeated time fires twice. Otherwise the gap would be longer than the step.
+- An expression that matches every hour follows elapsed time, and fires whenever the clock shows a matching minute.
 """
 
 from bisect import bisect_left
@@ -23,13 +21,13 @@ from glassraft.jobqueue.fields import shown
 MINUTE: Final = timedelta(minutes=1)
 EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
 LAST_YEAR: Final = 9998
-"""No date is looked for later, so that every sum of a date and an offset is one."""
+"""Last year that is searched, so that adding a UTC offset cannot overflow `datetime`."""
 
 SEARCHED_YEARS: Final = 50
-"""A day that does not come in so many years never does: 29 February comes on a given weekday within 40."""
+"""Years to search for a matching day. The rarest, 29 February on a given weekday, occurs within 40 years."""
 
 LONGEST_CHANGE: Final = timedelta(hours=3)
-"""Clocks go back by no more; cron(8) counts with the same."""
+"""Largest backward clock change that is handled. cron(8) assumes the same limit."""
 
 MONTHS: Final = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
 DAYS: Final = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
@@ -37,7 +35,7 @@ DAYS: Final = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
 
 @dataclass(frozen=True, slots=True)
 class Field:
-    """One of the five: its name, its least and greatest number, and the names that stand for numbers from `least`."""
+    """The name and value range of a cron field. `names` are aliases for the values from `minimum` upwards."""
 
     name: str
     least: int
@@ -56,7 +54,7 @@ FIELDS: Final = (
 
 @dataclass(frozen=True, slots=True)
 class Cron:
-    """What a line means: the numbers of each field, ascending. `weekdays` count from Sunday, 0."""
+    """A parsed cron expression: the matching values of each field, in ascending order. Weekday 0 is Sunday."""
 
     minutes: Sequence[int]
     hours: Sequence[int]
@@ -64,12 +62,12 @@ class Cron:
     months: Sequence[int]
     weekdays: Sequence[int]
     either: bool
-    """Both kinds of days are given: one of the two is enough, as in cron(5)."""
+    """True if both day of month and day of week are restricted, so that matching either is enough, as in cron(5)."""
     steps: bool
-    """The hours are steps through the day: a time that the clocks show twice comes twice."""
+    """True if the hour field is a step such as */2, so that a time repeated by a clock change fires twice."""
 
     def next_after(self, ms: int, zone: tzinfo) -> int | None:
-        """The first of its times after `ms`, both in milliseconds UTC; None where none comes any more."""
+        """Return the first firing time after `ms`, or None if there is none. Both are Unix times in milliseconds."""
         after = EPOCH + timedelta(milliseconds=ms)
         found = self._by_passing(after, zone) if len(self.hours) == 24 else self._by_clock(after, zone)
         if self.steps:
@@ -77,7 +75,7 @@ class Cron:
         return None if found is None else (found - EPOCH) // timedelta(milliseconds=1)
 
     def _by_clock(self, after: datetime, zone: tzinfo) -> datetime | None:
-        """Each time that the clocks show, or would have shown, once. `instant` never falls as these rise."""
+        """Return the next firing time, counting each local time once. This relies on `local_to_utc` being monotonic."""
         local = after.astimezone(zone).replace(tzinfo=None)
         for day in self._days_from(local.date()):
             earliest = local.time() if day == local.date() else time.min
@@ -88,7 +86,7 @@ class Cron:
         return None
 
     def _by_passing(self, after: datetime, zone: tzinfo) -> datetime | None:
-        """Minute by minute of real time within the days it means: changes of clocks need no rule of their own."""
+        """Return the next firing time by stepping through elapsed minutes, so clock changes need no special case."""
         at = after.replace(second=0, microsecond=0) + MINUTE
         for day in self._days_from(at.astimezone(zone).date()):
             at = max(at, instant(datetime.combine(day, time.min), zone))
@@ -99,7 +97,9 @@ class Cron:
         return None
 
     def _shown_again(self, after: datetime, zone: tzinfo, before: datetime | None) -> datetime | None:
-        """The first of its times that clocks which went back show once more, where one comes before that instant."""
+        """Return the first matching time between `after` and `before` that repeats because the clocks went back,
+        or None.
+        """
         start, end = after - LONGEST_CHANGE, after + LONGEST_CHANGE
         shown = [at.astimezone(zone).replace(tzinfo=None) for at in (start, end)]
         if shown[1] - shown[0] >= end - start:
@@ -119,7 +119,7 @@ class Cron:
                 yield datetime.combine(day, time(hour, minute))
 
     def _days_from(self, first: date) -> Iterator[date]:
-        """The days that it means, from this one on."""
+        """Yield the dates that match the cron expression, starting at `first`."""
         for year in range(first.year, min(first.year + SEARCHED_YEARS, LAST_YEAR) + 1):
             for month in self.months:
                 if (year, month) < (first.year, first.month):
@@ -141,11 +141,13 @@ class Cron:
 
 
 def instant(wall: datetime, zone: tzinfo) -> datetime:
-    """When the clocks of the zone show this, the first time; where they never do, when they go past it. In UTC."""
+    """Convert a local time to UTC. A repeated time maps to its first occurrence, and a skipped time to the clock
+    change.
+    """
     before = wall.replace(tzinfo=zone).astimezone(UTC)
     if before.astimezone(zone).replace(tzinfo=None) == wall:
         return before
-    # The clocks go forward between these two: by the offset of after and by that of before the change.
+    # The clocks skip this time. Bisect for the change between its readings under the new and the old offset.
     low, high = wall.replace(tzinfo=zone, fold=1).astimezone(UTC), before
     while high - low > timedelta(seconds=1):
         middle = low + (high - low) // 2
@@ -158,7 +160,7 @@ def instant(wall: datetime, zone: tzinfo) -> datetime:
 
 
 def parse_cron(line: str) -> Cron:
-    """What a line means. Raises BadArgument, which names the field."""
+    """Parse a cron expression. Raise `BadArgument`, naming the field, if it is invalid."""
     fields = _fields(line)
     minutes, hours, days, months, weekdays = (
         _numbers(field, text) for field, text in zip(FIELDS, fields, strict=True)
@@ -172,9 +174,9 @@ def parse_cron(line: str) -> Cron:
 
 
 def check_cron(line: str) -> None:
-    """Raises BadArgument for a line that cannot be read, or that says what no clock does: a step of 90 minutes.
+    """Raise `BadArgument` if a cron expression is invalid or has a step beyond its field's range, such as 90 minutes.
 
-    Schedules that were stored with such a step go on: `parse_cron` reads it as the first number alone.
+    `parse_cron` reads such a step as the first value alone, so stored schedules that have one keep working.
     """
     parse_cron(line)
     for field, text in zip(FIELDS, _fields(line), strict=True):
@@ -197,12 +199,12 @@ def _fields(line: str) -> Sequence[str]:
 
 
 def _last(field: Field) -> int:
-    """The last number that a star means: 7 is another name for Sunday, 0."""
+    """Return the last value that `*` covers in a field. Weekday 7 is excluded, because it is an alias for 0."""
     return field.most - (field.most == 7)
 
 
 def _numbers(field: Field, text: str) -> Sequence[int]:
-    """The numbers of one field: a list of *, a, a-b, each perhaps with /step."""
+    """Return the values of a cron field: a comma-separated list of `*`, `a` or `a-b`, each with an optional `/step`."""
     numbers: set[int] = set()
     for part in text.split(","):
         span, slash, step = part.partition("/")
@@ -222,7 +224,7 @@ def _span(field: Field, text: str, *, open_ended: bool) -> tuple[int, int]:
     if not dash:
         return first, max(first, _last(field)) if open_ended else first
     last = _number(field, last_text)
-    if field.most == 7 and last < first:  # Sunday is before the week's other days, and after them
+    if field.most == 7 and last < first:  # Sunday can start or end a range of weekdays
         first, last = (0, last) if first == 7 else (first, last or 7)
     if last < first:
         raise BadArgument(

@@ -1,6 +1,6 @@
-"""Which jobs Cancel, Retry and Purge are about where they are given no ids: a filter, as users write it. Pure.
+"""Validation of the filters with which Cancel, Retry and Purge can select jobs instead of listing their IDs.
 
-Next: bulk.py, which looks at the jobs of a filter in steps.
+machine/jobs/bulk.py processes the matching jobs incrementally.
 """
 
 from collections.abc import Mapping
@@ -15,7 +15,7 @@ STATES_OF: Final[Mapping[str, tuple[str, ...]]] = {
     "Retry": (DEAD, CANCELLED),
     "Purge": FINISHED,
 }
-"""The states from which each operation can move a job: it looks for no others."""
+"""The job states that each bulk operation acts on. Its filter matches no others."""
 
 FILTERS: Final[Mapping[str, Check]] = {
     "state": named("state"),
@@ -29,7 +29,7 @@ FILTERS: Final[Mapping[str, Check]] = {
 
 
 def check_filter(op: str, wanted: Mapping[str, Any]) -> dict[str, Any]:
-    """What all the jobs have in common; `before_ms`: submitted earlier than then. Raises BadArgument."""
+    """Return a validated job filter, or raise `BadArgument`. `before_ms` matches jobs submitted before that time."""
     refuse_unknown(wanted, FILTERS, "a filter has no part")
     checked = {name: FILTERS[name](value) for name, value in wanted.items() if value is not None}
     if not checked:

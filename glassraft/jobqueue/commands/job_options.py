@@ -1,6 +1,6 @@
-"""What a job can be submitted with: every option, with its check. Pure.
+"""The options with which a job can be submitted, and a validator for each.
 
-docs/reference.md has the same table.
+docs/reference.md shows the same table.
 """
 
 from collections.abc import Mapping
@@ -30,7 +30,6 @@ from glassraft.jobqueue.fields import (
 )
 
 HIGHEST: Final = 1_000
-"""The highest priority."""
 
 
 def _arguments_list(value: Any) -> Any:
@@ -83,7 +82,7 @@ MAX_AFTER: Final = 1_000
 
 
 def _after(value: Any) -> Any:
-    """Ids of jobs, or positions of earlier items of the same command."""
+    """Validate a job's dependencies, which are job IDs or positions of earlier items in the same command."""
     if not isinstance(value, list | tuple) or len(value) > MAX_AFTER:
         raise BadArgument(f"after must be a list of up to {MAX_AFTER} ids or positions, not {shown(value)}")
     position = integer("a position in after", 0, ids.POSITIONS - 1)
@@ -96,14 +95,14 @@ MAX_TAGS: Final = 20
 
 
 def _tags(value: Any) -> Any:
-    """Names, each once, in order."""
+    """Validate a job's tags and return them sorted, without duplicates."""
     if not isinstance(value, list | tuple) or len(value) > MAX_TAGS:
         raise BadArgument(f"tags must be a list of up to {MAX_TAGS} names, not {shown(value)}")
     return sorted({check_name(tag, "a tag") for tag in value}) or None
 
 
 def _on_dead(value: Any) -> Any:
-    """The name of a task, or a job without what only the one that dies can have: checked as a job is."""
+    """Validate the job to submit when a job dies: a task name, or a job without dependencies, batch or `on_dead`."""
     job = _check_options({"task": value} if isinstance(value, str) else value)
     for option in ("after", "on_dependency", "batch", "on_dead"):
         if option in job:
@@ -112,16 +111,16 @@ def _on_dead(value: Any) -> Any:
 
 
 def _partition(value: Any) -> Any:
-    """A name; the empty one is the partition of the jobs that have none."""
+    """Validate a queue partition name. An empty name selects the default partition."""
     return check_name(value, "partition") if value else None
 
 
 MAX_TRACE: Final = 1_024
-"""Characters of its JSON: ids and state are some hundred, the rest is what a program sends along as baggage."""
+"""Maximum length of a trace context's JSON. IDs and state need a few hundred characters, and the rest is baggage."""
 
 
 def _trace(value: Any) -> Any:
-    """A trace's context, as propagators write it: texts by name, whatever those are."""
+    """Validate a distributed-tracing context, which maps arbitrary string keys to strings."""
     if not isinstance(value, Mapping) or not all(
         isinstance(text, str) for entry in value.items() for text in entry
     ):
@@ -160,18 +159,18 @@ JOB_OPTIONS: Final[Mapping[str, Check]] = {
     "on_dead": _on_dead,
     "trace": _trace,
 }
-"""Every option of a job, with its check. None counts as not given."""
+"""The validator for each job option. An option whose value is None is treated as omitted."""
 
 
 def check_job(item: Any, limits: Limits = LIMITS) -> dict[str, Any]:
-    """One job as the command holds it: checked, args and kwargs as canonical text, defaults left out."""
+    """Validate a job and return it as a command stores it, with `args` and `kwargs` as canonical JSON strings."""
     job = _check_options(item)
     _refuse_large_arguments(job, limits)
     return job
 
 
 def _check_options(item: Any) -> dict[str, Any]:
-    """All but how large its arguments are."""
+    """Validate all options of a job, except for the size of its arguments."""
     if not isinstance(item, Mapping):
         raise BadArgument(f"a job must be an object, not {shown(item)}")
     refuse_unknown(item, JOB_OPTIONS, "a job has no option")
@@ -201,11 +200,11 @@ def _refuse_large_arguments(checked: Mapping[str, Any], limits: Limits) -> None:
 
 
 CHANGES: Final = ("args", "kwargs", "priority", "delay_ms", "at_ms", "queue")
-"""What Update can change."""
+"""The job options that an Update command can change."""
 
 
 def check_changes(item: Any, limits: Limits = LIMITS) -> dict[str, Any]:
-    """One item of Update: the job, and what is to be different of it."""
+    """Validate one item of an Update command: a job ID and the options to change."""
     if not isinstance(item, Mapping):
         raise BadArgument(f"a change must be an object, not {shown(item)}")
     refuse_unknown(item, ("job", *CHANGES), "an update has no part")

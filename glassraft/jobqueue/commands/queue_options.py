@@ -1,6 +1,6 @@
-"""What a queue can be set to, and the queues of a Take: every setting, with its check. Pure.
+"""The settings of a queue with their validators, and the weighted ordering of a Take request's queues.
 
-docs/reference.md has the same table.
+docs/reference.md shows the same settings.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -35,7 +35,7 @@ _OF_A_PARTITION: Final[Mapping[str, Check]] = {"max_running": _max_running, "rat
 
 
 def _partitions(value: Any) -> dict[str, Any]:
-    """Exceptions by name: their own limits, or null where the default is to hold again."""
+    """Validate limit overrides, keyed by queue partition. None restores a partition's default limits."""
     if not isinstance(value, Mapping) or len(value) > PARTITIONS_AT_ONCE:
         raise BadArgument(
             f"partitions must be an object of up to {PARTITIONS_AT_ONCE:,} names, not {shown(value)}"
@@ -61,11 +61,11 @@ SETTINGS: Final[Mapping[str, Check]] = {
     "partition_rate": _rate,
     "partitions": _partitions,
 }
-"""Every setting of a queue, with its check. A limit that is null is none."""
+"""The validator for each queue setting. A limit of None means unlimited."""
 
 
 def check_settings(settings: Any) -> dict[str, Any]:
-    """Any of the settings, as SetQueue's command holds them."""
+    """Validate any subset of the queue settings and return it as a SetQueue command stores it."""
     if not isinstance(settings, Mapping):
         raise BadArgument(f"settings must be an object, not {shown(settings)}")
     refuse_unknown(settings, SETTINGS, "a queue has no setting")
@@ -73,10 +73,9 @@ def check_settings(settings: Any) -> dict[str, Any]:
 
 
 def in_drawn_order(weights: Mapping[Any, Any], random: Callable[[], float]) -> Sequence[str]:
-    """The names of a Take's queues, where each has a weight, in an order drawn by weight.
+    """Return queue names in a random order, filling each position with a probability proportional to weight.
 
-    The order is drawn where the Take is proposed, and travels in the command: applying it draws nothing.
-    Each place goes to one of the queues that are left, with the chance of its share of their weights.
+    The order is drawn before a Take is proposed and is stored in the command, so applying it is deterministic.
     """
     weight = integer("a queue's weight", 1, MAX_WEIGHT)
     drawn = {check_name(queue, "queue"): random() ** (1 / weight(each)) for queue, each in weights.items()}

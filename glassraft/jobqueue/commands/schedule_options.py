@@ -1,7 +1,7 @@
-"""What a schedule can be made with: every option, with its check; and a command's arguments from them. Pure.
+"""Validation of a schedule's options, and encoding of the schedule commands.
 
-The job that it submits is checked as any other (job_options.py). When it is due is worked out by the
-leader that proposes the command (replica/schedules.py).
+A schedule's job is validated like any other (job_options.py). The leader computes the due times when it proposes
+a command.
 """
 
 from collections.abc import Mapping
@@ -26,16 +26,15 @@ from glassraft.jobqueue.fields import (
 UTC_ZONE: Final = "UTC"
 OVERLAP: Final = ("skip", "allow", "cancel")
 CATCH_UP: Final = ("one", "none", "all")
-"""The first of each is the default."""
+"""Policies for firings that a schedule has missed. The first is the default, as in `OVERLAP_POLICIES`."""
 
 OPTIONS: Final = ("every_ms", "cron", "zone", "overlap", "catch_up", "job")
 
 MAX_LINE: Final = 200
-"""Characters of a cron line."""
 
 
 def check_set_schedule(name: Any, schedule: Any, limits: Limits = LIMITS) -> str:
-    """SetSchedule's arguments, but for the time at which it is first due, which the leader adds."""
+    """Validate and encode the arguments of SetSchedule, except for the first due time, which the leader adds."""
     check_name(name, "a schedule's name")
     if not isinstance(schedule, Mapping):
         raise BadArgument(f"a schedule must be an object, not {shown(schedule)}")
@@ -59,17 +58,17 @@ def check_set_schedule(name: Any, schedule: Any, limits: Limits = LIMITS) -> str
 
 
 def check_named(name: Any) -> str:
-    """The arguments of DropSchedule and RunSchedule."""
+    """Validate and encode the arguments of DropSchedule or RunSchedule."""
     return canonical({"name": check_name(name, "a schedule's name")})
 
 
 def fire(
     name: str, version: int, due_ms: int, next_ms: int | None, for_ms: int | None, refused: str = ""
 ) -> str:
-    """FireSchedule's arguments: the schedule of this version, due at `due_ms`, is due at `next_ms` from now on.
+    """Encode the arguments of FireSchedule, which advances a schedule's due time from `due_ms` to `next_ms`.
 
-    `for_ms` is the due time, of those from `due_ms` until then, that a job is submitted for; None: for none.
-    `refused`: why the leader lets no job be submitted now.
+    `for_ms` is the due time in that interval for which a job is submitted, or None to submit no job. `rejection`
+    is the leader's reason, if any, for not allowing a submission.
     """
     times = {"name": name, "version": version, "due_ms": due_ms, "next_ms": next_ms, "for_ms": for_ms}
     return canonical({**times, "refused": refused} if refused else times)
@@ -90,7 +89,7 @@ def _check_cron(given: Mapping[str, Any]) -> dict[str, Any]:
 
 
 def _check_job(job: Any, limits: Limits) -> dict[str, Any]:
-    """One job as Submit takes it, but for instants, which come once: what a schedule submits comes again."""
+    """Validate a schedule's job. Absolute times are rejected, because the job is submitted repeatedly."""
     checked = check_job(job, limits)
     for instant, instead in (("at_ms", "delay_ms"), ("deadline_ms", "start_within_ms")):
         if instant in checked:

@@ -1,1 +1,1 @@
-"""What people and workers read of the queue's tables, beside the machine that writes them: one job, lists, counts."""
+"""Read-only queries on the queue's tables. Start with reader.py, which uses queues.py, batches.py and schedules.py."""

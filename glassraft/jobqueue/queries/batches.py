@@ -1,4 +1,4 @@
-"""Reading batches and bulk operations for people, from the tables that batches.py and bulk.py write."""
+"""Queries for batches and for the progress of bulk operations."""
 
 import sqlite3
 from typing import Any, Final
@@ -21,10 +21,10 @@ BULK: Final = (
 
 
 def get_batch(connection: sqlite3.Connection, name: str) -> dict[str, Any] | None:
-    """A batch by its name, or else its id; None where there is none.
+    """Return the batch with this name or, failing that, this ID. Return None if there is none.
 
-    {"id", "name", "opened_ms", "is_open", "is_finished", "jobs", "counts": {state: n}}, and where they apply
-    "closed_ms", "finished_ms".
+    The keys are "id", "name", "opened_ms", "is_open", "is_finished", "jobs" and "counts" (by state), plus
+    "closed_ms" and "finished_ms" if they apply.
     """
     row = connection.execute(BY_NAME, (check_name(name, "a batch's name"),)).fetchone()
     if row is None:
@@ -36,7 +36,7 @@ def get_batch(connection: sqlite3.Connection, name: str) -> dict[str, Any] | Non
 
 
 def list_batches(connection: sqlite3.Connection, after: str) -> dict[str, Any]:
-    """The newest first: {"batches": [as get_batch, ...], "next": id or ""}."""
+    """Return a page of batches, newest first, as {"batches": [...], "next": cursor or ""}."""
     below = ids.from_text(after) if after else 2**63 - 1
     found = [Batch._make(row) for row in connection.execute(PAGE_OF, (below, PAGE))]
     return {
@@ -46,21 +46,19 @@ def list_batches(connection: sqlite3.Connection, after: str) -> dict[str, Any]:
 
 
 def name_of(connection: sqlite3.Connection, number: int) -> str:
-    """The name of the batch that a job was submitted into."""
+    """Return the name of the batch with this numeric ID, or the formatted ID if the batch does not exist."""
     row = connection.execute(BY_ID, (number,)).fetchone()
     return ids.to_text(number) if row is None else str(Batch._make(row).name)
 
 
 def number_of(connection: sqlite3.Connection, name: str) -> int:
-    """The id that jobs of this batch bear; 0, which is nobody's, where there is none."""
+    """Return the numeric ID of the named batch, or 0, which matches no job, if it does not exist."""
     found = get_batch(connection, name)
     return 0 if found is None else ids.from_text(found["id"])
 
 
 def get_bulk(connection: sqlite3.Connection, id: str) -> dict[str, Any] | None:
-    """{"id", "op", "filter", "is_done", "done" (thousandths of the jobs it looks at), "looked_at", "changed",
-    "refused", "began_ms", and "finished_ms" once it is done}; None where nothing is known of it.
-    """
+    """Return the progress of a bulk operation, or None if it is unknown. "done" is in thousandths."""
     number = ids.from_text(id)
     row = connection.execute(BULK, (number,)).fetchone()
     if row is None:
@@ -86,7 +84,7 @@ def get_bulk(connection: sqlite3.Connection, id: str) -> dict[str, Any] | None:
 
 
 def first_since(connection: sqlite3.Connection, ms: int) -> int:
-    """An id such that the jobs below it are those submitted before `ms`: submission goes up with the id."""
+    """Binary-search for the job ID below which all jobs were submitted before `ms`. IDs increase with time."""
     low, high = 0, 2**63 - 1
     while low < high:
         middle = (low + high) // 2

@@ -1,4 +1,4 @@
-"""What can be read of queues: their settings, and one queue with its partitions. Part of reader.py."""
+"""Queries for queue settings, and for one queue with its partitions."""
 
 import sqlite3
 from typing import Any, Final
@@ -24,7 +24,7 @@ PARTITIONS: Final = (
 
 
 def settings(connection: sqlite3.Connection) -> dict[str, dict[str, Any]]:
-    """Of the queues that have any: as SetQueue has them, those that apply."""
+    """Return the non-default settings of each configured queue, in the format of SetQueue."""
     found = {}
     for queue, paused, max_running, *rate, fair, of_each, starts, per_ms in connection.execute(SETTINGS):
         limits = {
@@ -39,10 +39,10 @@ def settings(connection: sqlite3.Connection) -> dict[str, dict[str, Any]]:
 
 
 def get_queue(connection: sqlite3.Connection, queue: str, start: str) -> dict[str, Any] | None:
-    """{"queue", "jobs", "settings", "exceptions", "partitions", "next"}; None where there is none of this name.
+    """Return a queue's job counts, settings and a page of its partitions, or None if the queue is unknown.
 
-    `jobs` are the counts that Stats has, `exceptions` partitions with limits of their own, `partitions` those that
-    have jobs which are ready or run, by name from `start` on; `next` is the next page's `start`, "" at the end.
+    "exceptions" holds the partitions that have their own limits. "partitions" lists those with ready or running
+    jobs, in name order from `start`. "next" is the `start` of the next page, or "" on the last page.
     """
     counts = dict(connection.execute(COUNTS, (queue,)))
     known = settings(connection)

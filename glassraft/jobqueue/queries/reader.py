@@ -1,8 +1,7 @@
-"""Reading the queue: what Get, List, Stats and a Take's answer show, from a connection of its own.
+"""The queries behind Get, List, Stats and the response to a Take request, run on a separate connection.
 
-Nothing here writes, and no query scans: each goes by an index, and a page of a list looks at no
-more than 5,000 rows, so it may be short and still have a `next`. One reader serves one thread at
-a time.
+Every query is read-only and uses an index. A page of a job list examines at most 5,000 rows, so it can be short
+and still have a `next` cursor. A `QueueReader` must be used by one thread at a time.
 """
 
 import heapq
@@ -28,9 +27,9 @@ PAGE: Final = 100
 MAX_PAGE: Final = 1_000
 ROWS_LOOKED_AT: Final = 5_000
 MOST_WALKS: Final = 64
-"""Of a list: where jobs of one state lie in more queues than this, all jobs are walked and others passed over."""
+"""Maximum number of (state, queue) index scans that a job list merges. Beyond this, it filters a scan of all jobs."""
 ARGUMENTS_SHOWN: Final = 200
-"""Characters of the arguments' JSON that a list shows."""
+"""Number of characters of a job's JSON arguments that a job list shows."""
 
 _LISTED: Final = (
     "id, state, queue, task, priority, submitted_ms, at_ms, attempt, failures, max_attempts, attempts_allowed,"
@@ -91,23 +90,22 @@ STATE: Final = "SELECT state, error FROM jobs WHERE id = ?"
 RESULT: Final = "SELECT result FROM results WHERE job = ?"
 
 _HIDDEN: Final = ("token", "lease_cap_ms", "started", "history_n", "linked", "brings_back", "size")
-"""Columns that are the machine's own affair, or shown only while a job runs."""
+"""Job columns that are omitted from responses, because they are internal or apply only while the job runs."""
 
 
 class QueueReader:
-    """Reads the queue's tables through `connection`, as of the last transaction committed there."""
+    """Read-only queries on the queue's tables, as of the last committed transaction."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
 
     def get(self, job: str) -> dict[str, Any] | None:
-        """Everything about a job, with its history; None when there is none with this id.
+        """Return all details of a job, including its history, or None if the job does not exist.
 
-        Holds at least id, state, queue, task, args and kwargs (values), priority, submitted_ms,
-        at_ms, max_attempts, attempt, failures, and history: a list of {"n", "ms", "event", "from",
-        "to", "attempt", "token", "worker", "error", "traceback"}, the last 50. Where it applies:
-        token, worker and lease_until_ms (running), result (succeeded), error, finished_ms.
-        What was not given or does not apply is left out.
+        The result always has id, state, queue, task, args, kwargs, priority, submitted_ms, at_ms, max_attempts,
+        attempt, failures and history (the last 50 events). A running job also has token, worker and
+        lease_until_ms, and a succeeded job has result. Other fields, such as error and finished_ms, are omitted
+        if they are unset.
         """
         number = ids.from_text(job)
         with self.one_moment():
@@ -142,12 +140,12 @@ class QueueReader:
             return shown
 
     def _result(self, number: int) -> Any:
-        """What the job returned: most return None, for which there is no row."""
+        """Return a job's result. A result of None, which is the most common, needs no row."""
         row = self._connection.execute(RESULT, (number,)).fetchone()
         return None if row is None else parse(row[0])
 
     def _after(self, number: int) -> Sequence[str]:
-        """The jobs that this one comes after."""
+        """Return the IDs of the jobs that a job depends on."""
         return [ids.to_text(earlier) for (earlier,) in self._connection.execute(AFTER, (number,))]
 
     def _history(self, job: Mapping[str, Any]) -> list[dict[str, Any]]:
@@ -158,13 +156,13 @@ class QueueReader:
         return rows
 
     def states(self, jobs: Sequence[str]) -> dict[str, str]:
-        """Of those of the jobs that there are."""
+        """Return the state of each of the given jobs by ID, omitting jobs that do not exist."""
         numbers = [ids.from_text(job) for job in jobs]
         states = dict(look_up(self._connection.execute, STATES_OF, numbers))
         return {job: states[number] for job, number in zip(jobs, numbers, strict=True) if number in states}
 
     def outcome(self, job: str) -> dict[str, Any] | None:
-        """{"id", "state"} of a job, and "result" or "error" once finished; None if there is no such job."""
+        """Return a job's ID and state, plus its result or error once finished. Return None if it does not exist."""
         number = ids.from_text(job)
         with self.one_moment():
             row = self._connection.execute(STATE, (number,)).fetchone()
@@ -192,11 +190,11 @@ class QueueReader:
         since_ms: int | None = None,
         before_ms: int | None = None,
     ) -> dict[str, Any]:
-        """A page of jobs, the newest first: {"jobs": [...], "next": id or ""}.
+        """Return a page of matching jobs, newest first, as {"jobs": [...], "next": cursor or ""}.
 
-        Give `next` as `after` for the next page; "" says that there is none. A page may be short.
-        `arguments` shows the beginning of the call's JSON. Of an age: submitted at `since_ms` or later, and before
-        `before_ms`. Raises BadArgument for an unknown state, a limit out of range or a wrong `after`.
+        Pass "next" as `after` to get the next page. A page can be short, and only an empty "next" marks the end.
+        `since_ms` (inclusive) and `before_ms` (exclusive) bound the submission time. Each job's "arguments" is a
+        truncated preview. Raise `BadArgument` if a filter, `limit` or `after` is invalid.
         """
         if state is not None and state not in STATES:
             raise BadArgument(f"there is no state {state!r}; the states are {', '.join(STATES)}")
@@ -219,7 +217,7 @@ class QueueReader:
             last = 0
             for row in islice(self._walk(state, queue, task, tag, members, partition, below), ROWS_LOOKED_AT):
                 if row["submitted_ms"] < (since_ms or 0):
-                    break  # so are all that follow
+                    break  # all remaining rows are older still
                 looked_at += 1
                 last = row["id"]
                 parts = ((queue, "queue"), (task, "task"), (state, "state"), (members, "batch"))
@@ -240,7 +238,7 @@ class QueueReader:
         partition: str | None,
         below: int,
     ) -> Iterator[dict[str, Any]]:
-        """Rows from the newest on, by the index that leaves the fewest to be passed over."""
+        """Yield candidate job rows, newest first, using the most selective index for the filters."""
         if tag is not None:
             return self._rows(BY_TAG, tag, below)
         if batch is not None:
@@ -259,7 +257,7 @@ class QueueReader:
         return heapq.merge(*walks, key=lambda row: -row["id"])
 
     def _are_few(self, task: str, below: int) -> bool:
-        """Whether one page can look at all of this task's jobs."""
+        """Return True if one page can examine all of a task's jobs below the given ID."""
         return self._connection.execute(NTH_OF_TASK, (task, below, ROWS_LOOKED_AT)).fetchone() is None
 
     def _rows(self, query: str, *values: object) -> Iterator[dict[str, Any]]:
@@ -282,42 +280,41 @@ class QueueReader:
         return shown
 
     def schedules(self, after: str = "") -> dict[str, Any]:
-        """A page of schedules: see schedule_reader.py, for `schedule` too."""
+        """Return a page of schedules in name order, starting after the name `after`."""
         with self.one_moment():
             return schedules.list_schedules(self._connection, after)
 
     def schedule(self, name: str) -> dict[str, Any] | None:
-        """One schedule with its history; None where there is none of this name."""
+        """Return a schedule with its firing history, or None if it does not exist."""
         with self.one_moment():
             return schedules.get_schedule(self._connection, name)
 
     def queue(self, name: str, start: str = "") -> dict[str, Any] | None:
-        """One queue with its partitions, a page of them: see queue_reader.py."""
+        """Return a queue with a page of its partitions, or None if the queue is unknown."""
         with self.one_moment():
             return queue_reader.get_queue(self._connection, name, start)
 
     def batch(self, name: str) -> dict[str, Any] | None:
-        """One batch with its counts, by its name or id: see batch_reader.py, for `batches` and `bulk` too."""
+        """Return a batch and its job counts by name or ID, or None if it does not exist."""
         with self.one_moment():
             return batches.get_batch(self._connection, name)
 
     def batches(self, after: str = "") -> dict[str, Any]:
-        """A page of batches, the newest first."""
+        """Return a page of batches, newest first."""
         with self.one_moment():
             return batches.list_batches(self._connection, after)
 
     def bulk(self, id: str) -> dict[str, Any] | None:
-        """How far an operation on many jobs has come; None where nothing is known of it."""
+        """Return the progress of a bulk operation, or None if it is unknown."""
         with self.one_moment():
             return batches.get_bulk(self._connection, id)
 
     def stats(self, now_ms: int = 0) -> dict[str, Any]:
-        """{"queues": {name: {state or total: n}}, "states": {state: n}, "oldest_ready_ms": {name: age}, ...}.
+        """Return job counts by queue and by state, with each queue's rates, settings and oldest ready job's age.
 
-        The totals of a queue's whole life are "submitted", "failed" (attempts that count) and "completed"; "rates"
-        has them in jobs a second over the last minute, where there were any. Also settings (by queue), now_ms and
-        applied_index.
-        `now_ms` is cluster time, which goes on while nothing is applied.
+        A queue's counts include the lifetime totals "submitted", "failed" (counted attempts) and "completed".
+        "rates" gives these per second over the last minute, for queues with recent activity. `now_ms` is the
+        current cluster time, which advances even when no command is applied.
         """
         with self.one_moment():
             index, applied_ms, _ = self._connection.execute(APPLIED).fetchone()
@@ -347,11 +344,11 @@ class QueueReader:
             }
 
     def details(self, numbers: Sequence[int]) -> Sequence[dict[str, Any]]:
-        """What a worker needs of the jobs it took, in the order given; those that are gone are left out.
+        """Return what a worker needs to run the jobs it claimed, in the given order, omitting jobs without a lease.
 
-        Each holds id, token, queue, task, args, kwargs, attempt, failures, max_attempts, releases,
-        priority, timeout_ms and lease_ms of its own (None without one), submitted_ms, lease_until_ms (cluster time)
-        and after (ids); trace where it has one.
+        Each job has id, token, queue, task, args, kwargs, attempt, failures, max_attempts, releases, priority,
+        submitted_ms, lease_until_ms (cluster time) and after (job IDs). Its own timeout_ms, lease_ms and
+        deadline_ms are None if unset, and trace is omitted if unset.
         """
         with self.one_moment():
             _, _, gap_ms = self._connection.execute(APPLIED).fetchone()
@@ -374,7 +371,7 @@ class QueueReader:
 
     @contextmanager
     def one_moment(self) -> Iterator[None]:
-        """All queries inside see the same state, though the machine goes on."""
+        """Run the enclosed queries against one consistent snapshot while the state machine continues to write."""
         if self._connection.in_transaction:
             yield
             return

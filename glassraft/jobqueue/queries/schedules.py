@@ -1,4 +1,4 @@
-"""Reading schedules: what ListSchedules and GetSchedule show. reader.py calls these, all at one moment."""
+"""The queries behind ListSchedules and GetSchedule. `QueueReader` runs each in a read transaction."""
 
 import sqlite3
 from collections.abc import Mapping
@@ -17,9 +17,9 @@ FIRINGS: Final = "SELECT n, ms, due_ms, event, job, reason FROM firings WHERE sc
 
 
 def list_schedules(connection: sqlite3.Connection, after: str) -> dict[str, Any]:
-    """A page of schedules by name, those after `after`: {"schedules": [...], "next": name or ""}.
+    """Return a page of the schedules whose names follow `after`, as {"schedules": [...], "next": name or ""}.
 
-    Of the job each shows task and queue alone.
+    Only the task and queue of each schedule's job are included.
     """
     shown = []
     for row in _rows(connection.execute(PAGE_AFTER, (after, PAGE))):
@@ -29,7 +29,7 @@ def list_schedules(connection: sqlite3.Connection, after: str) -> dict[str, Any]
 
 
 def get_schedule(connection: sqlite3.Connection, name: str) -> dict[str, Any] | None:
-    """All about one, with its history: {"n", "ms", "due_ms", "event", "job", "reason"}, the last 50; None: no such."""
+    """Return a schedule with its last 50 firing events as "history", or None if it does not exist."""
     found = list(_rows(connection.execute(ONE, (name,))))
     if not found:
         return None
