@@ -1,6 +1,6 @@
-"""What a node's process does around its server: how it begins, joins, and ends.
+"""Startup and shutdown of a node's process. The node.py script combines these modules.
 
-founding.py and lobby.py begin a cluster, joining.py brings a server into one. recovering.py goes on with what is left
-of one, and retiring.py keeps its old nodes out. ending.py says why a process ends, and resources.py what it asks of the
-system. node.py puts them together; before_start.py is cluster.py's.
+Read bootstrap.py and bootstrap_server.py (creating a cluster), join.py (adding a node), then recovery.py and
+fencing.py (continuing after a majority is lost). shutdown.py and resources.py handle signals and OS limits.
+preflight.py holds the checks that cluster.py runs before it starts any node.
 """

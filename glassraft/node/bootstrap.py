@@ -1,14 +1,13 @@
-"""How a new cluster begins: no new node takes part before it has met all others that config.json lists.
+"""The bootstrap handshake: a new node takes part in Raft only after it has reached every node in config.json.
 
-A node whose files are gone, started as new beside one that never ran, looks exactly like a first start. As a voter it
-would have forgotten its votes and entries, and could undo what is committed. So each start of a new node draws a seed,
-and every other node must answer that it is new too, or that it has met this very seed: whoever counted on what the
-node had promised before has met another one, or says that its own files are older than its process.
+A node that lost its files and is started as new looks exactly like one that starts for the first time. It has
+forgotten its votes and log entries, so as a voter it could undo committed entries. Each start of a new node
+therefore draws a random seed, and every other node must reply either that it is still bootstrapping or that it
+has recorded this exact seed. A node that relied on an earlier incarnation has recorded a different seed, or
+reports that its files predate its process.
 
-A cluster that is restored begins so, too: its nodes have copied the same backup before they meet.
-
-Seeds are kept in memory alone, and never on a disk from which they could come back without the promises.
-Next: lobby.py, which serves the answers while it waits.
+Seeds are kept only in memory, because a seed on disk could outlive the Raft state that it vouches for. A restored
+cluster bootstraps in the same way, after each node has copied the same backup.
 """
 
 import secrets
@@ -28,10 +27,12 @@ ASK_TIMEOUT_S = 1.0
 
 
 class Founding:
-    """What a new node knows of those with whom it founds its cluster. Close it when all have met."""
+    """A new node's handshake with the other initial members of its cluster. Close it when bootstrap is complete."""
 
     def __init__(self, config: Config, id: int, backup: str = "") -> None:
-        """`backup` is the SHA-256 of what the cluster is restored from; all must say the same."""
+        """Draw this node's seed. `backup` is the SHA-256 of the backup to restore, if any, and must match on all
+        nodes.
+        """
         self._id = str(id)
         self._backup = backup
         self._seed = f"{int(time.time()):08x}{secrets.token_hex(12)}"
@@ -44,27 +45,30 @@ class Founding:
         self._members = {str(node.id): str(node) for node in config.nodes}
         self._seeds = {self._id: self._seed}
         self._refusals: dict[NodeAddress, str] = {}
-        """Of those that are there, and with whom no word can be spoken: why, in brackets."""
+        """The reason, in parentheses, for each node that is reachable but rejects the connection or the request."""
 
     @property
     def seed(self) -> str:
-        """The same for all who have met, and no other cluster's: the first node's seed."""
+        """The seed of the node with the lowest ID, which identifies the cluster once the handshake is complete."""
         return self._seeds[min(self._seeds, key=int)]
 
     @property
     def began_ms(self) -> int:
-        """When the cluster's first node was started, since 1970: the same for all, since a seed begins with it."""
+        """Unix time in milliseconds at which the node with the lowest ID started. All nodes read it from the seed."""
         return int(self.seed[:8], 16) * 1_000
 
     def founders(self) -> dict[str, Any]:
-        """`members`, the "host:port" of all, and `seeds` of those whom this node has met, both by id; `backup`."""
+        """Return the Founders response: `members` ("host:port" by ID), the known `seeds` by ID, and the `backup`
+        hash.
+        """
         return {"members": self._members, "seeds": self._seeds, "backup": self._backup}
 
     def meet_all(self) -> Sequence[str]:
-        """Ask all others once, and return who did not answer ("n2", ...). Where nobody is left, the cluster begins.
+        """Query each other node once and return the names of those that did not reply. If all did, bootstrap is
+        complete.
 
-        Behind a name stands what waiting does not mend: secrets or certificates that do not fit together.
-        Raises ConfigError where one of them belongs to a cluster that has begun without this node.
+        A name is followed by a reason if waiting will not help, such as mismatched secrets or certificates. Raise
+        `ConfigError` if a node has bootstrapped without this one, or has a different node list or backup.
         """
         met = {node: self._ask(node, connection) for node, connection in self._others.items()}
         missing = [node.name + self._refusals.get(node, "") for node, seed in met.items() if not seed]
@@ -73,7 +77,7 @@ class Founding:
         return missing
 
     def _ask(self, node: NodeAddress, connection: Connection) -> str:
-        """Its seed, or "" where it does not answer."""
+        """Return another node's seed, or "" if the node does not reply."""
         self._refusals.pop(node, None)
         try:
             answer = connection.call("Founders", timeout_s=ASK_TIMEOUT_S)
@@ -85,8 +89,8 @@ class Founding:
             if fault.name != "unknown_method":
                 self._refusals[node] = f" ({fault.message})"
                 return ""
-            answer = {}  # a node of a release that had no such method
-        # A node whose files were there when it started has met nobody: it answers {}.
+            answer = {}  # an older release that lacks this RPC
+        # A node that started with existing files has no seeds, and replies with {}.
         members, seeds = answer.get("members", {}), answer.get("seeds", {})
         if Rules().newcomer_is_refused(members, seeds, self._id, self._seed):
             raise ConfigError(
@@ -105,7 +109,7 @@ class Founding:
         return str(seeds.get(str(node.id), ""))
 
     def is_counted_on(self) -> bool:
-        """Whether another node may have met this one already, and so would take no new one in its place."""
+        """Return True if another node may have recorded this node's seed, and would therefore reject a replacement."""
         for connection in self._others.values():
             try:
                 seeds = connection.call("Founders", timeout_s=ASK_TIMEOUT_S).get("seeds")
@@ -116,13 +120,12 @@ class Founding:
         return False
 
     def close(self) -> None:
-        """End the connections."""
         for connection in self._others.values():
             connection.close()
 
 
 def how_to_come_back(id: int | str, contact: str = "HOST:PORT") -> str:
-    """What to do with a server whose files are gone."""
+    """Return instructions for rejoining a node that has lost its files."""
     return (
         f"If n{id} was a member before, its files are gone with all that it promised: remove it (python cluster.py "
         f"remove {id}), then let it join as a new server (python node.py --id {id} --join {contact})"

@@ -1,7 +1,4 @@
-"""A new node until its cluster begins: it serves, waits for all others, and then has files.
-
-Next: founding.py, who has met whom.
-"""
+"""Bootstrap of a new node: serve the handshake, wait for all other nodes, then create its files."""
 
 import contextlib
 import time
@@ -22,19 +19,21 @@ from glassraft.storage.restoring import Copied
 from glassraft.util.diagnostics import log_info
 
 MEET_AGAIN_S = 0.05
-"""A new node asks the others so often whether they are there: a new cluster has a leader within two seconds."""
+"""Seconds between handshake rounds. It is short enough for a new cluster to have a leader within two seconds."""
 
 SAY_WHO_IS_MISSING_S = 3.0
 STOP_GRACE_S = 1.0
 
 
 def identity_of(config: Config, id: int, cluster_id: str) -> Identity:
-    """Whose files config.json says these should be."""
+    """Return the identity that a node's files should have according to config.json."""
     return Identity(cluster_id, config.cluster, id, {node.id: str(node) for node in config.nodes})
 
 
 class BootstrapServer(RpcServer):
-    """Where a new node serves until its cluster begins: those who found it, while everybody else has to wait."""
+    """The RPC server of a node during bootstrap. It serves the handshake and health checks, and rejects other
+    requests.
+    """
 
     def __init__(self, config: Config, node: NodeAddress, founding: Founding) -> None:
         self._node, self._founding = node, founding
@@ -54,11 +53,11 @@ class BootstrapServer(RpcServer):
         self.register_function(founding.founders, "Founders")
 
     def full(self) -> str:
-        """What everybody else is told."""
+        """Return the bootstrap status, which is sent to every rejected caller."""
         return self._says
 
     def wait(self, ending: Ending) -> None:
-        """Until all have met, or this process is to end. Says for whom it waits where that takes long."""
+        """Block until the handshake completes or shutdown is requested. Log the missing nodes if the wait is long."""
         say_at, said = time.monotonic() + SAY_WHO_IS_MISSING_S, ""
         while (missing := self._founding.meet_all()) and not ending.told.wait(MEET_AGAIN_S):
             waits = f"waits for {' and '.join(missing)}: a cluster begins with all its nodes"
@@ -69,9 +68,9 @@ class BootstrapServer(RpcServer):
 
 
 def refuse_loopback(config: Config, id: int) -> None:
-    """Where the others are elsewhere: Debian's /etc/hosts has a machine's own name at 127.0.1.1, and nowhere else."""
+    """Raise `ConfigError` if this node is on loopback but a peer is not. Debian maps the host name to 127.0.1.1."""
     node = config.node(id)
-    with contextlib.suppress(OSError, UnicodeError):  # who cannot be found is told of later
+    with contextlib.suppress(OSError, UnicodeError):  # unresolvable hosts are reported later
         if is_loopback(node.host, node.port) and not all(
             is_loopback(*at) for at in config.addresses().values()
         ):
@@ -84,10 +83,10 @@ def refuse_loopback(config: Config, id: int) -> None:
 def found_cluster(
     config: Config, id: int, name: str, ending: Ending, backup: Path | None = None
 ) -> Founding | None:
-    """Make a new node's files once it has met all others of its cluster. None where it was stopped before.
+    """Complete the bootstrap handshake and create a new node's files. Return None if shutdown is requested first.
 
-    `name` is what people call the cluster by, `backup` what it goes on with. Raises ConfigError where another node
-    belongs to a cluster that has begun without this one, or none could reach this one, and BadBackup.
+    `name` is the cluster's display name, and `backup` is an optional backup to restore. Raise `ConfigError` if
+    the handshake is rejected or peers could not reach this node, and `BadBackup` if the backup is unusable.
     """
     refuse_loopback(config, id)
     files = config.raft_file(id), config.queue_file(id)
@@ -103,7 +102,7 @@ def found_cluster(
             lobby.wait(ending)
         if ending.told.is_set():
             return None
-        # Made while the lobby is open: meanwhile the others meet this node, too.
+        # Create the files while the server is still running, so that the other nodes can finish their handshakes.
         if copied is None:
             node_files.create(*files, identity_of(config, id, new_cluster_id(name, founding.seed)))
         else:

@@ -1,6 +1,7 @@
-"""Keeping the nodes out that a recovered cluster has left behind: one that comes back is told so, stores it, and stops.
+"""Fencing of the nodes that a forced recovery left behind (see recovery.py).
 
-Until it has heard that, a majority that was only cut off would serve on its own. Next: recovering.py.
+If such a node returns, it receives a Retire request, records it and stops. Until then, a majority of the old
+cluster that was only partitioned away could still serve clients.
 """
 
 import threading
@@ -20,7 +21,7 @@ TELL_AGAIN_S: Final = 5.0
 
 
 def tell_left_behind(nodes: Sequence[LeftBehind], successor: str, access: Access) -> None:
-    """On a thread of its own, for as long as the process lives or until all have heard it."""
+    """Start a daemon thread that keeps sending Retire to the old cluster's nodes until all are fenced."""
     if nodes:
         threading.Thread(
             target=_tell, args=(list(nodes), successor, access), name="retiring", daemon=True
@@ -34,13 +35,13 @@ def _tell(nodes: Sequence[LeftBehind], successor: str, access: Access) -> None:
 
 
 def _has_heard(node: LeftBehind, successor: str, access: Access) -> bool:
-    """Whether nobody of the old cluster is there any longer."""
+    """Send Retire to a node. Return True if no active member of the old cluster remains at its address."""
     address = host_port.from_text(node.address)
     try:
         call_once(address, "Retire", node.cluster_id, successor, timeout_s=ASK_TIMEOUT_S, access=access)
     except ConnectionFailed:
         return False
     except Fault as fault:
-        return fault.name == "wrong_cluster"  # it has joined this one, say
+        return fault.name == "wrong_cluster"  # for example, it has joined the new cluster
     log_info(f"n{node.node_id} at {node.address} has come back, and was told that its cluster is over")
     return True

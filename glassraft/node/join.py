@@ -1,4 +1,4 @@
-"""A new server for a cluster that is there: where it serves, its files, and how it asks to be a member."""
+"""Joining an existing cluster: choosing the new node's address, creating its files and requesting membership."""
 
 import argparse
 import contextlib
@@ -22,14 +22,14 @@ from glassraft.util import host_port
 from glassraft.util.diagnostics import log_info
 
 JOIN_TIMEOUT_S = 3600.0
-"""How long a new server asks to be added: much longer than a large log takes to arrive."""
+"""Seconds for which a new node keeps trying to join. This is far longer than a large log takes to replicate."""
 
 CHANGE_TIMEOUT_S = 10.0
-"""How long it waits for a change of members that is under way, perhaps its own removal."""
+"""Seconds that a joining node waits for a pending membership change, which may be its own removal."""
 
 
 def contact_named(text: str) -> tuple[str, int]:
-    """Whom a new server asks for its place."""
+    """Parse the HOST:PORT given to `--join`, or raise `ConfigError`."""
     try:
         return host_port.from_text(text)
     except ValueError as error:
@@ -38,7 +38,7 @@ def contact_named(text: str) -> tuple[str, int]:
 
 @contextlib.contextmanager
 def as_a_member(config: Config) -> Iterator[None]:
-    """Where a cluster refuses a new server, its config.json lacks what the others' has."""
+    """Convert an "unauthorised" fault to a `ConfigError` that names the settings a joining node is missing."""
     try:
         yield
     except Fault as fault:
@@ -51,7 +51,9 @@ def as_a_member(config: Config) -> Iterator[None]:
 
 
 def address_for_join(config: Config, options: argparse.Namespace) -> NodeAddress:
-    """Where a new server is to serve, and the others to reach it: as the command line says, or else config.json."""
+    """Return a joining node's address from the command line or else config.json. Raise `ConfigError` if it is
+    unusable.
+    """
     listed = config.addresses().get(options.id)
     host = options.host or (listed[0] if listed else "127.0.0.1")
     port = options.port or (listed[1] if listed else None)
@@ -61,7 +63,7 @@ def address_for_join(config: Config, options: argparse.Namespace) -> NodeAddress
         )
     if wrong := wrong_with_host(host):
         raise ConfigError(f"--host is {host}, {wrong}")
-    with contextlib.suppress(OSError, UnicodeError):  # who cannot be found is told of later
+    with contextlib.suppress(OSError, UnicodeError):  # unresolvable hosts are reported later
         if is_loopback(host, port) and not _is_here(*contact_named(options.join)):
             raise ConfigError(
                 f"n{options.id} would serve at {host}, where no other machine reaches it: say with --host at which "
@@ -71,7 +73,7 @@ def address_for_join(config: Config, options: argparse.Namespace) -> NodeAddress
 
 
 def _is_here(host: str, port: int) -> bool:
-    """Whether that is an address of this machine. OSError where nobody knows it."""
+    """Return True if the address belongs to this host. Raise `OSError` if it cannot be resolved."""
     for family, _, _, _, place in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM):
         with contextlib.suppress(OSError), socket.socket(family) as found:
             found.bind((place[0], 0))
@@ -80,7 +82,7 @@ def _is_here(host: str, port: int) -> bool:
 
 
 def make_joining_files(config: Config, id: int, cluster_id: str) -> None:
-    """The files of a new server for a cluster that is there: it learns who its members are from their log."""
+    """Create a joining node's files with no members. The node learns the membership from the replicated log."""
     if not 1 <= id <= MAX_NODE_ID:
         raise ConfigError(f"--id is {id}; write a whole number from 1 to {MAX_NODE_ID}")
     identity = Identity(cluster_id, config.cluster, id, {})
@@ -88,7 +90,7 @@ def make_joining_files(config: Config, id: int, cluster_id: str) -> None:
 
 
 def refuse_lost_member(id: int, contact: tuple[str, int], access: Access) -> None:
-    """A member whose files are gone has forgotten its votes and entries: as a voter it could undo what is committed."""
+    """Raise `ConfigError` if a node without files is still a member, since its vote could undo committed entries."""
     with contextlib.closing(LeaderClient([contact], access=access)) as calls:
         is_member = id in settled_members(calls, CHANGE_TIMEOUT_S)
     if is_member:
@@ -101,11 +103,11 @@ def refuse_lost_member(id: int, contact: tuple[str, int], access: Access) -> Non
 def refuse_moved_member(
     config: Config, address: NodeAddress, contact: tuple[str, int], access: Access
 ) -> None:
-    """A member that the others call elsewhere still reaches them: it might be elected, and nobody could call it."""
+    """Raise `ConfigError` if the node is registered at another address. It could be elected but not be reached."""
     _, members = read_newest_members(config.raft_file(address.id))
     known = members.get(address.id)
     if known is None or not _is_elsewhere(known, address):
-        return  # nobody need be asked, who might wait for this very node to begin
+        return  # do not contact the cluster, which may be waiting for this node to start
     with contextlib.closing(LeaderClient([contact], access=access)) as calls:
         is_member = address.id in settled_members(calls, CHANGE_TIMEOUT_S)
         if is_member and (where := _known_elsewhere(calls, address)):
@@ -116,7 +118,7 @@ def refuse_moved_member(
 
 
 def _known_elsewhere(calls: LeaderClient, address: NodeAddress) -> str:
-    """Where the cluster has this member, if that is not where it serves now."""
+    """Return the member's registered address if it differs from `address`, or else ""."""
     with contextlib.suppress(GlassraftError):
         _, members = members_of(calls)
         where, _ = members[address.id]
@@ -126,26 +128,26 @@ def _known_elsewhere(calls: LeaderClient, address: NodeAddress) -> str:
 
 
 def _is_elsewhere(known: tuple[str, int], address: NodeAddress) -> bool:
-    """Whether the two are not one place. Where nobody knows a name, they may be."""
+    """Return True if two addresses resolve to different endpoints, and False if either cannot be resolved."""
     with contextlib.suppress(OSError, UnicodeError):
         return _places(*known).isdisjoint(_places(address.host, address.port))
     return False
 
 
 def _places(host: str, port: int) -> set[Any]:
-    """Where that is: one place can have two names, such as localhost. OSError where nobody knows it."""
+    """Return the socket addresses to which a host and port resolve, or raise `OSError`."""
     return {found[4] for found in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)}
 
 
 def ask_to_be_added(address: NodeAddress, cluster_id: str, contact: tuple[str, int], access: Access) -> None:
-    """Ask the cluster, on a thread of its own, until the server there votes. Nothing changes where it does already.
+    """Start a thread that requests membership until this node is a voter. It has no effect on an existing voter.
 
-    Also with the files of a member that was removed: it has kept what it promised, as one that was away.
+    A removed member can rejoin with its old files, because it has kept its Raft state like a node that was offline.
     """
 
     def ask() -> None:
         calls = LeaderClient([contact], access=access)
-        calls.learn_members()  # that one may be on its way out
+        calls.learn_members()  # the contact node may be about to leave
         try:
             if cluster_of(contact, JOIN_TIMEOUT_S, access, say) != cluster_id:
                 raise ConfigError(

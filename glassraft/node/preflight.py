@@ -1,6 +1,6 @@
-"""What is checked and prepared on a machine before a cluster's first process starts, for cluster.py.
+"""Checks and preparation that cluster.py performs before it starts any process.
 
-What cannot work is refused here with one clear line. What is wrong with one node's files alone, that node says itself.
+A setup that cannot work is rejected with a one-line error. Each node reports damage to its own files.
 """
 
 import argparse
@@ -32,10 +32,7 @@ CONNECT_TIMEOUT_S = 0.5
 
 
 def prepare(arguments: argparse.Namespace) -> Config:
-    """The configuration that cluster.py's arguments ask for, once everything that can be checked before is right.
-
-    Raises GlassraftError with one clear line.
-    """
+    """Run the checks, prepare the directories and return the nodes' configuration, or raise `GlassraftError`."""
     check_sqlite()
     check_tasks(arguments.tasks)
     config = load(arguments.config)
@@ -43,10 +40,10 @@ def prepare(arguments: argparse.Namespace) -> Config:
         config = config.with_nodes(arguments.nodes)
     for warning in config.warnings:
         say(f"Warning: {warning}")
-    own_access(config)  # which this program and the worker need
+    own_access(config)  # fail early: cluster.py and the worker need credentials
     check_ports(config.nodes)
     if arguments.restore:
-        backup_file.read(arguments.restore).check()  # before --fresh removes anything
+        backup_file.read(arguments.restore).check()  # before --fresh deletes anything
     config.make_folders()
     if arguments.fresh and (removed := remove_old_files(config)):
         say(f"Removed {removed} files of the old cluster.")
@@ -66,12 +63,12 @@ def prepare(arguments: argparse.Namespace) -> Config:
 
 
 def names(node_ids: Sequence[int]) -> str:
-    """n1, n2, n3."""
+    """Format node IDs as "n1, n2, n3"."""
     return ", ".join(f"n{node_id}" for node_id in node_ids)
 
 
 def check_tasks(modules: Sequence[str]) -> None:
-    """Refuse modules that the worker could not import. In a process of its own: this one needs none of them."""
+    """Raise `ConfigError` if the worker could not import the task modules. The import is tried in a subprocess."""
     if not modules:
         return
     tried = subprocess.run(jobs_command("tasks", modules), capture_output=True, text=True)
@@ -81,7 +78,7 @@ def check_tasks(modules: Sequence[str]) -> None:
 
 @contextlib.contextmanager
 def leaving_damage_to_its_node() -> Iterator[None]:
-    """What is wrong with one node's files alone, that node says itself when it starts. Raises DiskFailed."""
+    """Suppress errors in one node's files, which that node reports when it starts. `DiskFailed` propagates."""
     try:
         yield
     except DiskFailed:
@@ -91,7 +88,7 @@ def leaving_damage_to_its_node() -> Iterator[None]:
 
 
 def stored_members(config: Config) -> Config | None:
-    """The same with the members that the nodes' files know of; None where these were never changed."""
+    """Return `config` with the newest membership in the nodes' files, or None if the membership never changed."""
     newest: tuple[int, dict[int, tuple[str, int]]] = (0, {})
     for file in config.raft_files():
         with leaving_damage_to_its_node():
@@ -100,7 +97,7 @@ def stored_members(config: Config) -> Config | None:
 
 
 def check_ports(nodes: Sequence[NodeAddress]) -> None:
-    """Refuse ports that somebody uses, and addresses that are another machine's."""
+    """Raise `ConfigError` if a node's port is in use or its address belongs to another host."""
     used = [node.port for node in nodes if is_used(node)]
     if used:
         ports = ", ".join(str(port) for port in used)
@@ -111,10 +108,10 @@ def check_ports(nodes: Sequence[NodeAddress]) -> None:
 
 
 def is_used(node: NodeAddress) -> bool:
-    """Whether somebody listens at a node's address. Raises ConfigError where no node could listen there."""
+    """Return True if a process listens at a node's address. Raise `ConfigError` if the address cannot be bound."""
     try:
         family, _, _, _, address = socket.getaddrinfo(node.host, node.port, type=socket.SOCK_STREAM)[0]
-        # Both ways: a socket that accepts on all addresses does not everywhere keep others from binding one.
+        # Try both connect and bind: on some systems, a wildcard listener does not make a specific bind fail.
         with socket.socket(family, socket.SOCK_STREAM) as knocking:
             knocking.settimeout(CONNECT_TIMEOUT_S)
             if knocking.connect_ex(address) == 0:
@@ -134,9 +131,9 @@ def is_used(node: NodeAddress) -> bool:
 
 
 def remove_old_files(config: Config) -> int:
-    """--fresh: remove what the old cluster's nodes wrote, and nothing else. Returns how many files."""
+    """Delete only the files that the old cluster's nodes wrote, for `--fresh`, and return their number."""
     for node_id in config.nodes_with_files():
-        with leaving_damage_to_its_node():  # damaged or another's: then it is well that it goes
+        with leaving_damage_to_its_node():  # damaged or foreign files are deleted too
             read_identity(config.raft_file(node_id))
     files = config.written_files()
     for file in files:
@@ -148,7 +145,7 @@ def remove_old_files(config: Config) -> int:
 
 
 def check_identities(config: Config) -> None:
-    """Refuse data that was made for another list of nodes, once for all of them."""
+    """Raise a single error for the whole cluster if the stored data was created for a different list of nodes."""
     cluster_id = ""
     for node_id in config.nodes_with_files():
         file = config.raft_file(node_id)
@@ -166,7 +163,7 @@ def check_identities(config: Config) -> None:
 
 
 def other_members(config: Config, stored: Identity, members: dict[int, str]) -> str:
-    """Why data of another list of nodes is refused, and with which options it goes."""
+    """Return the error message for data created with a different list of nodes, including the possible remedies."""
     count = len(stored.members)
     same_start = all(members.get(node_id) in (address, None) for node_id, address in stored.members.items())
     back = f"--nodes {count}" if same_start and count != len(members) else "the old list in config.json"
@@ -180,7 +177,7 @@ def other_members(config: Config, stored: Identity, members: dict[int, str]) -> 
 
 
 def _go_on_there(config: Config) -> str:
-    """What makes a cluster of the node that has most, at its new address; others can be added to it."""
+    """Return the `--recover` command that makes the node with the most up-to-date log a cluster at its new address."""
     best, *others = sorted(
         config.members(), key=lambda id: read_last_position(config.raft_file(id)), reverse=True
     )
@@ -190,7 +187,7 @@ def _go_on_there(config: Config) -> str:
 
 
 def hand_over(config: Config) -> Config:
-    """Write a configuration that no file holds, where the nodes can read it; return it as they will."""
+    """Write a derived configuration to a file for the nodes, and return it as they will load it."""
     file = config.derived_file()
     try:
         file.write_text(config.to_json(), encoding="utf-8")

@@ -1,7 +1,8 @@
-"""A majority is lost for good: the survivor that knows most goes on as a new cluster of one, which others join.
+"""Forced recovery after a majority is permanently lost: the most up-to-date survivor becomes a one-node cluster.
 
-`python node.py --id 2 --recover 1,3` on its machine. Only whoever gives the command can know that nodes are lost; what
-can be checked is checked here. Next: storage/recovery.py, what is stored; retiring.py, who keeps the old nodes out.
+The operator runs `python node.py --id 2 --recover 1,3` on that survivor's host, and other nodes then join it.
+Only the operator can know that nodes are lost, but this module checks what it can. storage/recovery.py rewrites
+the files, and fencing.py stops old nodes that return.
 """
 
 import contextlib
@@ -31,7 +32,7 @@ ASK_TIMEOUT_S: Final = 2.0
 
 
 def lost_nodes(text: str) -> set[int]:
-    """The ids in "1,3". Raises ConfigError."""
+    """Parse a list of node IDs such as "1,3", or raise `ConfigError`."""
     try:
         return {int(id.strip().removeprefix("n")) for id in text.split(",")}
     except ValueError:
@@ -41,10 +42,11 @@ def lost_nodes(text: str) -> set[int]:
 
 
 def recover(config: Config, id: int, lost: Collection[int], host: str = "", port: int = 0) -> None:
-    """Make this node's files those of a new cluster, which has all that they hold, and forget nothing before that.
+    """Convert this node's files into those of a new one-node cluster. No data is discarded until that is complete.
 
-    It serves at `host` and `port`, at what config.json says instead of that, or where it did. Raises ConfigError where
-    the old cluster may still go on, or another survivor knows more.
+    The node's address is `host` and `port` if given, or else the one in config.json, or else its previous
+    address. Raise `ConfigError` if the old cluster could still make progress or another survivor's log is more up
+    to date.
     """
     raft_file, access = config.raft_file(id), own_access(config)
     stored = read_identity(raft_file)
@@ -66,7 +68,7 @@ def recover(config: Config, id: int, lost: Collection[int], host: str = "", port
         log_info(_what_may_be_lost(id, lost, files))
         now_ms = time.time_ns() // 1_000_000
         served = addresses[id]
-        if files.raft.identity.members:  # of which config.json has a say
+        if files.raft.identity.members:  # an initial member, whose address comes from config.json
             served = config.node(id).host, config.node(id).port
         members = {id: host_port.to_text(host or served[0], port or served[1])}
         identity = Identity(restored_cluster_id(old), config.cluster, id, members)
@@ -89,7 +91,7 @@ def _check_lost(id: int, voters: Collection[int], lost: Collection[int]) -> None
 
 
 def _refuse_if_there(id: int, address: Address, cluster: str, access: Access) -> None:
-    """Whoever accepts a connection there, and does not say that he belongs to another cluster, may be the lost node."""
+    """Raise `ConfigError` if a lost node's address accepts connections, unless it reports a different cluster."""
     try:
         if call_once(address, "Ping", timeout_s=ASK_TIMEOUT_S, access=access)["cluster"] != cluster:
             return
@@ -104,7 +106,7 @@ def _refuse_if_there(id: int, address: Address, cluster: str, access: Access) ->
 
 
 def _refuse_if_ahead(id: int, address: Address, cluster: str, last: LogPosition, access: Access) -> None:
-    """Another survivor runs, and says where its log ends."""
+    """Raise `ConfigError` unless another survivor responds and its log is no more up to date than this node's."""
     name = f"n{id} at {host_port.to_text(*address)}"
     try:
         state: Mapping[str, int | str]
@@ -124,7 +126,7 @@ def _refuse_if_ahead(id: int, address: Address, cluster: str, last: LogPosition,
 
 
 def _apply_all(files: NodeFiles) -> None:
-    """Also what was not known to be committed: it may have been acknowledged."""
+    """Apply every log entry, even those not known to be committed, since they may have been acknowledged."""
     last = files.log.last.index
     while files.queue.machine.applied_index < last:
         files.queue.apply(files.raft.read_some(files.queue.machine.applied_index + 1, last))

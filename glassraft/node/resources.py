@@ -1,4 +1,4 @@
-"""What a node's process asks of the system: open files, and memory that goes back."""
+"""Operating system settings for a node's process: the open file limit and the memory allocator."""
 
 import contextlib
 import ctypes
@@ -11,22 +11,19 @@ if sys.platform != "win32":
     import resource
 
 FILES_BESIDE_CONNECTIONS = 256
-"""Open files that are no client's connection: peers, databases and their readers, logs."""
+"""File descriptors reserved for everything but client connections: peers, databases and log files."""
 
 M_TRIM_THRESHOLD, M_MMAP_THRESHOLD = -1, -3
-"""As malloc.h of the GNU C library has them, for mallopt(3)."""
+"""Parameter numbers for mallopt(3), from glibc's malloc.h."""
 
 LARGE_BLOCK_BYTES = 256 * 1024
 
 KEPT_BYTES = 8 * LARGE_BLOCK_BYTES
-"""Of smaller blocks that were freed. With less, the copies of each long message are made in pages that the system has
-to bring anew, which takes as long as all else that is done with it."""
+"""Bytes of freed memory that glibc may retain. With less, page faults double the cost of handling a large message."""
 
 
 def give_memory_back() -> None:
-    """Large blocks go back to the system at once. The C library of most Linux systems keeps what each thread had freed:
-    half a gigabyte after eight clients had sent 20 MiB each.
-    """
+    """Make glibc release large freed blocks at once. It otherwise retains 500 MB after eight 20 MiB requests."""
     if sys.platform == "linux":
         with contextlib.suppress(OSError, AttributeError):
             mallopt = ctypes.CDLL(None).mallopt
@@ -35,7 +32,7 @@ def give_memory_back() -> None:
 
 
 def raise_limits(config: Config) -> None:
-    """As many open files as the system lets this process have: each connection is one."""
+    """Raise the open file limit to cover `max_connections`, and log a warning if the hard limit is too low."""
     if sys.platform == "win32":
         return
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)

@@ -1,4 +1,4 @@
-"""Why a node's process ends: a signal, its parent's end, or whatever goes wrong first."""
+"""Shutdown of a node's process on a signal, the exit of its parent, or a fatal error."""
 
 import contextlib
 import ctypes
@@ -13,7 +13,7 @@ from glassraft.util.hangup import hangup, stop_with_parent
 
 @dataclass
 class Ending:
-    """Why the process ends, told by whoever finds out first; the main thread waits for it."""
+    """A request to shut the node down, with an exit status and reason. Any thread can set it; the main thread waits."""
 
     status: int = 0
     reason: str = ""
@@ -22,16 +22,16 @@ class Ending:
         self.told = threading.Event()
 
     def tell(self, status: int, reason: str) -> None:
-        """The first reason stands."""
+        """Request shutdown. Only the first request's status and reason are kept."""
         if not self.told.is_set():
             self.status, self.reason = status, reason
             self.told.set()
 
 
 def end_with_parent(ending: Ending) -> None:
-    """Stop when the parent has gone: its pipe, our standard input, then ends. No orphans on any system.
+    """Request shutdown when the parent process exits, which closes the pipe on standard input.
 
-    A paused process cannot read, so on Linux it also asks for a signal at its parent's death.
+    This prevents orphans on every platform. A paused process cannot read, so Linux also gets a parent-death signal.
     """
     if sys.platform == "linux":
         with contextlib.suppress(OSError, AttributeError):
@@ -41,12 +41,12 @@ def end_with_parent(ending: Ending) -> None:
 
 
 def end_on_signals(ending: Ending) -> None:
-    """SIGTERM and SIGINT stop cleanly; a second one at once. So does a closed terminal, which may send two signals."""
+    """Shut down on SIGTERM, SIGINT or SIGHUP. A repeat forces an exit, except SIGHUP, which terminals send twice."""
 
     def on_signal(number: int, frame: object) -> None:
         if ending.told.is_set() and number in (signal.SIGTERM, signal.SIGINT):
             os._exit(128 + number)
-        # On a thread of its own: the main thread, which runs this, may hold the very lock that told needs.
+        # Use a new thread: this handler interrupts the main thread, which may hold the event's lock.
         reason = f"stopped by {signal.Signals(number).name}"
         threading.Thread(target=ending.tell, args=(0, reason), name="signal", daemon=True).start()
 
