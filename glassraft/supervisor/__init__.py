@@ -1,8 +1,8 @@
-"""The processes of a cluster on this machine: spawn, watch, kill, pause, restart and stop them.
+"""Supervision of a local cluster's processes: starting, watching, killing, pausing, restarting and stopping them.
 
-child.py is one run of one process, with its pipes; process.py one that can be started again, with
-its status; supervisor.py all nodes and the worker; leaders.py asks the nodes who leads. Used by
-cluster.py and by tests alike.
+Read child.py (one run of a process), process.py (a restartable process) and supervisor.py (all nodes and the
+worker) first. leader_probe.py finds the leader, admin_client.py sends operator requests, and local_cluster.py
+runs temporary clusters. restarter.py, reporter.py and stop_signals.py support cluster.py.
 """
 
 from glassraft.supervisor.leader_probe import (

@@ -1,8 +1,7 @@
-"""What an operator asks of a cluster: add and remove servers, hand the lead over, disturb links, say who belongs to it.
+"""Operator requests to a cluster: membership changes and queries, leadership transfer and link faults.
 
-Each change of membership asks until it has an answer that stays: one that is refused because another one
-is under way is asked for again, and so is one whose answer was lost. The algorithm is
-glassraft/raft/membership.py's. Next: rpc/leader_client.py, how the leader is found.
+A membership change is retried until its outcome is final, including when another change is in progress or a
+response is lost. raft/membership.py implements the algorithm.
 """
 
 import json
@@ -17,10 +16,10 @@ from glassraft.rpc.faults import Fault
 from glassraft.rpc.leader_client import LeaderClient
 
 ADD_WAIT_S = 60.0
-"""How long one AddServer may wait for the new server to catch up."""
+"""Seconds that one AddServer request may wait for the new server to catch up."""
 
 TRANSFER_WAIT_S = 10.0
-"""How long a leader may wait until another one leads."""
+"""Seconds that a TransferLeadership request may wait for a new leader."""
 
 AGAIN_S = 0.2
 CONTACT_TIMEOUT_S = 2.0
@@ -31,9 +30,9 @@ Address = tuple[str, int]
 def cluster_of(
     contact: Address, timeout_s: float, access: Access = OPEN, say: Callable[[str], None] = lambda text: None
 ) -> str:
-    """The id of the cluster of which a node serves there. GlassraftError where none does in time.
+    """Return the cluster ID of the node at `contact`, retrying until the timeout and then raising `GlassraftError`.
 
-    `say` is told once of each reason to ask again: some do not pass by themselves.
+    Each distinct error is passed to `report` once, because some errors need an operator's attention.
     """
     deadline, said = time.monotonic() + timeout_s, set[str]()
     while True:
@@ -55,19 +54,19 @@ def add_server(
     timeout_s: float,
     say: Callable[[str], None] = lambda text: None,
 ) -> None:
-    """Returns when the server votes. `say` is told of what takes long. Raises as remove_server()."""
+    """Add a server and wait until it is a voter, passing delays to `report`. Errors are as for `remove_server`."""
     _ask("already_member", calls, "AddServer", id, *address, timeout_s=timeout_s, wait_s=ADD_WAIT_S, say=say)
 
 
 def remove_server(calls: LeaderClient, id: int, timeout_s: float) -> None:
-    """Returns when the removal is committed. Raises the Fault that refuses it; OutcomeUnknown where it may be done."""
+    """Remove a server and wait for the commit. Raise `Fault` if rejected, or `OutcomeUnknown` if in doubt."""
     _ask("not_member", calls, "RemoveServer", id, timeout_s=timeout_s, wait_s=0.0, say=lambda text: None)
 
 
 def make_leader(calls: LeaderClient, id: int = 0) -> int:
-    """Let this server lead, with 0 the follower whose log is furthest (diss. §3.10); returns who leads then.
+    """Transfer leadership to server `id`, or to the most up-to-date follower if `id` is 0 (diss. §3.10).
 
-    In rare cases that is another one. Raises the Fault that refuses it.
+    Return the new leader's ID, which in rare cases is not the target. Raise `Fault` if the transfer is rejected.
     """
     return int(calls.call("TransferLeadership", id, wait_s=TRANSFER_WAIT_S)["leader_id"])
 
@@ -82,11 +81,11 @@ def set_links(
     loss: int = 0,
     access: Access = OPEN,
 ) -> None:
-    """Cut links between these nodes, or make them whole: both ends are told, and one is enough to cut one.
+    """Cut, degrade or restore the links between pairs of nodes. Both ends are notified, but either can cut a link.
 
-    One that is not cut may be late, and lose so many messages of a hundred. `one_way`: only what the first node of a
-    link sends to the other. Raises GlassraftError where no end of a link answers, or where one is silent that may
-    keep it cut.
+    A link that is not cut delays messages by `delay_ms` and drops `loss` percent of them. With `one_way`, only
+    messages from the first node of a pair to the second are affected. Raise `GlassraftError` if neither end of a
+    link responds, or if an unresponsive node might keep a link cut.
     """
     there, back = ("to", "from") if one_way else ("both", "both")
     told: dict[tuple[int, str], list[int]] = {}
@@ -114,7 +113,7 @@ def set_links(
 def _set_links(
     access: Access, address: Address, *params: str | bool | int
 ) -> Literal["told", "silent", "gone"]:
-    """Tell one node, and how it took it."""
+    """Send SetLinks to one node, and return whether it acknowledged, did not reply or was unreachable."""
     try:
         call_once(address, "SetLinks", *params, timeout_s=CONTACT_TIMEOUT_S, access=access)
     except ConnectionFailed as error:
@@ -123,7 +122,7 @@ def _set_links(
 
 
 def members_of(calls: LeaderClient) -> tuple[int, dict[int, tuple[str, bool]]]:
-    """The leader's id, and of each member its "host:port" and whether it votes, as the leader has them."""
+    """Return the leader's ID and its view of the members, as {id: ("host:port", is_voter)}."""
     state = _state_of_leader(calls)
     addresses = state["addresses"]
     members = sorted(state["members"] + state["learners"])
@@ -131,7 +130,7 @@ def members_of(calls: LeaderClient) -> tuple[int, dict[int, tuple[str, bool]]]:
 
 
 def settled_members(calls: LeaderClient, timeout_s: float) -> set[int]:
-    """The members' ids, once that is committed. Raises GlassraftError where it is not in time."""
+    """Wait until no membership change is pending and return the member IDs. Raise `GlassraftError` on timeout."""
     deadline = time.monotonic() + timeout_s
     while (state := _state_of_leader(calls)).get("members_are_changing"):
         if time.monotonic() >= deadline:
@@ -141,7 +140,7 @@ def settled_members(calls: LeaderClient, timeout_s: float) -> set[int]:
 
 
 def _state_of_leader(calls: LeaderClient) -> dict[str, Any]:
-    calls.call("Stats", changes=False)  # only a leader answers this, and so it is found
+    calls.call("Stats", changes=False)  # only the leader serves Stats, so this call locates it
     assert calls.known.leader is not None
     state: dict[str, Any] = calls.connection(calls.known.leader).call("State", timeout_s=CONTACT_TIMEOUT_S)
     return state
@@ -156,9 +155,10 @@ def _ask(
     wait_s: float,
     say: Callable[[str], None],
 ) -> None:
-    """Until it is answered. A refusal that says so means success where an earlier answer was lost.
+    """Send a membership change, retrying temporary failures until the timeout.
 
-    Once one was lost, nothing that a later try ends with says that the change was not made.
+    After a lost response, the fault `already_done_fault` means success, and any other failure is raised as
+    `OutcomeUnknown`, because the earlier attempt may have taken effect.
     """
     deadline = time.monotonic() + timeout_s
     doubt: OutcomeUnknown | None = None

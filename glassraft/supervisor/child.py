@@ -1,14 +1,12 @@
-"""One run of one child process: its pipes, the threads that read them, and its end.
+"""One run of a child process: its pipes, their reader threads and its exit.
 
-What differs between operating systems in starting, signalling and ending a process belongs
-here, and nothing about nodes. Next: process.py, a process that can be started again.
+This module hides the differences between operating systems and knows nothing about nodes. It prevents orphans in
+three ways:
 
-No orphans, in three ways. The child's standard input is a pipe whose end, when this process
-dies, tells it to stop. On Linux the child may ask for a parent-death signal, which follows the
-thread that started it: so all are started by one `Spawner` thread. And each child has a process
-group of its own: what it leaves behind in there dies with it; a terminal's Ctrl-C does not reach
-it; and where this process dies while it is stopped, the system wakes it, because the group then
-has nobody to continue it (POSIX, orphaned process groups).
+- The child's standard input is a pipe, which closes when the parent dies.
+- On Linux the child can request a parent-death signal. That is tied to the spawning thread, hence `Spawner`.
+- Each child has its own process group, which dies with it and does not receive the terminal's Ctrl-C. If the
+  parent dies while the child is paused, POSIX resumes the orphaned group.
 """
 
 import collections
@@ -23,39 +21,37 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import IO
 
 CAN_PAUSE = hasattr(signal, "SIGSTOP")
-"""Whether this operating system can stop and continue a process."""
+"""True if the operating system can pause and resume a process."""
 
 KEPT_LINES = 40
-"""Lines of error output kept in memory: a traceback and what led to it."""
+"""Number of stderr lines kept per child, enough for a traceback and its context."""
 
 MAX_LINE = 2000
-"""Characters of a line that are kept; what is longer is cut into several."""
+"""Maximum length of an output line in bytes. Longer lines are split."""
 
 READERS_GRACE_S = 1.0
-"""After a child has ended, how long its last lines are waited for."""
+"""Seconds to wait for a child's remaining output after it has exited."""
 
 
 class Spawner:
-    """The one thread that starts children, alive until `close`.
+    """The single thread that starts all child processes.
 
-    Close it only when the children have ended: on Linux those that asked for a parent-death
-    signal are killed with this thread.
+    Close it only after the children have exited. On Linux, those with a parent-death signal die with this thread.
     """
 
     def __init__(self, name: str) -> None:
         self._thread = ThreadPoolExecutor(max_workers=1, thread_name_prefix=name)
 
     def spawn(self, command: Sequence[str]) -> subprocess.Popen[bytes]:
-        """Start a process. OSError where that fails."""
+        """Start a process, or raise `OSError`."""
         return self._thread.submit(_popen, command).result()
 
     def close(self) -> None:
-        """End the thread."""
         self._thread.shutdown(wait=True)
 
 
 class Child:
-    """A process from its start to its end. All methods may be called from any thread."""
+    """One run of a child process, from start to exit. All methods are thread-safe."""
 
     def __init__(
         self,
@@ -65,10 +61,7 @@ class Child:
         on_line: Callable[[str], None],
         on_exit: Callable[["Child"], None],
     ) -> None:
-        """Watch `popen`: `on_line` gets each line of output, `on_exit` the child once it has ended.
-
-        Both are called from threads of this child.
-        """
+        """Watch `popen`. Background threads call `on_line` for each line of stdout, and `on_exit` after the exit."""
         self._popen = popen
         self._on_line = on_line
         self._on_exit = on_exit
@@ -84,44 +77,43 @@ class Child:
 
     @property
     def pid(self) -> int:
-        """The process's id."""
         return self._popen.pid
 
     @property
     def returncode(self) -> int | None:
-        """Its exit status, negative for the signal that killed it; None while it runs."""
+        """The exit status, the negated signal number if a signal killed the process, or None while it runs."""
         return self._popen.returncode
 
     def last_errors(self) -> tuple[str, ...]:
-        """The last lines of its error output."""
+        """Return the most recent lines of the process's stderr."""
         return tuple(self._errors)
 
     def kill(self) -> None:
-        """End it at once, whatever it does, and whatever it started in its process group."""
+        """Kill the process immediately, together with its process group."""
         if sys.platform == "win32":
             self._popen.kill()
         else:
             self._signal(signal.SIGKILL, os.killpg)
 
     def ask_to_stop(self) -> None:
-        """Ask it to finish and exit; a paused one must be continued to do so."""
+        """Ask the process to exit cleanly. A paused process must be resumed before it can do so."""
         if sys.platform == "win32":
             self._close_stdin()
         else:
             self._signal(signal.SIGTERM)
 
     def pause(self) -> None:
-        """Stop it where it is (only where CAN_PAUSE)."""
+        """Pause the process with SIGSTOP. This does nothing on Windows."""
         if sys.platform != "win32":
             self._signal(signal.SIGSTOP)
 
     def resume(self) -> None:
-        """Let it go on (only where CAN_PAUSE)."""
+        """Resume the process with SIGCONT. This does nothing on Windows."""
         if sys.platform != "win32":
             self._signal(signal.SIGCONT)
 
     def wait(self, timeout_s: float | None = None) -> bool:
-        """Wait until it has ended and `on_exit` was called; False where that takes longer."""
+        """Wait until the process has exited and `on_exit` has returned. Return False on timeout."""
         self._watcher.join(timeout_s)
         return not self._watcher.is_alive()
 
@@ -134,7 +126,7 @@ class Child:
 
     def _watch(self) -> None:
         if self._wait_for_end():
-            self.kill()  # it is dead: this is for what it left behind in its group
+            self.kill()  # kill whatever the dead child left in its process group
             with self._collecting:
                 self._popen.wait()
         else:
@@ -145,9 +137,9 @@ class Child:
         self._on_exit(self)
 
     def _wait_for_end(self) -> bool:
-        """Wait for its end without collecting it, so that its number cannot become another's.
+        """Wait for the process to exit without reaping it, so that its PID cannot be reused.
 
-        False at once where the operating system has no such call, and at its end where the system has collected it.
+        Return False if the platform has no `waitid`, or if the system has already reaped the process.
         """
         if sys.platform != "win32" and hasattr(os, "waitid"):
             with contextlib.suppress(ChildProcessError):
@@ -158,7 +150,7 @@ class Child:
     def _signal(self, number: int, send: Callable[[int, int], None] = os.kill) -> None:
         with self._collecting:
             if self._popen.returncode is None:
-                # PermissionError is macOS's word for a group of which only a zombie is left.
+                # macOS raises PermissionError if only a zombie remains in the group.
                 with contextlib.suppress(ProcessLookupError, PermissionError):
                     send(self.pid, number)
 

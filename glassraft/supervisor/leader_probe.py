@@ -1,8 +1,7 @@
-"""Who leads, and how many answer: asks the nodes themselves, once or again and again.
+"""Finding the leader and counting the responsive nodes, once or continuously.
 
-All nodes are asked at the same time and waited for together, briefly, so that paused or vanished
-ones delay the picture by no more than that. Ping is asked for, which costs a node nearly nothing.
-Next: rpc/client.py, the calls.
+All nodes receive a Ping, which is nearly free to serve, and share one short deadline. Paused nodes
+therefore add little delay.
 """
 
 import contextlib
@@ -19,16 +18,16 @@ from glassraft.rpc.client import Connection, call_once
 from glassraft.util import host_port
 
 ASK_TIMEOUT_S = 0.5
-"""How long a node may take to say how it is: many times what a busy one needs."""
+"""Seconds to wait for a node's status, which is many times what a busy node needs."""
 
 ASK_INTERVAL_S = 0.1
 LEARN_INTERVAL_S = 1.0
-"""How often a leader is asked who votes: that changes by an operator's hand."""
+"""Seconds between requests for the leader's list of voters, which changes only when an operator acts."""
 
 
 @dataclass(frozen=True, slots=True)
 class Leader:
-    """A node that says of itself that it leads, and its term."""
+    """The ID and term of a node that reports being the leader."""
 
     id: int
     term: int
@@ -36,9 +35,9 @@ class Leader:
 
 @dataclass(frozen=True, slots=True)
 class Picture:
-    """What the voters said: the leader of the highest term, how many answered, and how many there are.
+    """The result of polling the voters: the leader with the highest term, the number that responded, and their total.
 
-    One that leads may have lost its majority and not know; `leader` alone promises nothing.
+    A leader may have lost its majority without knowing it, so `leader` alone does not imply availability.
     """
 
     leader: Leader | None
@@ -47,12 +46,22 @@ class Picture:
 
     @property
     def majority(self) -> int:
-        """How many must answer for anything to be committed."""
+        """Number of voters required to commit an entry."""
         return self.voters // 2 + 1
 
 
 def ask_state(config: Config, node_id: int, timeout_s: float = ASK_TIMEOUT_S) -> dict[str, Any]:
-    """One node's State, over a connection of its own. Raises GlassraftError where it does not answer."""
+    """Return a node's response to the State RPC, using a new connection.
+
+    Args:
+        config: The cluster's configuration.
+        node_id: The node to query.
+        timeout_s: Seconds to wait for the response.
+
+    Raises:
+        ConfigError: The node is not configured, or the credentials cannot be loaded.
+        GlassraftError: The node did not respond or rejected the request.
+    """
     node = config.node(node_id)
     place, access = (node.host, node.port), own_access(config)
     state: dict[str, Any] = call_once(place, "State", 0, timeout_s=timeout_s, access=access)
@@ -60,15 +69,27 @@ def ask_state(config: Config, node_id: int, timeout_s: float = ASK_TIMEOUT_S) ->
 
 
 def find_leader(config: Config) -> Leader | None:
-    """The leader of the highest term among the nodes that answer now."""
+    """Poll the nodes once and return the leader with the highest term, or None if no leader responds.
+
+    Raises:
+        ConfigError: The credentials cannot be loaded.
+    """
     with contextlib.closing(_Voters(config)) as voters:
         return _ask(voters.connections.values()).leader
 
 
 def wait_for_leader(config: Config, timeout_s: float, *, other_than: int = 0, after_term: int = 0) -> Leader:
-    """Wait until a node leads in a term above `after_term`. GlassraftError where that takes longer.
+    """Wait until a node reports being the leader, and return its ID and term.
 
-    `other_than` is a node that does not count, because it was just killed or paused.
+    Args:
+        config: The cluster's configuration.
+        timeout_s: Seconds to wait.
+        other_than: ID of a node to ignore, such as one that was just killed or paused.
+        after_term: Only a leader of a higher term counts.
+
+    Raises:
+        ConfigError: The credentials cannot be loaded.
+        GlassraftError: The timeout expired first.
     """
     deadline = time.monotonic() + timeout_s
     with contextlib.closing(_Voters(config)) as voters:
@@ -82,13 +103,17 @@ def wait_for_leader(config: Config, timeout_s: float, *, other_than: int = 0, af
 
 
 class LeaderWatch:
-    """A thread that asks all the time, and tells of each change: a leader whom a majority can hear, or none.
+    """A background thread that polls the voters and reports changes of leader.
 
-    Asked are the configured nodes, until a leader says that others vote. `on_trouble` is told once of each thing
-    that the leader warns of, when it begins.
+    A leader counts only while a majority of the voters respond. The thread polls the configured nodes until a
+    leader reports a different set of voters. Both callbacks run on that thread.
 
-    `patience_s` is how long there may be none before that is told: a change of leader is not
-    worth two lines. By default it is two election timeouts.
+    Args:
+        config: The cluster's configuration.
+        on_change: Called with the poll result when a new leader appears, or when there is none.
+        on_trouble: Called once with the message of each new health warning from the leader.
+        patience_s: Seconds without a leader before that is reported, so that a normal failover is reported as one
+            change. The default is two election timeouts.
     """
 
     def __init__(
@@ -108,7 +133,7 @@ class LeaderWatch:
         self._thread.start()
 
     def close(self) -> None:
-        """End the thread; it tells of nothing afterwards."""
+        """Stop the polling thread and wait for it. No callback runs after this returns."""
         self._ended.set()
         self._thread.join()
 
@@ -134,24 +159,24 @@ class LeaderWatch:
 
 
 class _Voters:
-    """Connections to all who vote, by their ids."""
+    """Connections to all voters, keyed by node ID."""
 
     def __init__(self, config: Config) -> None:
         self._access = own_access(config)
         self.connections = {node.id: self._connection(node.host, node.port) for node in config.nodes}
         self.troubles: Mapping[str, str] = {}
-        """What the leader warns of, by what it is about."""
+        """The leader's health warnings, keyed by topic."""
         self._learnt_at = float("-inf")
 
     def learn(self, leader: int) -> None:
-        """Ask the leader, now and then, who votes, and what is amiss; voters are connected to from then on."""
+        """Update the voter connections and health warnings from the leader, at most once per refresh interval."""
         if time.monotonic() - self._learnt_at < LEARN_INTERVAL_S:
             return
         self._learnt_at = time.monotonic()
         try:
             state = self.connections[leader].call("State", 0, timeout_s=ASK_TIMEOUT_S)
         except GlassraftError:
-            return  # it is asked again
+            return  # retried at the next refresh
         self.troubles = state["troubles"]
         for id in state["members"]:
             if id not in self.connections:
@@ -160,7 +185,6 @@ class _Voters:
             self.connections.pop(gone).close()
 
     def close(self) -> None:
-        """End the connections."""
         for connection in self.connections.values():
             connection.close()
 
@@ -169,7 +193,7 @@ class _Voters:
 
 
 def _ask(connections: Collection[Connection]) -> Picture:
-    """Ping all voters, then wait for all until one common deadline."""
+    """Ping all voters, then collect their replies until a shared deadline."""
     asked = []
     for connection in connections:
         with contextlib.suppress(GlassraftError):
@@ -182,7 +206,7 @@ def _ask(connections: Collection[Connection]) -> Picture:
         try:
             answers.append(connection.receive(max(deadline - time.monotonic(), 0.001)))
         except GlassraftError:
-            connection.close()  # a late answer must not be taken for the next one
+            connection.close()  # a late reply must not be mistaken for the next one
     leaders = [Leader(answer["id"], answer["term"]) for answer in answers if answer["role"] == "leader"]
     newest = max(leaders, key=lambda leader: leader.term, default=None)
     return Picture(newest, len(answers), len(connections))

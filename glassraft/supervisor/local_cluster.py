@@ -1,6 +1,6 @@
-"""A real cluster of real processes for one measurement: own temporary folder, own free ports, then gone.
+"""A temporary cluster of real processes for measurements, with its own directory and ports.
 
-The user's config.json, data and ports are never touched. Next: supervisor/, which it uses.
+It never touches the user's config.json, data or ports.
 """
 
 import contextlib
@@ -25,17 +25,17 @@ START_TIMEOUT_S = 60.0
 LEADER_TIMEOUT_S = 60.0
 LOOK_EVERY_S = 0.1
 PORT_IN_USE = 3
-"""node.py's exit status where somebody took the port between our look and its start."""
+"""Exit status of node.py if another process bound its port after the port was chosen."""
 PORT_MISSED_S = 5.0
-"""A node that met a stranger at another's port may end before that one says so."""
+"""Seconds to wait, after one node exits, for another to report the port collision that may have caused the exit."""
 TRIES = 3
 
 EVENT_LIMITS = {"event_file_bytes": 256 * 1024 * 1024, "event_files_kept": 4}
-"""No event may be rotated away before it was counted."""
+"""Event file limits that are large enough that no event is rotated away before it is counted."""
 
 
 KEEP_NOTHING_FREE = {"min_free_bytes": 0, "min_free_percent": 0}
-"""What is measured depends on no machine's free disk."""
+"""Disk settings that disable the low-disk check, so that results do not depend on the host's free space."""
 
 Protection = Literal["", "secrets", "tls"]
 
@@ -44,10 +44,10 @@ NO_SETTINGS: Mapping[str, Any] = MappingProxyType({})
 
 
 class LocalCluster:
-    """`nodes` processes on this machine, all of them syncing, started and with a leader once entered.
+    """A context manager that runs a cluster of node processes on this host, with fsync enabled.
 
-    A context manager. Raises GlassraftError where the cluster does not come up. The folder with
-    its event files lasts until the end of the `with` block, longer than the processes (`stop`).
+    Entering waits for a leader, and raises `GlassraftError` if the cluster does not start. The directory and its
+    event files remain after `stop`, until the `with` block ends.
     """
 
     def __init__(
@@ -61,9 +61,9 @@ class LocalCluster:
         folder: Path | None = None,
         supervise: Callable[[Config], Supervisor] = Supervisor,
     ) -> None:
-        """`limits` are some of config.json's; with `protection` "tls" it asks for secrets, too.
+        """Configure the cluster. `limits` and `settings` are merged into its config.json.
 
-        `settings` is what else config.json says. A `folder` that is given is kept.
+        `protection="tls"` also enables secrets. A directory that the caller supplies is not deleted on exit.
         """
         self._protection = protection
         self._nodes = nodes
@@ -96,11 +96,11 @@ class LocalCluster:
 
     @property
     def logs(self) -> Path:
-        """Where the nodes' event files are."""
+        """Directory that holds the nodes' event files."""
         return self.config.folders.logs
 
     def pids(self) -> Mapping[int, int]:
-        """The nodes' processes, by id. GlassraftError where one has ended."""
+        """Return the PID of each node by ID. Raise `GlassraftError` if a node has exited."""
         pids = {id: self.supervisor.node(id).pid for id in self.config.members()}
         found = {id: pid for id, pid in pids.items() if pid is not None}
         if len(found) < len(pids):
@@ -108,32 +108,32 @@ class LocalCluster:
         return found
 
     def kill_leader(self) -> int:
-        """Kill whoever leads now with -9; its id."""
+        """Kill the current leader with SIGKILL and return its ID."""
         leader = wait_for_leader(self.config, LEADER_TIMEOUT_S).id
         self.supervisor.kill(leader)
         return leader
 
     def hand_over(self, timeout_s: float = LEADER_TIMEOUT_S) -> None:
-        """Let another lead, which the leader itself arranges. Raises GlassraftError where it cannot."""
+        """Ask the leader to transfer leadership to another node. Raise `GlassraftError` if the transfer fails."""
         addresses = [*self.config.addresses().values()]
         with contextlib.closing(LeaderClient(addresses, timeout_s=timeout_s)) as calls:
             make_leader(calls)
 
     def restart(self, node: int) -> None:
-        """Start a killed node again and wait until it serves. GlassraftError where it does not."""
+        """Restart a killed node and wait until it is serving. Raise `GlassraftError` if it does not start."""
         self.supervisor.start(node)
         self._wait_ready(node)
 
     def stop(self) -> None:
-        """Stop all processes cleanly, so that every event is in the files."""
+        """Stop all processes cleanly, so that every event is flushed to the files."""
         self.supervisor.stop_all()
 
     def _start(self) -> bool:
-        """Start all nodes; False where a port was taken meanwhile."""
+        """Start all nodes. Return False if another process bound one of the ports first."""
         self.supervisor.start_all(is_new=True)
         deadline = time.monotonic() + START_TIMEOUT_S
         for node in self.config.members():
-            # A new cluster begins with all its nodes: one whose port is taken keeps the others waiting.
+            # Bootstrap needs every node, so a port collision at one node blocks all the others.
             while not self.supervisor.wait_ready(node, LOOK_EVERY_S):
                 ends = [self.supervisor.node(each).last_exit for each in self.config.members()]
                 if any(end is not None and end.returncode == PORT_IN_USE for end in ends):
@@ -180,7 +180,7 @@ class LocalCluster:
 
 
 def free_ports(count: int) -> list[int]:
-    """So many ports on 127.0.0.1 that nobody used a moment ago."""
+    """Return `count` ports on 127.0.0.1 that were free at the time of the call."""
     with contextlib.ExitStack() as stack:
         ports = []
         for _ in range(count):

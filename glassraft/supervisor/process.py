@@ -1,7 +1,6 @@
-"""A process that can be started again and again, with its status and the reason of its last end.
+"""A restartable process, with its status and the reason for its last exit.
 
-What a person sees and does belongs here: killed is not the same as exited, and an end has a
-reason in plain English. Next: child.py, one run of it; supervisor.py, all of a cluster's.
+This layer adds what a user sees to child.py: it distinguishes a kill from an exit, and describes each exit.
 """
 
 import re
@@ -17,26 +16,28 @@ Status = Literal["starting", "running", "paused", "killed", "exited"]
 Ending = Literal["killed", "stopped"]
 
 STOP_GRACE_S = 5.0
-"""How long a process asked to stop may take before it is killed."""
+"""Seconds that a process is given to stop cleanly before it is killed."""
 
 SIGNALS = {1: "SIGHUP", 2: "SIGINT", 6: "SIGABRT", 9: "SIGKILL", 11: "SIGSEGV", 13: "SIGPIPE", 15: "SIGTERM"}
 
 
 KILLED = (-9, 1)
-"""What a process that was ended at once returns: POSIX's signal, TerminateProcess's status."""
+"""Return codes of a killed process: SIGKILL on POSIX, and TerminateProcess on Windows."""
 
 
 class SupervisorError(GlassraftError):
-    """A process cannot be started, or not be treated like this in the state it is in."""
+    """A process cannot be started, does not exist, or is in the wrong state for the requested action."""
 
 
 @dataclass(frozen=True, slots=True)
 class Exit:
-    """One process's end.
+    """A record of how a supervised process exited.
 
-    `ending` says who wanted it: "killed" and "stopped" were asked for here, None was not.
-    `reason` is plain English, such as "killed by signal 9" or "exit status 3: port 7401 is in use".
-    `again_s` says in how many seconds a process that is kept running is started again.
+    Attributes:
+        ending: "killed" or "stopped" if the supervisor requested the exit, or else None.
+        reason: A description such as "killed by signal 9" or "exit status 3: port 7401 is in use".
+        last_errors: The last lines of the process's stderr.
+        again_s: Seconds until the process is restarted automatically, or None if it is not.
     """
 
     name: str
@@ -49,10 +50,16 @@ class Exit:
 
 
 class ManagedProcess:
-    """One named process. All methods may be called from any thread, but not from `on_exit`'s.
+    """A named process that can be started, paused, stopped and restarted.
 
-    A process counts as started when it prints a line that `ready` matches; without `ready`,
-    as soon as it is spawned.
+    Methods may be called from any thread except the one that runs `on_exit`.
+
+    Args:
+        name: The name used in messages.
+        spawner: The thread that starts the process.
+        ready: Pattern of the output line that marks the process as ready. If None, it is ready once spawned.
+        on_exit: Called with an `Exit` after each exit.
+        on_line: Called with the process's name and each line of stdout except the ready line.
     """
 
     def __init__(
@@ -79,27 +86,31 @@ class ManagedProcess:
 
     @property
     def status(self) -> Status:
-        """What it does now. A process never started counts as exited, with no `last_exit`."""
+        """The current status. A process that was never started is "exited", and its `last_exit` is None."""
         return self._status
 
     @property
     def alive(self) -> bool:
-        """Whether there is a process, paused or not."""
+        """True if the process is starting, running or paused."""
         return self._status in ("starting", "running", "paused")
 
     @property
     def pid(self) -> int | None:
-        """The process's id while there is one."""
+        """The process ID, or None if the process is not alive."""
         child = self._child
         return child.pid if child is not None and self.alive else None
 
     def last_errors(self) -> tuple[str, ...]:
-        """The last lines of error output of this run, or of the last one."""
+        """Return the last lines of stderr from the current or most recent run."""
         child = self._child
         return child.last_errors() if child is not None else ()
 
     def start(self, command: Sequence[str]) -> None:
-        """Spawn it. SupervisorError where it runs already or the command cannot be run."""
+        """Start the process with `command`, without waiting until it is ready.
+
+        Raises:
+            SupervisorError: The process is already alive, or the command cannot be run.
+        """
         with self._changed:
             if self.alive:
                 raise SupervisorError(f"{self.name} runs already (pid {self.pid}); kill or stop it first")
@@ -114,18 +125,26 @@ class ManagedProcess:
                 self._become_ready()
 
     def kill(self) -> None:
-        """End it at once (SIGKILL, TerminateProcess), and wait until it is gone."""
+        """Kill the process (SIGKILL or TerminateProcess) and wait until it has exited.
+
+        Raises:
+            SupervisorError: The process is not alive.
+        """
         self._end("killed", Child.kill).wait()
 
     def ask_to_stop(self) -> None:
-        """Ask it to finish what it does and exit; return at once. A paused one is continued for that."""
+        """Ask the process to exit cleanly, resuming it if it is paused, and return without waiting.
+
+        Raises:
+            SupervisorError: The process is not alive.
+        """
         with self._changed:
             self._end("stopped", Child.ask_to_stop)
             if self._status == "paused":
                 self.resume()
 
     def stop(self, grace_s: float = STOP_GRACE_S) -> None:
-        """Ask it to stop, and kill it where it still runs after `grace_s` seconds. If it is gone: nothing."""
+        """Ask the process to exit, and kill it after `grace_s` seconds. Do nothing if it is not alive."""
         try:
             self.ask_to_stop()
         except SupervisorError:
@@ -133,14 +152,18 @@ class ManagedProcess:
         self.finish(grace_s)
 
     def finish(self, grace_s: float) -> None:
-        """Wait up to `grace_s` seconds for its end, then kill it: it is gone afterwards."""
+        """Wait up to `grace_s` seconds for the process to exit, and kill it if it has not."""
         child = self._child
         if child is not None and not child.wait(max(grace_s, 0)):
             child.kill()
             child.wait()
 
     def pause(self) -> None:
-        """Stop it where it is (SIGSTOP): it keeps its connections and stays silent."""
+        """Pause the process with SIGSTOP. Its connections stay open, but it does not respond.
+
+        Raises:
+            SupervisorError: The process is not alive or is already paused, or the platform has no SIGSTOP.
+        """
         if not CAN_PAUSE:
             raise SupervisorError(NO_PAUSE)
         with self._changed:
@@ -150,7 +173,11 @@ class ManagedProcess:
             self._set("paused")
 
     def resume(self) -> None:
-        """Let it go on (SIGCONT)."""
+        """Resume the paused process with SIGCONT.
+
+        Raises:
+            SupervisorError: The process is not paused.
+        """
         with self._changed:
             if self._status != "paused":
                 raise SupervisorError(f"{self.name} is not paused")
@@ -158,13 +185,13 @@ class ManagedProcess:
             self._set("running" if self._ready else "starting")
 
     def wait_ready(self, timeout_s: float) -> bool:
-        """Wait until it has started. False where it ended before, or takes longer."""
+        """Wait until the process is ready. Return False if it exits first or `timeout_s` seconds pass."""
         with self._changed:
             self._changed.wait_for(lambda: self._status != "starting", timeout_s)
             return self._status in ("running", "paused")
 
     def wait_gone(self, timeout_s: float) -> bool:
-        """Wait until there is no process. False where that takes longer."""
+        """Wait until the process has exited. Return False if `timeout_s` seconds pass first."""
         with self._changed:
             return self._changed.wait_for(lambda: not self.alive, timeout_s)
 
@@ -176,7 +203,7 @@ class ManagedProcess:
     def _end(self, ending: Ending, how: Callable[[Child], None]) -> Child:
         with self._changed:
             child = self._living()
-            # A kill after a request to stop is the kill's; a request after a kill changes nothing.
+            # A kill takes precedence over a stop request, in either order.
             self._ending = "killed" if self._ending == "killed" else ending
             how(child)
             return child
@@ -198,7 +225,7 @@ class ManagedProcess:
             returncode = child.returncode if child.returncode is not None else 0
             ending = self._ending
             if ending == "killed" and returncode not in KILLED:
-                ending = None  # it ended by itself, just before
+                ending = None  # it exited on its own just before the kill
             errors = child.last_errors()
             reason = reason_of(returncode, ending, errors)
             end = Exit(self.name, child.pid, returncode, ending, reason, errors)
@@ -215,7 +242,7 @@ NO_PAUSE = "this operating system cannot pause a process (it has no SIGSTOP)"
 
 
 def reason_of(returncode: int, ending: Ending | None, errors: Sequence[str]) -> str:
-    """Why a process ended, in plain English, with its last line of error output where it failed."""
+    """Describe why a process exited, including its last line of stderr if it failed."""
     if ending == "killed":
         return "killed"
     if returncode == 0:
@@ -223,6 +250,6 @@ def reason_of(returncode: int, ending: Ending | None, errors: Sequence[str]) -> 
     if returncode < 0:
         name = SIGNALS.get(-returncode)
         return f"killed by signal {-returncode}" + (f" ({name})" if name else "")
-    # Windows reports a crash as a large number that is known in hexadecimal.
+    # Windows reports a crash as a large status code that is conventionally written in hexadecimal.
     status = f"{returncode:#010x}" if returncode > 0xFFFF else str(returncode)
     return f"exit status {status}" + (f": {errors[-1]}" if errors else "")

@@ -1,4 +1,4 @@
-"""What cluster.py says of its processes: whole lines, from any thread, whether anybody still reads them or not."""
+"""Status messages of cluster.py. They are printed as whole lines from any thread, and tolerate a closed output."""
 
 import threading
 from collections.abc import Sequence
@@ -15,19 +15,19 @@ OUTPUT = threading.Lock()
 
 
 def say(text: str) -> None:
-    """On the output."""
+    """Print a message to stdout, with control characters escaped."""
     with OUTPUT:
         diagnostics.log_info(console.in_lines(text))
 
 
 def complain(text: str) -> None:
-    """What went wrong, on the error output."""
+    """Print an error message to stderr, with control characters escaped."""
     with OUTPUT:
         diagnostics.log_warning(console.in_lines(f"cluster: {text}"))
 
 
 class Reporter:
-    """Says what happens, a line each. Called from many threads."""
+    """Callbacks that print a message for each event in a supervised cluster. They run on many threads."""
 
     def __init__(self, config: Config) -> None:
         self.config = config
@@ -35,13 +35,13 @@ class Reporter:
         self._started = False
 
     def started(self, serving: Sequence[int]) -> None:
-        """After the start: who serves where."""
+        """Print the address of each node that is serving after startup."""
         self._started = True
         for node_id in serving:
             say(f"n{node_id} serves {self.config.node(node_id)}")
 
     def too_few(self, serving: Sequence[int], with_files: Sequence[int]) -> None:
-        """Too few nodes started; and where a majority's files are gone, how the jobs that are left are kept."""
+        """Report that too few nodes started, with recovery instructions if a majority has lost its files."""
         config = self.config
         lines = [f"{len(serving)} of {len(config.nodes)} nodes started, {config.majority} are needed."]
         if 0 < len(with_files) < config.majority:
@@ -57,7 +57,7 @@ class Reporter:
         complain("\n".join(lines))
 
     def leads(self, picture: Picture) -> None:
-        """A leader was elected, or there has been none for a while."""
+        """Report a new leader, or that the cluster has had no leader for some time."""
         if self.stopping:
             return
         if picture.leader is not None:
@@ -70,12 +70,12 @@ class Reporter:
             say(f"No leader: {answer}, and {picture.majority} of them must reach each other.")
 
     def warns(self, text: str) -> None:
-        """The leader sees something that people should see to."""
+        """Print a health warning from the leader."""
         if not self.stopping:
             say(f"Warning: {text}.")
 
     def exited(self, end: Exit) -> None:
-        """A process ended: why, its last lines where it failed, and how it comes back."""
+        """Report why a process exited, its last stderr lines if it failed, and how it can be restarted."""
         if self.stopping and end.ending is not None:
             return
         lines = [f"{end.name} ended: {end.reason}."]
@@ -88,10 +88,10 @@ class Reporter:
         say("\n".join(lines))
 
     def command(self, name: str) -> str:
-        """What starts a node by hand."""
+        """Return the shell command that starts the named node manually."""
         config = () if self.config.path == DEFAULT_PATH else ("--config", self.config.path)
         return command_line("python", "node.py", "--id", name[1:], *config)
 
     def said(self, name: str, line: str) -> None:
-        """A line of output that a process wrote."""
+        """Print a line of a process's output, prefixed with the process's name."""
         say(f"{name}: {line.removeprefix(f'{name}: ')}")

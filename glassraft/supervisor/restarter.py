@@ -1,7 +1,6 @@
-"""Keeps one process running: starts it again when it ends by itself, later and later.
+"""Automatic restart of a process that exits unexpectedly, with exponential backoff.
 
-For the worker alone: it holds no promises, and jobs would wait for ever without one. Nodes are
-not kept. Next: supervisor.py.
+Only the worker is restarted in this way: it holds no Raft state, and jobs would wait forever without it.
 """
 
 import threading
@@ -14,11 +13,11 @@ from glassraft.supervisor.process import Exit, ManagedProcess, SupervisorError
 FIRST_DELAY_S = 0.5
 LONGEST_DELAY_S = 30.0
 STEADY_S = 60.0
-"""Whoever ran for so long did not fail at its start: the delay begins anew."""
+"""Seconds that a process must run before its restart delay is reset."""
 
 
 class Restarter:
-    """One process and the timer that starts it again. All methods may be called from any thread."""
+    """A process and the timer that restarts it after an unexpected exit. All methods are thread-safe."""
 
     def __init__(
         self, process: ManagedProcess, command: Sequence[str], first_delay_s: float = FIRST_DELAY_S
@@ -33,13 +32,13 @@ class Restarter:
         self._started_at = 0.0
 
     def start(self) -> None:
-        """Start it, and keep it running from now on."""
+        """Start the process and enable automatic restarts. Raise `SupervisorError` if it cannot be started."""
         with self._lock:
             self._wanted = True
             self._start()
 
     def ended(self, end: Exit) -> float | None:
-        """To be told of the process's end. Returns in how many seconds it is started again, if at all."""
+        """Schedule a restart and return its delay in seconds. Return None if the exit was requested."""
         with self._lock:
             if not self._wanted or end.ending is not None:
                 return None
@@ -47,14 +46,14 @@ class Restarter:
             return self._delay_s
 
     def stop(self, grace_s: float) -> None:
-        """Stop keeping it, ask it to stop, and kill it where it still runs after `grace_s` seconds."""
+        """Disable restarts, ask the process to exit, and kill it after `grace_s` seconds."""
         self._give_up()
         self.process.stop(grace_s)
 
     def kill(self) -> None:
-        """Stop keeping it, and end it at once."""
+        """Disable restarts and kill the process."""
         self._give_up()
-        with suppress(SupervisorError):  # it is gone already
+        with suppress(SupervisorError):  # it has already exited
             self.process.kill()
 
     def _give_up(self) -> None:

@@ -1,6 +1,6 @@
-"""The signals that ask a program to stop, for a main thread that waits or shows a window.
+"""Handling of stop signals in the supervising process, whose main thread either waits or runs a window.
 
-Only the supervising program's own signals belong here; a node has its own, which count otherwise.
+Nodes treat signals differently, and have their own handlers in node/shutdown.py.
 """
 
 import contextlib
@@ -15,24 +15,28 @@ POLL_S = 0.1
 
 
 class StopSignals:
-    """The signals that ask to stop. Their handler puts them into a queue, which is safe at any moment."""
+    """A receiver for SIGINT, SIGTERM and similar signals. Its handler queues them, which is safe at any point."""
 
     def __init__(self) -> None:
-        """Take the signals from now on. On the main thread only."""
+        """Install the signal handlers.
+
+        Raises:
+            ValueError: The caller is not the main thread.
+        """
         self.came = False
-        """Whether one came that was waited for."""
+        """True once `wait` has received a stop signal."""
         self._came: SimpleQueue[int] = SimpleQueue()
         self._interrupts = False
         numbers = [signal.SIGINT, signal.SIGTERM, *hangup()]
         if sys.platform == "win32":
             numbers.append(signal.SIGBREAK)
-        else:  # whoever started this may have it ignored: then nobody learns how a child ended
+        else:  # the parent may have left SIGCHLD ignored, which would discard the children's exit statuses
             signal.signal(signal.SIGCHLD, signal.SIG_DFL)
         for number in numbers:
             signal.signal(number, self._take)
 
     def wait(self) -> bool:
-        """Whether one came within a moment. (On Windows, a wait without an end would not see it.)"""
+        """Return True if a stop signal arrives within 0.1 seconds. On Windows, an untimed wait would miss it."""
         try:
             self._came.get(timeout=POLL_S)
             self.came = True
@@ -42,7 +46,11 @@ class StopSignals:
 
     @contextlib.contextmanager
     def interrupting(self) -> Iterator[None]:
-        """While a window has the main thread, raise KeyboardInterrupt there, which closes it."""
+        """Make a stop signal interrupt the main thread during the block, which closes a window that runs there.
+
+        Raises:
+            KeyboardInterrupt: A stop signal is already pending, or arrives during the block.
+        """
         self._interrupts = True
         try:
             if not self._came.empty():

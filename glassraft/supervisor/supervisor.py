@@ -1,8 +1,6 @@
-"""All processes of a cluster on this machine: its nodes, and a worker that is kept alive.
+"""The processes of a local cluster: its nodes, and a worker that is restarted automatically.
 
-What may be done with which node, and starting and stopping all of them together, belongs here.
-A node that ends is never started again by itself: whoever watches wants to see what the others
-do without it. Next: process.py, one of them; leaders.py, who leads.
+A node that exits is never restarted automatically, so that the user can watch how the others cope without it.
 """
 
 import contextlib
@@ -25,21 +23,21 @@ Action = Literal["start", "kill", "pause", "resume", "restart", "stop"]
 Command = Callable[[int], Sequence[str]]
 
 COPIED_A_SECOND = 5_000_000
-"""Bytes of a backup, by nodes that share a disk."""
+"""Assumed rate, in bytes per second, at which nodes that share a disk copy a backup."""
 
 SERVES = re.compile(r"n\d+ serves ")
-"""The line of output with which a node says that it is there."""
+"""Pattern of the line that a node prints when it is ready to serve."""
 
 
 def jobs_command(command: str, tasks: Sequence[str]) -> list[str]:
-    """What runs a command of jobs.py that knows these modules' tasks, too."""
+    """Return the command line for a jobs.py subcommand that also loads the given task modules."""
     named = [word for module in tasks for word in ("--tasks", module)]
     return [sys.executable, str(PROGRAMS / "jobs.py"), command, *named]
 
 
 @dataclass(frozen=True, slots=True)
 class Possible:
-    """Whether something can be done now (true or false as itself); where not, `reason` says why."""
+    """The result of `Supervisor.can`. It is truthy if the action is possible, and otherwise has a `reason`."""
 
     reason: str = ""
 
@@ -48,10 +46,10 @@ class Possible:
 
 
 class Supervisor:
-    """Starts, watches and ends the nodes of one configuration. A context manager, or `close` it.
+    """A manager that starts, watches and stops the nodes and worker of one cluster configuration.
 
-    Nodes are named by their ids. Methods may be called from any thread, and `on_exit` and
-    `on_line` (a process's name and a line of its output) are called from the processes' own.
+    Use it as a context manager, or call `close`. Methods may be called from any thread, and the callbacks run on
+    background threads.
     """
 
     def __init__(
@@ -65,10 +63,16 @@ class Supervisor:
         on_exit: Callable[[Exit], None] = lambda end: None,
         on_line: Callable[[str, str], None] = lambda name, line: None,
     ) -> None:
-        """Nothing is started yet. The commands are node.py's and jobs.py's, unless others are given.
+        """Create the supervisor without starting any process.
 
-        `tasks`: modules or files whose tasks the worker knows besides jobs.py's own. `backup`: what a new
-        cluster begins with.
+        Args:
+            config: The cluster's configuration.
+            node_command: Returns the command line for a node ID. The default runs node.py.
+            worker_command: The worker's command line. The default runs jobs.py.
+            tasks: Additional modules or files from which the default worker loads tasks.
+            backup: A backup from which a new cluster is restored.
+            on_exit: Called with an `Exit` whenever a process exits.
+            on_line: Called with a process's name and each line of its output.
         """
         self.config = config
         self._tell_exit = on_exit
@@ -95,26 +99,34 @@ class Supervisor:
 
     @property
     def copying_s(self) -> float:
-        """How long the nodes may take to copy the backup, on a slow disk."""
+        """Seconds that the nodes may need to copy the backup on a slow disk, or 0 without a backup."""
         return 0.0 if self._backup is None else self._backup.stat().st_size / COPIED_A_SECOND
 
     def node(self, node_id: int) -> ManagedProcess:
-        """One node's process: its status, pid, last end and last lines of error output."""
+        """Return the process of a node.
+
+        Raises:
+            SupervisorError: The node is unknown.
+        """
         try:
             return self._nodes[node_id]
         except KeyError:
             raise SupervisorError(f"there is no node n{node_id} in this cluster") from None
 
     def statuses(self) -> dict[int, Status]:
-        """What each node does now."""
+        """Return the status of each node's process, by node ID."""
         return {node_id: process.status for node_id, process in self._nodes.items()}
 
     def alive(self) -> list[int]:
-        """The nodes that have a process, paused or not."""
+        """Return the IDs of the nodes that are starting, running or paused."""
         return [node_id for node_id, process in self._nodes.items() if process.alive]
 
     def start(self, node_id: int, *, is_new: bool = False) -> None:
-        """Spawn a node and return at once. It `is_new` where a cluster begins with it."""
+        """Start a node without waiting until it is ready. Set `is_new` if it is to bootstrap a new cluster.
+
+        Raises:
+            SupervisorError: The node is unknown, already alive or cannot be spawned, or the cluster is stopping.
+        """
         process = self.node(node_id)
         if self._closed:
             raise SupervisorError(f"{process.name} cannot be started: the cluster is stopping")
@@ -123,7 +135,12 @@ class Supervisor:
         process.start(self._node_command(node_id))
 
     def join(self, node: NodeAddress, contact: int) -> None:
-        """Spawn a new server, which asks the cluster to add it by way of the node `contact`."""
+        """Start a new node that joins the cluster through the node with the ID `contact`.
+
+        Raises:
+            ConfigError: `contact` is not a configured node.
+            SupervisorError: The node is already alive or cannot be spawned, or the cluster is stopping.
+        """
         if node.id not in self._nodes:
             self._nodes = {**self._nodes, node.id: self._make_process(node.name)}
             self.config = self.config.with_members(
@@ -133,39 +150,71 @@ class Supervisor:
         self.start(node.id)
 
     def start_all(self, *, is_new: bool = False) -> None:
-        """Spawn every node that has no process."""
+        """Start every node that is not alive. Set `is_new` to bootstrap a new cluster.
+
+        Raises:
+            SupervisorError: A node cannot be spawned, or the cluster is stopping.
+        """
         for node_id, process in self._nodes.items():
             if not process.alive:
                 self.start(node_id, is_new=is_new)
 
     def wait_ready(self, node_id: int, timeout_s: float) -> bool:
-        """Wait until a node serves. False where it ended before, or takes longer."""
+        """Wait until a node is serving. Return False if it exits first or `timeout_s` seconds pass.
+
+        Raises:
+            SupervisorError: The node is unknown.
+        """
         return self.node(node_id).wait_ready(timeout_s)
 
     def kill(self, node_id: int) -> None:
-        """End a node at once, as a power failure would: it comes back only when it is started."""
+        """Kill a node immediately, as in a crash. It is not restarted automatically.
+
+        Raises:
+            SupervisorError: The node is unknown or not alive.
+        """
         self.node(node_id).kill()
 
     def pause(self, node_id: int) -> None:
-        """Stop a node where it is; it keeps its connections and stays silent."""
+        """Pause a node. Its connections stay open, but it does not respond.
+
+        Raises:
+            SupervisorError: The node is unknown, not alive or already paused, or the platform has no SIGSTOP.
+        """
         self.node(node_id).pause()
 
     def resume(self, node_id: int) -> None:
-        """Let a paused node go on."""
+        """Resume a paused node.
+
+        Raises:
+            SupervisorError: The node is unknown or not paused.
+        """
         self.node(node_id).resume()
 
     def stop(self, node_id: int, grace_s: float = STOP_GRACE_S) -> None:
-        """Ask a node to stop, and kill it where it still runs after `grace_s` seconds."""
+        """Ask a node to exit, and kill it after `grace_s` seconds. Do nothing if it is not alive.
+
+        Raises:
+            SupervisorError: The node is unknown.
+        """
         self.node(node_id).stop(grace_s)
 
     def restart(self, node_id: int) -> None:
-        """Start a node again, after stopping it where it runs."""
+        """Stop a node if it is alive, then start it again.
+
+        Raises:
+            SupervisorError: The node is unknown or cannot be spawned, or the cluster is stopping.
+        """
         if not self._closed:
             self.node(node_id).stop()
         self.start(node_id)
 
     def can(self, action: Action, node_id: int) -> Possible:
-        """Whether an action makes sense for a node as it is now, and if not, why."""
+        """Return whether an action is possible in a node's current state, with the reason if it is not.
+
+        Raises:
+            SupervisorError: The node is unknown.
+        """
         process = self.node(node_id)
         if self._closed:
             return Possible("the cluster is stopping")
@@ -182,26 +231,26 @@ class Supervisor:
         return Possible()
 
     def stop_all(self, grace_s: float = STOP_GRACE_S) -> None:
-        """Stop the worker, then every node; what still runs after `grace_s` seconds each is killed."""
+        """Stop the worker and then all nodes. Each of the two steps waits `grace_s` seconds before it kills."""
         self._closed = True
         self.worker.stop(grace_s)
         deadline = time.monotonic() + grace_s
         for process in self._nodes.values():
-            with contextlib.suppress(SupervisorError):  # it is gone already
+            with contextlib.suppress(SupervisorError):  # it has already exited
                 process.ask_to_stop()
         for process in self._nodes.values():
             process.finish(deadline - time.monotonic())
 
     def kill_all(self) -> None:
-        """End everything at once."""
+        """Kill the worker and all nodes immediately."""
         self._closed = True
         self.worker.kill()
         for process in self._nodes.values():
-            with contextlib.suppress(SupervisorError):  # it is gone already
+            with contextlib.suppress(SupervisorError):  # it has already exited
                 process.kill()
 
     def close(self) -> None:
-        """Stop everything, and end the threads: nothing is left behind."""
+        """Stop all processes and the supervisor's threads."""
         self.stop_all()
         self._spawner.close()
 
@@ -211,7 +260,7 @@ class Supervisor:
     def _usual_node_command(self, node_id: int) -> list[str]:
         command = [sys.executable, str(PROGRAMS / "node.py"), "--id", str(node_id)]
         command += ["--config", str(self.config.path), "--supervised"]
-        # A node that ended before it ever served has promised nothing, so it may begin anew.
+        # A node that exited before it ever served has made no votes or acknowledgements, so it may bootstrap again.
         begins = not self.node(node_id).was_ever_ready and not self.config.raft_file(node_id).exists()
         if begins and node_id in self._founders:
             command.append("--new")
