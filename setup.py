@@ -1,6 +1,6 @@
-"""Puts the checkout's programs into the wheel, so that `glassraft node` is what node.py is here.
+"""Build step that copies the top-level scripts into the wheel, so that `glassraft node` can run node.py.
 
-All else about the package stands in pyproject.toml.
+All other packaging settings are in pyproject.toml.
 """
 
 from pathlib import Path
@@ -10,14 +10,13 @@ from setuptools.command.build_py import build_py
 
 PROGRAMS = ("node.py", "cluster.py", "visualizer.py", "jobs.py")
 PLAN = "docs/lessons.md"
-"""The learners' window shows a teacher's plan from it."""
+"""Document from which the lesson window shows the teacher's plan."""
 
 
 class BuildWithPrograms(build_py):
-    """The package, with a folder of programs in it."""
+    """A `build_py` command that also copies the scripts and lessons into glassraft/programs."""
 
     def run(self) -> None:
-        """As the library does it, and then the programs and their lessons."""
         super().run()
         for name in (*PROGRAMS, PLAN, *map(str, Path("lessons").glob("**/*.txt"))):
             target = Path(self.build_lib, "glassraft", "programs", name)

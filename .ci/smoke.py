@@ -1,7 +1,7 @@
-"""What a newcomer does first: `python cluster.py --headless`, then a job from another terminal.
+"""Smoke test of a new user's first steps: run `python cluster.py --headless`, then submit a job.
 
-On ports and in a folder of its own. Exit status 0 when the job's result is right, cluster.py
-stopped cleanly, and none of its processes is left.
+The test uses its own ports and directory. It exits with status 0 if the job's result is correct, cluster.py stops
+cleanly, and no child process remains.
 """
 
 import signal
@@ -13,17 +13,16 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[1]
 sys.path.insert(0, str(ROOT))
 
-from tests.cluster.cluster_process import Program, is_running  # noqa: E402 - the checkout's own, found by the line above
+from tests.cluster.cluster_process import Program, is_running  # noqa: E402 - needs the sys.path entry above
 from tests.support.live_cluster import Ports, write_config  # noqa: E402
 
 NODES = 5
 TIMEOUT_S = 120
 PRIMES = "17984"
-"""How many primes there are up to 200,000."""
+"""Number of primes up to 200,000."""
 
 
 def main() -> int:
-    """Run it; 0 when all went well."""
     ports = Ports()
     with tempfile.TemporaryDirectory() as folder:
         config = write_config(Path(folder), ports.take(NODES))

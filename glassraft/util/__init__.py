@@ -1,1 +1,1 @@
-"""Small utilities that know nothing about Raft or the queue."""
+"""Small utilities that do not depend on Raft or the queue. They can be read in any order."""

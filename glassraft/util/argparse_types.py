@@ -1,4 +1,4 @@
-"""Numbers on a command line, for argparse, which names the option where one is refused."""
+"""Numeric `type=` converters for argparse."""
 
 import argparse
 import math
@@ -6,7 +6,7 @@ from collections.abc import Callable
 
 
 def at_least(least: int) -> Callable[[str], int]:
-    """Reads a whole number from `least` on."""
+    """Return an argparse converter that accepts integers of at least `minimum`."""
 
     def read(text: str) -> int:
         try:
@@ -21,7 +21,7 @@ def at_least(least: int) -> Callable[[str], int]:
 
 
 def above_0(text: str) -> float:
-    """Reads a finite number above 0."""
+    """Parse a command-line argument as a finite number greater than 0."""
     try:
         number = float(text)
     except ValueError:

@@ -1,6 +1,6 @@
-"""What begins anew in a process that is forked off, before a thread of its own can use it.
+"""Resetting of per-process state in a forked child, before any of the child's threads can use it.
 
-Of the threads of the old one only that which forked goes on there: what another held or was waiting for is lost.
+Only the forking thread survives in the child, so locks that other threads held would never be released.
 """
 
 import os
@@ -9,17 +9,17 @@ from weakref import WeakSet
 
 
 class Forked(Protocol):
-    """Locks, connections and whoever waits, which are one process's alone."""
+    """An object with locks, connections or waiters that must not be inherited across a fork."""
 
     def begin(self) -> None:
-        """As in a new process: nobody waits, and nothing is held."""
+        """Create the object's per-process state, with no locks held and no waiters."""
 
 
 _KNOWN: Final[WeakSet[Any]] = WeakSet()
 
 
 def begin_in_each_process(thing: Forked) -> None:
-    """Let it begin, now and in every process that comes of this one."""
+    """Call `instance.init_process_state()` immediately, and again in every forked child process."""
     thing.begin()
     _KNOWN.add(thing)
 
@@ -29,5 +29,5 @@ def _begin_all() -> None:
         thing.begin()
 
 
-if hasattr(os, "register_at_fork"):  # Windows forks nothing
+if hasattr(os, "register_at_fork"):  # Windows has no fork
     os.register_at_fork(after_in_child=_begin_all)

@@ -1,4 +1,4 @@
-"""Which build this is: two with one version number can differ."""
+"""A build ID that distinguishes builds with the same version number."""
 
 import hashlib
 from functools import cache
@@ -7,11 +7,11 @@ from pathlib import Path
 
 @cache
 def build() -> str:
-    """The beginning of a hash of the package's source, wherever it lies."""
+    """Return a short hash of the package's source that does not depend on its location or line endings."""
     package = Path(__file__).parents[1]
     found = hashlib.sha256()
     for path in sorted(package.rglob("*.py")):
         name = path.relative_to(package).as_posix()
-        if not name.startswith("programs/"):  # beside the package in a checkout
+        if not name.startswith("programs/"):  # a checkout keeps these outside the package
             found.update(name.encode() + b"\0" + path.read_bytes().replace(b"\r\n", b"\n"))
     return found.hexdigest()[:10]

@@ -1,9 +1,7 @@
-"""What people read in a terminal: users' text made safe for it, and an output that takes any text and may be closed.
+"""Terminal output: escaping untrusted strings, tolerating closed pipes and quoting suggested commands.
 
-Names, results and errors come from whoever submits jobs. Raw, they could move the cursor, colour or clear the
-screen, turn the direction of a line, or add a row to a table that nobody wrote.
-
-Commands that messages suggest, so that people can paste them whatever their paths are called.
+Job names, results and errors come from users. If printed raw, they could move the cursor, change colours, clear
+the screen, reverse the text direction or forge a row in a table.
 """
 
 import io
@@ -19,27 +17,27 @@ from functools import wraps
 from typing import Final, ParamSpec, TextIO
 
 _UNSEEN: Final = re.compile(
-    "[\x00-\x1f\x7f-\x9f"  # control characters: escapes, carriage returns, line ends
-    "\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069"  # other line ends, and what turns the direction
-    "\ufeff\ud800-\udfff]"  # byte-order marks, and halves of surrogate pairs
+    "[\x00-\x1f\x7f-\x9f"  # control characters, including escape and line breaks
+    "\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069"  # Unicode line separators and bidirectional controls
+    "\ufeff\ud800-\udfff]"  # byte-order mark and surrogates
 )
 _BUT_LINES: Final = re.compile(rf"(?![\n\t]){_UNSEEN.pattern}")
 
 _CUT: Final = "..."
 
 INTERRUPTED: Final = 130
-"""The exit status after Ctrl-C, as shells have it."""
+"""Conventional exit status after Ctrl-C."""
 
 _P = ParamSpec("_P")
 
 
 def in_line(text: str) -> str:
-    r"""The text in one line, what acts on a terminal spelled out: \n, \x1b, \u202e."""
+    """Escape all control characters, including line breaks, so that a string prints safely on one line."""
     return _UNSEEN.sub(_spelled, text)
 
 
 def in_lines(text: str) -> str:
-    """The same for text that may have lines of its own."""
+    """Escape control characters other than newlines and tabs, so that multi-line text prints safely."""
     return _BUT_LINES.sub(_spelled, text.replace("\r\n", "\n"))
 
 
@@ -48,7 +46,7 @@ def _spelled(found: re.Match[str]) -> str:
 
 
 def width(text: str) -> int:
-    """How many columns a line takes: Chinese characters two each, accents of their own none."""
+    """Return a string's width in terminal columns: two for a wide character, and zero for a combining one."""
     return len(text) if text.isascii() else sum(map(_columns, text))
 
 
@@ -59,7 +57,7 @@ def _columns(character: str) -> int:
 
 
 def cut(text: str, columns: int) -> str:
-    """The beginning of a line where it takes more columns, and dots."""
+    """Shorten a line to at most `columns` terminal columns, ending it with "..." if it was too long."""
     if width(text) <= columns:
         return text
     kept = text[: max(columns - len(_CUT), 0)]
@@ -69,7 +67,7 @@ def cut(text: str, columns: int) -> str:
 
 
 def duration(ms: int) -> str:
-    """About how long: 850 ms, 12 s, 7 min, 3 h, 2 d."""
+    """Format a duration in its largest whole unit, such as "850 ms", "7 min" or "2 d"."""
     for unit, size in (("d", 86_400_000), ("h", 3_600_000), ("min", 60_000), ("s", 1_000)):
         if ms >= size:
             return f"{ms // size} {unit}"
@@ -77,7 +75,7 @@ def duration(ms: int) -> str:
 
 
 def print_line(text: str) -> None:
-    """Print what somebody may read. Where nobody does any longer, `| head`, the program goes on all the same."""
+    """Print and flush a line. If the pipe is closed, as with `| head`, discard further output and continue."""
     try:
         print(text, flush=True)
     except BrokenPipeError:
@@ -85,31 +83,31 @@ def print_line(text: str) -> None:
 
 
 def open_standard_files() -> None:
-    """Where a program was started without an input or output, there is an empty one.
+    """Open the null device for any standard stream that the process was started without.
 
-    Else the next socket or memory that is made takes its place, and whatever the program starts writes into that.
+    Otherwise the next socket or shared memory would get that descriptor, and child processes would write into it.
     """
     for number, name in enumerate(("stdin", "stdout", "stderr")):
         try:
             os.fstat(number)
         except OSError:
-            empty = os.open(os.devnull, os.O_RDWR)  # it gets the first number that is free: this one
+            empty = os.open(os.devnull, os.O_RDWR)  # gets the lowest free descriptor, which is this one
             os.set_inheritable(empty, True)
-            if getattr(sys, name) is None:  # as Python leaves it then
+            if getattr(sys, name) is None:  # Python sets a missing stream to None
                 setattr(sys, name, os.fdopen(empty, "w" if number else "r", closefd=False))
 
 
 def program(main: Callable[_P, int]) -> Callable[_P, int]:
-    """A program's main function. Its output takes any text, and ends it quietly once nobody reads on: `| head`.
+    """Decorate a command's main function to handle unencodable output, closed pipes and Ctrl-C.
 
-    Ctrl-C ends it with a line, or without a word where loading.py sees to that.
+    A closed pipe exits quietly with status 0. Ctrl-C prints "interrupted", unless loading.py already handles it.
     """
 
     @wraps(main)
     def run(*args: _P.args, **kwargs: _P.kwargs) -> int:
         open_standard_files()
         for output in (sys.stdout, sys.stderr):
-            if isinstance(output, io.TextIOWrapper):  # what its encoding lacks is spelled out
+            if isinstance(output, io.TextIOWrapper):  # escape characters that the encoding lacks
                 output.reconfigure(errors="backslashreplace")
         try:
             return main(*args, **kwargs)
@@ -127,7 +125,7 @@ def program(main: Callable[_P, int]) -> Callable[_P, int]:
 
 
 def _let_go_of_closed_pipes() -> None:
-    """Else Python complains at its end of what it could not write."""
+    """Flush stdout and stderr, discarding closed pipes so that Python does not report them at exit."""
     for output in (sys.stdout, sys.stderr):
         try:
             if output is not None:
@@ -135,11 +133,11 @@ def _let_go_of_closed_pipes() -> None:
         except BrokenPipeError:
             let_go(output)
         except (OSError, ValueError):
-            continue  # a full disk: Python says so at its end, and with its status
+            continue  # such as a full disk, which Python reports at exit and in the status
 
 
 def let_go(output: TextIO) -> None:
-    """What is written there from now on goes nowhere."""
+    """Redirect a stream to the null device."""
     with suppress(OSError, ValueError):
         nowhere = os.open(os.devnull, os.O_WRONLY)
         os.dup2(nowhere, output.fileno())
@@ -147,6 +145,6 @@ def let_go(output: TextIO) -> None:
 
 
 def command_line(*words: object) -> str:
-    """The words in one line, quoted where this system's shell needs it: Windows' cmd, or a POSIX shell."""
+    """Join arguments into a command line, quoted for cmd on Windows or for a POSIX shell elsewhere."""
     texts = [str(word) for word in words]
     return subprocess.list2cmdline(texts) if sys.platform == "win32" else shlex.join(texts)

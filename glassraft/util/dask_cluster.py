@@ -1,7 +1,7 @@
-"""A Dask cluster of the user's, named dask://host:port: it can run a worker's jobs, or the simulator's seeds.
+"""Access to a user's Dask cluster, given as dask://host:port, which can run jobs or simulator seeds.
 
-Its workers must be able to import glassraft in this version. Dask is no part of Glassraft: it is asked for
-only here, and only when somebody names a cluster.
+Its workers must be able to import the same version of Glassraft. Dask is an optional dependency, and is imported
+only here and only when a cluster is specified.
 """
 
 from typing import Any, Final
@@ -14,11 +14,11 @@ CONNECT_S: Final = 10
 
 
 class NoDask(GlassraftError):
-    """The Dask cluster cannot be used: the message says why, and what to do."""
+    """The Dask cluster cannot be used. The message gives the reason and the remedy."""
 
 
 def dask_client(address: str) -> Any:
-    """A distributed.Client of the cluster whose scheduler is at `address`; whoever asks closes it. Raises NoDask."""
+    """Return a Dask client for the scheduler at `address`, or raise `DaskUnavailable`. The caller must close it."""
     if not address.startswith(SCHEME):
         raise NoDask(f"{address!r} names no executor: write {SCHEME}host:port")
     try:
@@ -32,9 +32,10 @@ def dask_client(address: str) -> Any:
 
 
 def begins_first(run: str) -> bool:
-    """Called in a Dask worker: whether nobody began this run before. The scheduler remembers it until `forget_run`.
+    """Mark a run as started, from a Dask worker, and return False if it had already been started.
 
-    Dask calls again what was under way in a worker that died, up to three times, and no client can have it otherwise.
+    Dask repeats a task up to three times if its worker dies, and a client cannot disable that. The scheduler
+    keeps the mark until `clear_run_marker` is called.
     """
     from distributed import Event
 
@@ -46,7 +47,7 @@ def begins_first(run: str) -> bool:
 
 
 def forget_run(client: Any, run: str) -> None:
-    """It is over; returns at once."""
+    """Ask the scheduler to clear a finished run's start marker, without waiting for a reply."""
     from distributed import Event
 
     client.loop.add_callback(Event(_RUN + run, client).clear)

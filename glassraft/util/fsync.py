@@ -1,4 +1,4 @@
-"""Making files durable: their contents, and their names."""
+"""Functions that make file contents and directory entries durable."""
 
 import errno
 import os
@@ -13,45 +13,43 @@ if sys.platform == "darwin":
 AGAIN_S = 0.1
 
 NOT_KNOWN = (errno.ENOTSUP, errno.EINVAL, errno.ENOTTY)
-"""How the file systems of macOS refuse F_FULLFSYNC; each has its own way."""
+"""Error numbers with which the various macOS file systems reject F_FULLFSYNC."""
 
 
 def sync_file(path: Path) -> None:
-    """Make a file's contents durable. Nobody else may have it open: closing it drops SQLite's locks.
+    """Make a file's contents durable. SQLite must not have it open, because closing it would drop SQLite's locks.
 
-    Where this process has no descriptor left it waits for one: that is no failure of the disk.
+    If the process has run out of file descriptors, wait for one, since that is not a disk failure.
     """
     _sync(path, os.O_RDWR)
 
 
 def sync_folder(folder: Path) -> None:
-    """Make a new file's name durable too. Windows has no such call, and its file systems journal names."""
+    """Make a directory's entries durable. Windows has no such call, but its file systems journal names."""
     if sys.platform != "win32":
         _sync(folder, os.O_RDONLY)
 
 
 def sync_database(path: Path) -> None:
-    """Make durable what SQLite has committed to a file: it writes its log, and syncs what it copies from there itself.
+    """Make SQLite's committed transactions durable by syncing the WAL. SQLite syncs checkpointed pages itself.
 
-    The file itself must not be opened here: closing it would drop SQLite's locks on it.
+    The database file must not be opened here, because closing it would drop SQLite's locks.
     """
-    with suppress(FileNotFoundError):  # all of it is in the file already
+    with suppress(FileNotFoundError):  # everything has been checkpointed
         sync_file(path.with_name(path.name + "-wal"))
     sync_folder(path.parent)
 
 
 def make_folder(folder: Path) -> None:
-    """Make a folder where there is none, with those above it, so that it is there after a power failure, too.
+    """Create a directory and its missing parents so that they survive a power failure.
 
-    One that is there may have been made a moment ago, so its name is made durable as well.
+    An existing directory's entry is synced too, because it may have been created only just before.
     """
     new = [folder, *(above for above in folder.parents if not above.exists())]
     folder.mkdir(parents=True, exist_ok=True)
     for each in new:
         if not os.path.ismount(each):
-            with suppress(
-                PermissionError
-            ):  # of a folder that this user may not read; the system syncs it in time
+            with suppress(PermissionError):  # an unreadable parent, which the system syncs eventually
                 sync_folder(each.parent)
 
 
@@ -66,7 +64,7 @@ def _open(path: Path, flags: int) -> int:
 
 
 def _sync(path: Path, flags: int) -> None:
-    """On macOS, fsync leaves the data in the drive's own cache; what does more is not known to network folders."""
+    """Flush a file or directory to disk. On macOS, prefer F_FULLFSYNC, since fsync leaves data in the drive's cache."""
     descriptor = _open(path, flags)
     try:
         if sys.platform == "darwin":

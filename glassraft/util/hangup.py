@@ -1,4 +1,4 @@
-"""What a program meets from outside: a closed terminal, its parent's end, and that of who reads what it prints."""
+"""Handling of a closed terminal, the exit of the parent process, and a closed output pipe."""
 
 import os
 import select
@@ -13,14 +13,14 @@ from glassraft.util.console import let_go
 
 
 def hangup() -> Sequence[signal.Signals]:
-    """SIGHUP, where it would end this program at once: nohup has it ignored, and Windows has none."""
+    """Return `(SIGHUP,)` if that signal would kill the process, or `()` if it is handled, ignored (nohup) or absent."""
     if sys.platform == "win32" or signal.getsignal(signal.SIGHUP) is not signal.SIG_DFL:
         return ()
     return (signal.SIGHUP,)
 
 
 def stop_with_parent(stop_now: Callable[[], None]) -> None:
-    """Stop at once when standard input, a pipe from the program that started this one, has ended."""
+    """Call `stop_now` on a background thread when standard input, a pipe from the parent process, is closed."""
 
     def read_to_the_end() -> None:
         with suppress(OSError, ValueError):
@@ -33,9 +33,9 @@ def stop_with_parent(stop_now: Callable[[], None]) -> None:
 
 @cache
 def go_on_unread() -> None:
-    """What this process prints goes nowhere once its reader has ended, `| head`: nothing fails by that.
+    """Start a thread that redirects stdout or stderr to the null device when its pipe closes, as with `| head`.
 
-    Asked for again, it does nothing. Windows has no way to wait for it.
+    Repeated calls have no effect. This does nothing on Windows, which cannot wait for a pipe to close.
     """
     if sys.platform == "win32":
         return

@@ -1,4 +1,4 @@
-"""Addresses as people write them: HOST:PORT, and [HOST]:PORT where the host is an IPv6 address."""
+"""Parsing and formatting of addresses: HOST:PORT, or [HOST]:PORT for IPv6."""
 
 import ipaddress
 
@@ -6,12 +6,12 @@ MAX_PORT = 65_535
 
 
 def to_text(host: str, port: int) -> str:
-    """As `from_text` reads it."""
+    """Format an address as HOST:PORT, with brackets around an IPv6 host."""
     return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
 def from_text(text: str) -> tuple[str, int]:
-    """The host and its port. Raises ValueError where the text is no such address."""
+    """Parse HOST:PORT into a host and a port, or raise `ValueError`."""
     host, _, port = text.rpartition(":")
     if not host or "/" in host or not port.isdecimal():
         raise ValueError(f"{text!r} is not HOST:PORT")
@@ -19,7 +19,7 @@ def from_text(text: str) -> tuple[str, int]:
 
 
 def plain(text: str) -> str:
-    """The same for all ways to write one address: [FD77:0::1]:7401 is [fd77::1]:7401, and Alpha. is alpha."""
+    """Return an address in canonical form, so that "[FD77:0::1]" equals "[fd77::1]" and "Alpha." equals "alpha"."""
     host, port = from_text(text)
     try:
         return to_text(str(ipaddress.ip_address(host)), port)

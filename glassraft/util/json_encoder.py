@@ -1,7 +1,6 @@
-"""A JSON encoder that is built once: json.dumps and JSONEncoder.encode build one for every call.
+"""A JSON encoder that is built once, whereas `json.dumps` and `JSONEncoder.encode` build one per call.
 
-A leaf beside errors.py, which every room may use. Only CPython's own accelerator is sped up;
-where it is missing the standard encoder does the same.
+Only CPython's C accelerator benefits. Without it, the standard encoder produces the same output.
 """
 
 import json.encoder
@@ -10,10 +9,10 @@ from itertools import islice
 from typing import Any, Final
 
 LONG: Final = 1_000
-"""A text of so many characters is quicker searched for each character that matters than gone through."""
+"""String length from which searching for each special character is faster than one pass over all characters."""
 
 FIRST: Final = 8
-"""So many items of a list or an object are looked at for long texts: where one has them, others do."""
+"""Number of leading items of a list or dict that are sampled to detect long strings."""
 
 _quote = json.encoder.encode_basestring_ascii
 
@@ -21,10 +20,10 @@ _quote = json.encoder.encode_basestring_ascii
 def make_encoder(
     *, sort_keys: bool = False, default: Callable[[object], object] | None = None, may_be_long: bool = False
 ) -> Callable[[Any], str]:
-    """Encodes values compactly, in ASCII, and refuses NaN and infinities with ValueError.
+    """Return a function that encodes values as compact ASCII JSON, and raises `ValueError` for NaN and infinities.
 
-    What JSON has no word for goes through `default`, or is a TypeError without one. Where texts `may_be_long`, it
-    looks for them first: there is a quicker way for those.
+    Unsupported types are passed to `default`, or raise `TypeError` if it is None. With `may_be_long`, the
+    function first samples the value for long strings, which it can encode faster.
     """
     standard = json.JSONEncoder(
         separators=(",", ":"), sort_keys=sort_keys, default=default, allow_nan=False, check_circular=False
@@ -53,7 +52,7 @@ def make_encoder(
 
 
 def is_printable(text: str) -> bool:
-    """Whether it is ASCII without control characters. Of a long text str.isprintable takes five times as long."""
+    """Return True if `text` is ASCII without control characters, five times faster than `isprintable` if it is long."""
     if len(text) < LONG:
         return text.isascii() and text.isprintable()
     return text.isascii() and not any(map(text.__contains__, _CONTROL_CHARACTERS))
@@ -63,7 +62,7 @@ _CONTROL_CHARACTERS: Final = (*map(chr, range(32)), "\x7f")
 
 
 def _has_long_text(value: Any, levels: int = 2) -> bool:
-    """Whether there is one among the first things in it. One that is missed is written as well, and not as soon."""
+    """Return True if a sample of `value` contains a long string. Missing one affects only the encoding speed."""
     kind = type(value)
     if kind is str:
         return len(value) >= LONG
@@ -79,7 +78,7 @@ def _has_long_text(value: Any, levels: int = 2) -> bool:
 
 
 def _quote_long(text: str) -> str:
-    """What _quote returns. Where there is little to escape, this takes a quarter of its time."""
+    """Encode a string as JSON, four times faster than the standard function if it is long and needs few escapes."""
     if len(text) < LONG or text.count('"', 0, LONG) > LONG // 50 or not is_printable(text):
         return _quote(text)
     for mark in '\\"':

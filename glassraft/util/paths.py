@@ -1,4 +1,4 @@
-"""Where the programs are: beside the package in a checkout, within it where it was installed (setup.py)."""
+"""Location of the top-level scripts: next to the package in a checkout, or inside it once installed (setup.py)."""
 
 from pathlib import Path
 from typing import Final
@@ -7,4 +7,4 @@ _PACKAGE: Final = Path(__file__).resolve().parents[1]
 IS_INSTALLED: Final = (_PACKAGE / "programs").is_dir()
 
 PROGRAMS: Final = _PACKAGE / "programs" if IS_INSTALLED else _PACKAGE.parent
-"""The folder of node.py, cluster.py, visualizer.py and jobs.py, and of the lessons."""
+"""Directory that contains node.py, cluster.py, visualizer.py, jobs.py and the lessons."""

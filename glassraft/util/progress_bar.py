@@ -1,7 +1,6 @@
-"""How far something has come that takes long, on the error output.
+"""Progress reporting on stderr for long operations.
 
-Where people look, that is a bar: rich's where it is installed, a plain one elsewhere. Where nobody does, it is a line
-every ten seconds, or nothing.
+A terminal shows a bar, drawn by rich if it is installed. Other outputs get a line every ten seconds, or nothing.
 """
 
 import sys
@@ -13,18 +12,18 @@ WIDTH: Final = 30
 REDRAW_S: Final = 0.1
 LINE_EVERY_S: Final = 10.0
 SPEED_OVER_S: Final = 300.0
-"""Over which the time left is reckoned: steps may be minutes apart."""
+"""Seconds over which speed is averaged to estimate the remaining time. Steps can be minutes apart."""
 
 
 class Advance(Protocol):
-    """Told how far something has come: `Progress.advance`, or what stands for it."""
+    """A progress callback with the signature of `Progress.advance`."""
 
     def __call__(self, steps: int = 1, note: str = "") -> None:
-        """So many more steps are done; `note` says, in a few words, what is going on."""
+        """Record that `steps` more steps are complete. `note` briefly describes the current activity."""
 
 
 class Progress:
-    """Counts up to `total` steps. A context manager; any thread may tell how far it is."""
+    """A progress bar that counts up to `total` steps. It is a context manager, and any thread may update it."""
 
     def __init__(
         self,
@@ -35,7 +34,9 @@ class Progress:
         in_percent: bool = False,
         only_seen: bool = False,
     ) -> None:
-        """`in_percent`: shown as a share of `total`. `only_seen`: where nobody looks, nothing is written."""
+        """Create the bar. `in_percent` shows a percentage, not a count. `tty_only` writes nothing except to a
+        terminal.
+        """
         self._title, self._total, self._out = title, total, out or sys.stderr
         self._in_percent = in_percent
         self._is_seen = self._out.isatty()
@@ -62,12 +63,12 @@ class Progress:
             print(file=self._out, flush=True)
 
     def advance(self, steps: int = 1, note: str = "") -> None:
-        """So many more steps are done; `note` says, in a few words, what is going on."""
+        """Record that `steps` more steps are complete. `note` briefly describes the current activity."""
         with self._telling:
             self._is_at(self._done + steps, note)
 
     def is_at(self, done: int, note: str = "") -> None:
-        """So many steps are done."""
+        """Set the total number of completed steps."""
         with self._telling:
             self._is_at(done, note)
 
@@ -105,7 +106,7 @@ def _duration(seconds: float) -> str:
 
 
 def _rich_bar(title: str, total: int) -> Any:
-    """None where rich is not installed; it is imported only here, as it takes its time."""
+    """Return a rich progress bar, or None if rich is not installed. The import is deferred because it is slow."""
     try:
         from rich.console import Console
         from rich.progress import BarColumn, Progress, TextColumn, TimeRemainingColumn

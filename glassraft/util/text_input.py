@@ -1,7 +1,7 @@
-"""Text and JSON that people bring, however it was saved: one reader for every such file.
+"""Reading of user-supplied text and JSON files in any common encoding.
 
-UTF-8 with or without a byte-order mark, UTF-16 and UTF-32, each also gzipped, are recognised by their first bytes.
-A refusal is a BadArgument that names the file, the line and the cause. What the values mean is their reader's business.
+UTF-8 (with or without a byte-order mark), UTF-16, UTF-32 and gzip compression are detected from the first bytes.
+Errors are raised as `BadArgument` with the file, line and cause. The caller validates the parsed values.
 """
 
 import gzip
@@ -29,16 +29,16 @@ _BEGINNINGS: Final = (
     (r"(True|False|None)\b", "the words of JSON are true, false and null"),
     (r"[A-Za-z_]", 'a name or text stands in double quotes, "..."'),
 )
-"""What people write where JSON cannot go on: anywhere, and where a value or a name begins."""
+"""Patterns of common JSON mistakes at the start of a key or value, each with its explanation."""
 
 Binary = io.BufferedReader | io.BytesIO
 
 
 def lines(source: Path | Binary, name: object = None) -> Iterator[str]:
-    """The lines of a file, one after the other, each with its end where it has one.
+    """Yield the lines of a file, including their line endings.
 
-    Raises BadArgument where it cannot be read; an OSError is that one's cause. `name`, if it is not the path's,
-    is what a refusal calls the file.
+    Raise `BadArgument` if the file cannot be read, with any `OSError` as its cause. Error messages use `name`
+    instead of the path if it is given.
     """
     name = name or source
     count = 0
@@ -48,7 +48,7 @@ def lines(source: Path | Binary, name: object = None) -> Iterator[str]:
                 yield line
                 count += 1
     except UnicodeDecodeError as error:
-        # Decoded is a piece at a time, beginning in the line that comes next.
+        # Decoding works in chunks, and the failed chunk starts in the next unread line.
         line_number = count + 1 + error.object[: error.start].count(b"\n")
         raise BadArgument(f"{name}:{line_number}: is not UTF-8 text; save it as UTF-8") from error
     except (EOFError, zlib.error, gzip.BadGzipFile) as error:
@@ -58,14 +58,14 @@ def lines(source: Path | Binary, name: object = None) -> Iterator[str]:
 
 
 def text(source: Path | Binary, name: object = None) -> str:
-    """All of a file's text. Raises BadArgument as `lines`."""
+    """Return the whole text of a file, or raise `BadArgument`."""
     return "".join(lines(source, name))
 
 
 def parse(text: str, name: object) -> Any:
-    """The one JSON value of a text; `name` is what a refusal calls it.
+    """Parse a string that holds exactly one JSON value. Error messages refer to it as `name`.
 
-    Raises BadArgument where it is no JSON, or says a key twice in one object.
+    Raise `BadArgument` if the JSON is invalid or an object has a duplicate key.
     """
     start = _next(text, 0)
     value, end = _value(text, start, name)
@@ -75,13 +75,13 @@ def parse(text: str, name: object) -> Any:
 
 
 def values(text: str, name: object) -> Iterator[tuple[int, Any]]:
-    """The JSON values of a text, each with the line in which it begins: one a line, or as they are indented.
+    """Yield (line number, value) for each JSON value in a string. A value may span several lines.
 
-    Those of a list are handed out one by one. Raises BadArgument as `parse`.
+    A top-level array is yielded item by item. Raise `BadArgument` for invalid JSON or a duplicate key.
     """
     at, stop, between = 0, len(text), _BLANK
     if text.startswith("[", _next(text, 0)):
-        parse(text, name)  # whole, for its refusals; then its items are read as lines are
+        parse(text, name)  # validate the whole array before its items are read one by one
         at, stop, between = text.index("[") + 1, text.rindex("]"), _COMMA
     line, counted = 1, 0
     while (at := _next(text, at, between)) < stop:
@@ -91,7 +91,7 @@ def values(text: str, name: object) -> Iterator[tuple[int, Any]]:
 
 
 def _text(file: Binary) -> IO[str]:
-    """A binary file as text, by what its first bytes say."""
+    """Wrap a binary file as text, detecting compression and encoding from its first bytes."""
     buffered: Any = io.BufferedReader(file)
     if buffered.peek(2).startswith(_GZIP):
         buffered = io.BufferedReader(gzip.GzipFile(fileobj=buffered))
@@ -99,13 +99,13 @@ def _text(file: Binary) -> IO[str]:
 
 
 def _next(text: str, at: int, between: re.Pattern[str] = _BLANK) -> int:
-    """Where something else than what is `between` stands."""
+    """Return the first position at or after `position` that is not part of a separator."""
     found = between.match(text, at)
     return found.end() if found else at
 
 
 class _Twice(Exception):
-    """A key is there twice in one object."""
+    """A JSON object contains the same key twice."""
 
 
 def _once(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
@@ -123,7 +123,7 @@ _decoder: Final = json.JSONDecoder(object_pairs_hook=_once, parse_constant=_no_n
 
 
 def _value(text: str, start: int, name: object) -> tuple[Any, int]:
-    """The value that begins there, and its end."""
+    """Decode the JSON value at `start`, and return it with its end position."""
     try:
         return _decoder.raw_decode(text, start)
     except _Twice:
@@ -138,7 +138,7 @@ def _value(text: str, start: int, name: object) -> tuple[Any, int]:
 
 
 def _key_twice(text: str, start: int) -> tuple[int, str]:
-    """Where a key stands for the second time, and the key as it is written."""
+    """Return the position and source text of the first duplicate key."""
     objects: list[set[str]] = []
     for token in _TOKEN.finditer(text, start):
         if token[0] in "{[":
@@ -154,7 +154,7 @@ def _key_twice(text: str, start: int) -> tuple[int, str]:
 
 
 def _cause(text: str, error: json.JSONDecodeError) -> str:
-    """What is wrong, for whoever wrote it: the decoder says what it expected."""
+    """Explain a JSON syntax error in terms of the likely mistake, rather than what the decoder expected."""
     if "escape" in error.msg:
         return r"a backslash in a text is written twice, \\"
     if "control character" in error.msg:
