@@ -1,8 +1,18 @@
-"""The whole cluster in one thread on one seed: network, disks, crashes, clocks, clients, and what must hold.
+"""Deterministic simulation of a whole cluster in one thread, driven by one random seed.
 
-The same `Server`, turn and queue machine as a real node's, in a world that delays, loses, cuts and
-crashes as a schedule drawn from the seed says. Read in this order: run.py (one seed from beginning
-to end), schedule.py and faults.py (what goes wrong), world.py (the event loop), node.py (one machine),
-then its parts: clock.py, disks.py, network.py, clients.py, workers.py; and what is watched: checks.py
-(Raft's properties), queue_checks.py (the queue's), coverage.py. `python -m glassraft.simulation` plays seeds.
+The real `Server`, Ready loop and queue state machine run on a simulated network, disks and clocks. Faults are
+injected from a schedule that the seed determines, and the invariants are checked after every step. Run it with
+`python -m glassraft.simulation`; docs/correctness.md describes it.
+
+Reading order:
+    run.py, settings.py: one run from start to finish, and its parameters.
+    world/: the event loop, nodes, network, disks and clocks.
+    actors/: the clients, workers and administrators that generate load.
+    faults/: the kinds of fault, fault schedules and targeted faults.
+    checks/, queue_model/: the invariants, and the reference model of the job queue.
+    coverage.py, trace_text.py: coverage probes, and the formatting of transcripts.
+    seed_runner.py, shrink.py, __main__.py: running many seeds, shrinking a failure, and the command line.
+    mutants/: deliberately broken rules, which the checks must detect.
+    scenario/: hand-written scripts that control every step of a cluster.
+    exhaustive/: a model checker that visits every state of a small cluster.
 """

@@ -1,15 +1,15 @@
-"""python -m glassraft.simulation: play many seeds, or one with all that happens in it.
+"""The simulator's command line.
 
-    python -m glassraft.simulation --seeds 10000 --jobs 2     look for a seed that breaks a property
-    python -m glassraft.simulation --seed 42                  tell what happens in one
-    python -m glassraft.simulation --seed 42 --shrink         the shortest schedule in which it still fails, told
-    python -m glassraft.simulation --seed 42 --record DIR     write the event files that real nodes write
-    python -m glassraft.simulation --broken all --jobs 2      in how many seeds each broken rule is caught
-    python -m glassraft.simulation --play FILE                a scenario that was written by hand, and what comes of it
-    python -m glassraft.simulation --exhaustive --terms 3     every state of a small cluster (--nodes, --crashes, ...)
-    python -m glassraft.simulation --shortest votes-twice     the shortest run in which a rule matters
+    python -m glassraft.simulation --seeds 10000 --jobs 2   search for a seed that violates a property
+    python -m glassraft.simulation --seed 42                print the transcript of one seed
+    python -m glassraft.simulation --seed 42 --shrink       minimise a failing seed and print its transcript
+    python -m glassraft.simulation --seed 42 --record DIR   write event files, as real nodes do
+    python -m glassraft.simulation --broken all --jobs 2    count the seeds needed to detect each mutant
+    python -m glassraft.simulation --play FILE              run a hand-written scenario
+    python -m glassraft.simulation --exhaustive --terms 3   check every state of a small cluster
+    python -m glassraft.simulation --shortest votes-twice   find the shortest run that exposes a mutant
 
-Exit status 0 where all held, 1 where something did not; 0 for a scenario that could be played, whatever came of it.
+The exit status is 0 if every property held and 1 otherwise. `--play` exits with 0 for any valid scenario.
 """
 
 import argparse
@@ -36,7 +36,6 @@ SEEDS = 1_000
 
 
 def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
-    """See the head of this file."""
     parser = argparse.ArgumentParser(
         prog="python -m glassraft.simulation",
         description="The whole cluster in one thread on one seed, with every property checked after every step.",
@@ -94,7 +93,7 @@ def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
 
 
 def tell_one(case: Case, record: Path | None) -> int:
-    """Play one seed, telling everything or writing it down; 1 if it fails."""
+    """Run one seed and print its transcript, or write event files to `record_dir`. Return the exit status."""
     seed = case.seed
     console.print_line(f"seed {seed}: {case.settings}")
     if record is not None and not _is_empty(record):
@@ -112,7 +111,7 @@ def tell_one(case: Case, record: Path | None) -> int:
 
 
 def _is_empty(folder: Path) -> bool:
-    """Whether event files can be written there; else it is said why not."""
+    """Create the directory for event files. If it is unusable or has some already, print why and return False."""
     try:
         folder.mkdir(parents=True, exist_ok=True)
     except OSError as error:
@@ -125,7 +124,7 @@ def _is_empty(folder: Path) -> bool:
 
 
 def tell_scenario(file: Path, record: Path | None) -> int:
-    """Print a scenario and what comes of it; 2 if it cannot be played."""
+    """Run a scenario file and print its transcript. Return exit status 0, or 2 if it cannot be run."""
     if record is not None and not _is_empty(record):
         return 2
     try:
@@ -141,7 +140,7 @@ def tell_scenario(file: Path, record: Path | None) -> int:
 
 
 def tell_many(found: Findings, wanted: int) -> int:
-    """Print what many seeds came to; 1 if any fails, and 130 if not all that were wanted have been played."""
+    """Print the coverage and failures of many seeds. Return exit status 0, 1 on failure or 130 if interrupted."""
     if not found.seeds:
         return console.INTERRUPTED
     print(table(found.coverage, found.seeds))
@@ -168,7 +167,7 @@ def tell_many(found: Findings, wanted: int) -> int:
 
 
 def tell_shrunk(case: Case) -> int:
-    """Print what happens in the smallest case in which a seed still fails; 1 if it does."""
+    """Shrink a failing case and print its transcript. Return exit status 1, or 0 if the case does not fail."""
     shrunk = shrink(case)
     if shrunk is None:
         print(f"seed {case.seed}: every property held")
@@ -178,7 +177,7 @@ def tell_shrunk(case: Case) -> int:
 
 
 def case_of(seed: int, broken: str | None = None) -> Case:
-    """What this seed plays, all rules kept or one broken."""
+    """Return the settings and fault schedule of a seed, adapted to the mutant named `mutant_name` if given."""
     if broken is not None:
         rule = ZOO[broken]
         return Case(seed, runner.settings_for(rule, seed), runner.schedule_for(rule, seed), rule.parts)
@@ -187,7 +186,7 @@ def case_of(seed: int, broken: str | None = None) -> Case:
 
 
 def tell_broken(name: str, tries: int, within: int, jobs: int) -> int:
-    """Print how soon broken rules are caught; 1 if one is not."""
+    """Print how many seeds it takes to detect each mutant. Return exit status 1 if any survives, otherwise 0."""
     names = list(ZOO) if name == "all" else [name]
     with Progress("hunts", len(names) * tries) as progress:
         rows = runner.hunt_all(names, tries, within, jobs, progress.advance)
@@ -196,13 +195,12 @@ def tell_broken(name: str, tries: int, within: int, jobs: int) -> int:
 
 
 def pool_of(options: argparse.Namespace) -> AbstractContextManager[Pool]:
-    """Who plays many seeds: this machine's processes, or a Dask cluster's workers."""
+    """Return a pool of Dask workers if `--executor` was given, otherwise a pool of local processes."""
     return dask_cluster(options.executor) if options.executor else processes(options.jobs)
 
 
 @console.program
 def main(arguments: list[str] | None = None) -> int:
-    """Run the command."""
     options = parse_arguments(arguments)
     if options.play is not None:
         return tell_scenario(options.play, options.record)

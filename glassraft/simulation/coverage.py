@@ -1,7 +1,7 @@
-"""How often each interesting situation came about, so that "N seeds passed" says what they passed through.
+"""Coverage probes, which count how often each interesting event occurs during simulation.
 
-A situation that never occurs in some thousand seeds is a defect of the simulator: its schedule has to
-be changed until it does. Names are said in `SITUATIONS`, counted where they are seen.
+The counts show what a set of passing seeds has exercised. A probe that is never hit in a few thousand seeds is a
+defect of the simulator: change the fault schedules until it is hit.
 """
 
 from collections import Counter
@@ -164,19 +164,18 @@ SITUATIONS: Final[Mapping[str, str]] = {
     "runs_with_small_bounds": "runs in which bounds of production code were small; how often each was reached:",
     **{path: f"{bound.text} ({bound.name})" for path, bound in TUNABLES.items()},
 }
-"""Each situation's name, and what it is."""
+"""The description of each coverage probe, by name, in the order of the report."""
 
 
 class Coverage(Counter[str]):
-    """Counts by situation. A name that is not in SITUATIONS is a mistake."""
+    """Hit counts by coverage probe name. Every name must be a key of `PROBES`."""
 
     def saw(self, situation: str, times: int = 1) -> None:
-        """It came about."""
         self[situation] += times
 
 
 def table(counts: Mapping[str, int], seeds: int) -> str:
-    """All situations with their counts, in their order, those that never came about marked."""
+    """Return a table of all coverage probes with total and per-seed counts, marking those that were never hit."""
     width = max(len(text) for text in SITUATIONS.values())
     lines = [f"{'in ' + format(seeds, ',') + ' seeds':<{width}}       times   a seed"]
     for name, text in SITUATIONS.items():

@@ -1,7 +1,8 @@
-"""One seed from beginning to end: storms and calms, then everything must be finished and agree.
+"""Run the simulation of one seed from start to finish.
 
-`simulate(seed)` is all that the command, the tests and the search for broken rules need. The same
-arguments always give the same run.
+Fault phases alternate with recovery phases, in which the cluster must elect a leader. At the end, every job must
+finish, all nodes must converge, and the client history must be linearizable. `simulate` is the entry point for
+the command line, the tests and the mutant runner.
 """
 
 from collections.abc import Callable, Sequence
@@ -36,65 +37,65 @@ from glassraft.simulation.world.world import Listener, World
 from glassraft.storage.identity import Identity
 
 LONG_EVERY: Final = 100
-"""One seed in so many runs ten times longer."""
+"""One seed in this many runs ten times longer than the others."""
 
 FILES_EVERY: Final = 100
-"""One seed in so many runs on real SQLite files."""
+"""One seed in this many uses real SQLite files instead of in-memory disks."""
 
 PERIODIC: Final = (0, 1, 3)
-"""How many schedules there are: drawn apart, since they are few enough to leave the rest of a seed as it is."""
+"""Possible values for the maximum number of periodic job schedules in a run."""
 
 MIXED: Final = 0.5
-"""So many seeds play the rich mix of the queue's operations, drawn apart as well."""
+"""Fraction of runs that use the mixed workload, which covers all queue operations."""
 
 SMALL: Final = 0.1
-"""In so many seeds the cluster has one node or two at first, drawn apart as well."""
+"""Fraction of runs whose cluster starts with only one or two nodes."""
 
 SPECIALISTS: Final = 0.2
-"""In so many seeds no worker knows all tasks, drawn apart as well."""
+"""Fraction of runs in which no worker supports every task."""
 
 GATHERING: Final = 0.25
-"""In so many seeds followers that no majority needs get their entries later, drawn apart as well."""
+"""Fraction of runs in which the leader defers replication to followers that it does not need for a majority."""
 
 BLACKOUTS: Final = 0.15
-"""So many of those have a blackout, long enough for what is kept for ten minutes to go."""
+"""Fraction of mixed-workload runs in which all nodes lose power for longer than the 10-minute retention."""
 
 EMPTIED: Final = 0.1
-"""In so many runs a disk is emptied."""
+"""Fraction of runs in which one node's disk is wiped."""
 
 SEES_ENDS: Final = 0.5
-"""In so many runs nodes notice that their leader's process has ended."""
+"""Fraction of runs in which followers detect that the leader's process has exited."""
 
 FULL_DISKS: Final = 0.15
-"""In so many runs disks are nearly full now and then."""
+"""Fraction of runs in which nodes are temporarily low on disk space."""
 
 FIRED_WITHIN_S: Final = 15.0
-"""So soon after the last fault no schedule is overdue any longer: a clock may have been set on by a minute."""
+"""Seconds after the faults by which overdue job schedules must fire. A clock may have jumped a minute ahead."""
 
 LEADER_WITHIN_S: Final = 12.0
-"""So soon after the last fault a cluster serves again: some ten election timeouts."""
+"""Seconds after a fault phase by which the cluster must have a leader: about ten election timeouts."""
 
 FINISHED_WITHIN_S: Final = 120.0
-"""So soon after that every job is finished: leases run out, and failed jobs wait."""
+"""Seconds allowed at the end of a run for all jobs to finish, including lease expiry and retry backoff."""
 
 AGREED_WITHIN_S: Final = 10.0
 READ_WITHIN_S: Final = 2.0
 AN_ENTRY_S: Final = 0.05
-"""More, for each entry that a node lacks: in some runs a message carries one."""
+"""Extra catch-up time, in seconds, per entry that a node lacks. Some runs send only one entry per message."""
 
 CALM_S: Final = 0.7
-"""How long a calm lasts once a leader serves."""
+"""Seconds for which a recovery phase continues once the cluster has a leader."""
 
 
 @dataclass(frozen=True)
 class Failure:
-    """What went wrong: the property that does not hold, and what was seen."""
+    """The reason why a run failed: the violated property, the details and the simulated time."""
 
     property: str
     text: str
     at_s: float
     from_outside: bool
-    """False where a node stopped by itself: by its own assertion, or by an error."""
+    """True if an invariant check found the failure; False if a node raised an exception or failed an assertion."""
 
     def __str__(self) -> str:
         return f"at {self.at_s:.3f} s: {self.property}: {self.text}"
@@ -102,7 +103,7 @@ class Failure:
 
 @dataclass(frozen=True)
 class Result:
-    """What came of a run."""
+    """The outcome of a simulation run. `failure` is None if every property held."""
 
     seed: int
     failure: Failure | None
@@ -115,7 +116,7 @@ class Result:
 
 @dataclass(frozen=True)
 class Plan:
-    """What a seed stands for, unless the caller says otherwise."""
+    """The settings, fault schedule and kind of disk that a seed selects by default."""
 
     settings: Settings
     schedule: Schedule
@@ -123,7 +124,10 @@ class Plan:
 
 
 def plan_of(seed: int) -> Plan:
-    """The settings, the schedule and the kind of disk that a seed draws."""
+    """Return the settings, fault schedule and kind of disk for a seed.
+
+    Each optional feature has its own random stream, so that it does not affect the seed's other choices.
+    """
     random = Random(f"{seed} plan")
     settings = replace(
         all_settings.draw(random),
@@ -165,7 +169,20 @@ def simulate(
     record: Path | None = None,
     listener: Listener | None = None,
 ) -> Result:
-    """Play one seed, or part of its schedule. Never raises what the run itself comes to: that is the failure."""
+    """Simulate a cluster under faults and check its invariants. The same arguments always give the same run.
+
+    Args:
+        seed: Seed for every random choice in the run.
+        settings: Cluster configuration and workload. By default, they are drawn from the seed.
+        schedule: Fault schedule, such as part of an earlier result's. By default, it is drawn from the seed.
+        parts: Implementations that the nodes use. Replace one to run a mutant.
+        record: Directory for the nodes' event files, or None to write no files.
+        listener: Function that receives the simulated time in seconds and the text of each transcript line.
+
+    Returns:
+        The failure (None if every property held), coverage counts, client history and fault schedule. A violated
+        property or an exception in a node is returned as the failure, not raised.
+    """
     plan = plan_of(seed)
     settings = settings or plan.settings
     settings = replace(
@@ -205,7 +222,7 @@ def node_in_memory(
     random: Random,
     make_snapshots: Callable[[Node, QueueDisk], MemorySnapshots] = MemorySnapshots,
 ) -> Node:
-    """A machine whose disks are in memory."""
+    """Create a node whose disks are in memory."""
 
     def effect(name: str) -> None:
         node.effect(name)
@@ -218,7 +235,7 @@ def node_in_memory(
 
 
 def _make_node_on_files(folder: Path, world: World, id: int, clock: NodeClock, random: Random) -> Node:
-    """A machine with real files."""
+    """Create a node whose disks are real SQLite files in `directory`."""
 
     def effect(name: str) -> None:
         node.effect(name)
@@ -260,7 +277,7 @@ def _play(world: World, schedule: Schedule) -> Failure | None:
 
 
 def _serves_again(world: World) -> None:
-    """Once the faults are over, a leader is there soon that has committed an entry of its own term (§5.2)."""
+    """Run a recovery phase, in which a leader must soon commit an entry of its own term (§5.2)."""
     if not world.run(LEADER_WITHIN_S, lambda: _has_leader(world)):
         raise PropertyViolation("A leader in time", f"none {LEADER_WITHIN_S:g} s after the last fault")
     world.run(CALM_S)
@@ -276,7 +293,7 @@ def _has_leader(world: World) -> bool:
 
 
 def _finish(world: World) -> None:
-    """No more is submitted; every job is finished, and all nodes come to hold the same."""
+    """Stop the workload, then check that every job finishes, a read succeeds and all nodes converge."""
     for client in world.clients:
         client.stopped = True
     if not world.run(FIRED_WITHIN_S, lambda: _all_fired(world)):
@@ -297,7 +314,7 @@ def _finish(world: World) -> None:
         raise PropertyViolation(
             "Reads are answered", f"none within {READ_WITHIN_S:g} s after everything healed"
         )
-    _catch_up(world)  # a Tick may have come meanwhile, and removed a finished job
+    _catch_up(world)  # A Tick may have pruned a finished job during the read.
     for id in world.cluster:
         node = world.nodes[id]
         node.commit()
@@ -305,7 +322,7 @@ def _finish(world: World) -> None:
 
 
 def _catch_up(world: World) -> None:
-    """All nodes come to have applied the same."""
+    """Run until all members have the same last log index and applied index, or raise `PropertyViolation`."""
     within_s = AGREED_WITHIN_S + AN_ENTRY_S * _most_behind(world)
     if not world.run(within_s, lambda: _all_agree(world)):
         ends = {f"n{id}": world.nodes[id].machine.applied_index for id in world.cluster}
@@ -330,12 +347,12 @@ def _all_finished(world: World) -> bool:
 
 
 def _may_still_be_committed(world: World) -> bool:
-    """Whether a log holds more than is committed: its client may have given up, and its job may come yet."""
+    """Return whether any log has uncommitted entries, which may create jobs even if their client has given up."""
     return any(world.nodes[id].disk.last_index > world.checks.commit_index for id in world.cluster)
 
 
 def _is_read(world: World) -> bool:
-    """Whether a client that reads now is answered in time."""
+    """Issue a linearizable read and return whether it succeeds within `READ_TIMEOUT_S`."""
     answers: list[Answer] = []
     Call(world, world.known_nodes(), read_arrival, answers.append, changes=False, look=lambda node: True)
     return world.run(READ_WITHIN_S, lambda: bool(answers)) and answers[0].value is True
@@ -353,10 +370,10 @@ def _all_agree(world: World) -> bool:
 
 
 def _check_history(world: World, schedule: Schedule) -> None:
-    """The clients' history is linearizable.
+    """Raise `PropertyViolation` if the client history is not linearizable.
 
-    A lease may end earlier than its length says by what cluster time can leap: the median of the clocks
-    is another one as soon as other nodes are heard. Where clocks are set it can end at once.
+    Job leases are shortened by the largest possible jump of cluster time, which is the median of the clocks and
+    changes with the set of reachable nodes. If a fault sets a wall clock, a lease may expire at any time.
     """
     kinds = {type(fault) for storm in schedule for fault in storm.faults}
     leap_s = world.settings.clocks_apart_s + (FASTEST - SLOWEST) * world.time.now

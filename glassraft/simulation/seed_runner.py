@@ -1,9 +1,4 @@
-"""Many seeds, one after the other or on several processes, and what came of them together.
-
-Next: __main__.py, the command.
-
-Seeds on the machines of an existing Dask cluster: `--executor dask://host:port`.
-"""
+"""Run many seeds and aggregate the results, in this process, in a process pool or on a Dask cluster."""
 
 import multiprocessing
 import os
@@ -21,18 +16,18 @@ from glassraft.simulation.run import Failure, simulate
 from glassraft.util.dask_cluster import NoDask, dask_client
 
 CHUNK: Final = 10
-"""Seeds that one process plays at a time."""
+"""Number of seeds in each task that is submitted to the pool."""
 
 WAITING_A_PROCESS: Final = 4
-"""Chunks that wait for each process, so that none is idle and a failure soon stops all."""
+"""Batches submitted ahead per process: enough to keep it busy, yet few enough to stop soon after a failure."""
 
 Advance = Callable[[int], None]
-"""Told how many more seeds are done."""
+"""A callback that receives the number of newly completed seeds."""
 
 
 @dataclass
 class Findings:
-    """What many seeds came to."""
+    """The aggregated failures, coverage and statistics of many seeds."""
 
     seeds: int = 0
     failures: dict[int, Failure] = field(default_factory=dict)
@@ -42,7 +37,7 @@ class Findings:
     took_s: float = 0.0
 
     def add(self, other: "Findings") -> None:
-        """What others found."""
+        """Add the results of `other` to this summary, except for its elapsed time."""
         self.seeds += other.seeds
         self.failures.update(other.failures)
         self.coverage.update(other.coverage)
@@ -51,7 +46,7 @@ class Findings:
 
 
 def play(seeds: Sequence[int]) -> Findings:
-    """Play these seeds."""
+    """Simulate each seed in the current process and return the aggregated results."""
     findings = Findings()
     for seed in seeds:
         result = simulate(seed)
@@ -62,14 +57,14 @@ def play(seeds: Sequence[int]) -> Findings:
 
 @dataclass(frozen=True)
 class Pool:
-    """Who plays the seeds, and how many at once; no executor is this process itself."""
+    """An executor for batches of seeds, and its number of workers. None means the current process."""
 
     executor: Executor | None
     width: int
 
 
 def explore(first: int, count: int, pool: Pool, most_failures: int, advance: Advance) -> Findings:
-    """Play `count` seeds from `first` on in this pool; stop after so many failures, and at Ctrl-C."""
+    """Simulate `count` seeds starting at `first`. Stop early after `max_failures` failures or on Ctrl-C."""
     began = time.perf_counter()
     found = Findings()
     chunks = (range(start, min(start + CHUNK, first + count)) for start in range(first, first + count, CHUNK))
@@ -86,7 +81,7 @@ def explore(first: int, count: int, pool: Pool, most_failures: int, advance: Adv
 
 @contextmanager
 def processes(jobs: int) -> Iterator[Pool]:
-    """Processes of this machine; one job is this very process."""
+    """Yield a pool of `jobs` local processes. If `jobs` is 1, seeds run in the current process."""
     if jobs == 1:
         yield Pool(None, 1)
         return
@@ -99,7 +94,7 @@ def processes(jobs: int) -> Iterator[Pool]:
 
 
 def _begin() -> None:
-    """First in each process: it outlives Ctrl-C, so that what it has done is told, and never who started it."""
+    """Make a pool process ignore Ctrl-C, so that its results are still reported, and exit with its parent."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     threading.Thread(target=_end_with_parent, daemon=True).start()
 
@@ -112,7 +107,7 @@ def _end_with_parent() -> None:
 
 
 def _at_once(chunks: Iterator[range], executor: Executor, width: int) -> Iterator[Findings]:
-    """What the chunks come to, as they are done; so many wait that nobody is idle, and a failure soon stops all."""
+    """Yield the summary of each batch as it completes, keeping a bounded number of batches in the executor."""
     running: set[Future[Findings]] = set()
     for chunk in chunks:
         running.add(executor.submit(play, chunk))
@@ -126,7 +121,7 @@ def _at_once(chunks: Iterator[range], executor: Executor, width: int) -> Iterato
 
 @contextmanager
 def dask_cluster(address: str) -> Iterator[Pool]:
-    """The workers of the cluster whose scheduler is at `address`, dask://host:port. Raises NoDask."""
+    """Yield a pool of the Dask workers at `address` (dask://host:port). Raise `NoDask` if none is available."""
     with dask_client(address) as client:
         width = sum(client.nthreads().values())
         if not width:

@@ -1,7 +1,6 @@
-"""What one run is like apart from its faults: how many nodes, how quick, how many clients.
+"""The parameters of a simulation run other than its faults: cluster size, timeouts and workload.
 
-Drawn from the seed like everything else, so that ten thousand seeds are not one cluster ten
-thousand times. Next: run.py.
+The parameters are drawn from the seed, so that different seeds exercise different configurations.
 """
 
 from collections.abc import Callable
@@ -20,46 +19,46 @@ if TYPE_CHECKING:
 SIZES: Final = (3, 3, 3, 3, 4, 5, 5, 7)
 
 TASKS: Final = ("work", "rare")
-"""Of specialists one knows the first, and the other the second."""
+"""Task names of simulated jobs. In runs with specialised workers, each worker supports exactly one."""
 
 MakeNode = Callable[["World", int, "NodeClock", Random], "Node"]
 
 
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """One run's cluster and its users."""
+    """The cluster configuration and the workload of one simulation run."""
 
     nodes: int
     spares: int
-    """Machines that are no members at first, and can be added."""
+    """Number of standby hosts, which are not initial members but can be added to the cluster."""
     raft: RaftSettings
     together: float
-    """How often an arrival waits a moment, to be stepped together with others."""
+    """Probability that a node delays an input briefly to process it in a batch with others."""
     client_widths: tuple[int, ...]
-    """For each client: how many calls it has under way at most."""
+    """Maximum number of concurrent calls for each client."""
     client_gap_s: float
-    """On average, between a client's calls (seconds)."""
+    """Mean number of seconds between a client's calls."""
     client_loss: float
-    """How often a message between a client and a node is lost while faults go on."""
+    """Probability that a message between a client and a node is lost during a fault phase."""
     clocks_apart_s: float
-    """By how much two wall clocks differ at first, at most (seconds)."""
+    """Maximum initial difference between the wall clocks of two nodes, in seconds."""
     patience_s: float
-    """How long a call looks for its answer."""
+    """Seconds for which a client retries a call before it gives up."""
     workers: int
     periodic: int = 0
-    """Schedules that somebody keeps, at most."""
+    """Maximum number of periodic job schedules in the run."""
     mixed: bool = False
-    """Whether all of the queue's operations are played: the rich mix."""
+    """Whether the run uses the mixed workload, which covers all queue operations, instead of plain jobs."""
     specialists: bool = False
-    """Whether workers know different tasks; there are two then."""
+    """Whether the run has two workers that each support a different task."""
     sees_ends: bool = False
-    """Whether nodes notice that a leader's process has ended, and do not wait for an election timeout."""
+    """Whether followers detect that the leader's process has exited, without waiting for an election timeout."""
     bounds: Values = field(default_factory=dict)
-    """The bounds of production code that are not as usual."""
+    """Production constants that are overridden for this run, by path."""
 
 
 def draw(random: Random, nodes: int | None = None) -> Settings:
-    """Settings of a run; `nodes` where their number is given."""
+    """Return random settings for a run. If `nodes` is given, it fixes the size of the cluster."""
     shortest_s = random.choice((0.4, 0.5, 0.7))
     check_quorum = random.random() < 0.7
     raft = RaftSettings(

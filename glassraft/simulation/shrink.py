@@ -1,8 +1,8 @@
-"""A failing seed cut down to the shortest schedule that still fails, for people to follow.
+"""Reduce a failing seed to a minimal case that is easier to debug.
 
-Delta debugging (Zeller and Hildebrandt's ddmin) over the faults of the schedule, then over what
-goes on beside them: fewer nodes, clients and workers, and no more time than it needs. What is
-left must break the same property. Next: words.py, in which a transcript is told.
+Delta debugging (Zeller and Hildebrandt's ddmin) removes faults from the schedule. The shrinker also drops
+trailing fault phases and tries fewer nodes, clients and workers. The smaller case must violate the same property
+as the original.
 """
 
 from collections.abc import Callable, Sequence
@@ -19,12 +19,12 @@ from glassraft.simulation.world.components import REAL, Components
 from glassraft.simulation.world.world import Listener
 
 MOST_RUNS: Final = 400
-"""Runs that shrinking may take: a minute, mostly."""
+"""Maximum number of simulation runs used to shrink one case, which usually take about a minute."""
 
 
 @dataclass(frozen=True)
 class Case:
-    """One run: what a seed is played with."""
+    """The inputs of one simulation run: seed, settings, fault schedule and components."""
 
     seed: int
     settings: Settings
@@ -32,11 +32,11 @@ class Case:
     parts: Components = field(default=REAL, repr=False)
 
     def play(self, listener: Listener | None = None) -> Failure | None:
-        """What goes wrong in it."""
+        """Simulate this case and return its failure, or None if every property held."""
         return self.simulated(listener).failure
 
     def simulated(self, listener: Listener | None = None, record: Path | None = None) -> Result:
-        """What comes of it; `record`: a folder for the nodes' event files."""
+        """Simulate this case and return the result. If `record_dir` is given, write event files there."""
         return simulate(
             self.seed,
             self.settings,
@@ -49,7 +49,7 @@ class Case:
 
 @dataclass(frozen=True)
 class Shrunk:
-    """The smallest case that was found, what it breaks, and how many runs that took."""
+    """The smallest failing case found, its failure, and the number of runs that the search took."""
 
     case: Case
     failure: Failure
@@ -57,7 +57,7 @@ class Shrunk:
 
 
 def shrink(case: Case, most_runs: int = MOST_RUNS) -> Shrunk | None:
-    """The smallest case that breaks the same property as this one; None if this one breaks nothing."""
+    """Return the smallest case found that violates the same property as `case`, or None if `case` passes."""
     failure = case.play()
     if failure is None:
         return None
@@ -81,11 +81,11 @@ SIMPLER: Final[Sequence[Callable[[Settings], Settings]]] = (
     lambda settings: replace(settings, client_loss=0.0),
     lambda settings: replace(settings, together=0.0),
 )
-"""Each is tried once, on top of those that left the failure as it is."""
+"""Simplifications of the settings. Each is tried once, in order, and kept if the same property still fails."""
 
 
 class _Search:
-    """The smallest case so far."""
+    """The state of a shrinking search: the smallest failing case so far and the number of runs used."""
 
     def __init__(self, case: Case, failure: Failure, most_runs: int) -> None:
         self.case = case
@@ -94,7 +94,7 @@ class _Search:
         self._most_runs = most_runs
 
     def attempt(self, smaller: Case) -> bool:
-        """Goes on from `smaller` if the same property breaks there."""
+        """Adopt `smaller` as the current case if it violates the same property. Return whether it was adopted."""
         if smaller == self.case or self.runs >= self._most_runs:
             return False
         self.runs += 1
@@ -105,14 +105,14 @@ class _Search:
         return True
 
     def shorten(self) -> None:
-        """No more storms, and the last one no longer, than until the property breaks."""
+        """Cut the schedule to the shortest prefix of fault phases that still fails."""
         schedule = self.case.schedule
         for count in range(len(schedule)):
             if self.attempt(replace(self.case, schedule=schedule[:count])):
                 return
 
     def leave_out_faults(self) -> None:
-        """ddmin: leave out halves, quarters, ... of the faults, until none can be spared."""
+        """Remove halves, then quarters and so on of the faults until no single fault can be removed (ddmin)."""
         pieces = 2
         while True:
             faults = _faults(self.case.schedule)
@@ -139,7 +139,7 @@ def _faults(schedule: Schedule) -> list[Fault]:
 
 
 def _without(schedule: Schedule, first: int, end: int) -> Schedule:
-    """The schedule less its faults from number `first` on, up to `end`; storms keep their length."""
+    """Return the schedule without the faults at indexes `first` to `end - 1`. Phases keep their duration."""
     storms = []
     number = 0
     for storm in schedule:
@@ -151,7 +151,7 @@ def _without(schedule: Schedule, first: int, end: int) -> Schedule:
 
 
 def transcript(shrunk: Shrunk) -> str:
-    """What happens in the case, one line an event, and at the end the property that broke."""
+    """Rerun the shrunk case and return its transcript: one line per event, then the violated property."""
     lines = [f"# seed {shrunk.case.seed}, shrunk in {shrunk.runs} runs: {shrunk.case.settings}"]
     shrunk.case.play(lambda at, text: lines.append(f"{at:9.4f}  {text}"))
     lines.append(f"broken {shrunk.failure}")
@@ -159,7 +159,7 @@ def transcript(shrunk: Shrunk) -> str:
 
 
 def schedule_text(shrunk: Shrunk) -> str:
-    """What goes wrong in the case, one line a fault."""
+    """Return the shrunk case's settings, its faults (one per line) and its failure."""
     lines = [f"seed {shrunk.case.seed}: {shrunk.case.settings}"]
     for number, storm in enumerate(shrunk.case.schedule, 1):
         lines.append(f"storm {number}, {storm.lasts_s:g} s")

@@ -1,7 +1,6 @@
-"""What happens in a scenario or a seed, in words that a student can check by hand.
+"""Format entries, messages, trace events and results as transcript lines that a student can check by hand.
 
-An entry is written index@term and what it holds, a log's end index@term. Next: scenario/scenario.py
-and world.py, which write them down.
+A log position is written as index@term. An entry is written as its position followed by its contents.
 """
 
 import json
@@ -28,7 +27,7 @@ from glassraft.replica.inputs import Applied, Confirmed, NothingReady, Result, T
 from glassraft.simulation.actors.membership_admin import IN_DOUBT
 
 WRITTEN_OUT: Final = 5
-"""Of more entries than this a line shows the first and the last."""
+"""Maximum number of entries listed on a transcript line. Longer lists show only the first and last entry."""
 
 REASONS: Final = {
     "term_is_stale": "stale term",
@@ -54,11 +53,11 @@ REASONS: Final = {
     "transferring": "handing over",
     "transfer_failed": "nobody else leads",
 }
-"""Why something was refused; what is not listed here is told by its own name."""
+"""Transcript wording for each rejection reason code."""
 
 
 def reason_text(why: str) -> str:
-    """Why something was refused."""
+    """Return the transcript wording for a rejection reason. An unlisted code is shown with spaces for underscores."""
     return REASONS.get(why, why.replace("_", " "))
 
 
@@ -66,24 +65,24 @@ def reason_text(why: str) -> str:
 
 
 def position_text(position: LogPosition) -> str:
-    """A place in a log."""
+    """Format a log position as index@term."""
     return f"{position.index}@{position.term}"
 
 
 def entries_text(entries: Sequence[Entry]) -> str:
-    """Entries, and not all of many."""
+    """Format a list of entries, showing only the first and last if there are more than `MAX_ENTRIES_SHOWN`."""
     if len(entries) > WRITTEN_OUT:
         return f"{entry_text(entries[0])}, ..., {entry_text(entries[-1])}"
     return ", ".join(entry_text(entry) for entry in entries)
 
 
 def entry_text(entry: Entry) -> str:
-    """An entry and what it holds: of jobs their names, of members who they are."""
+    """Format an entry as index@term followed by a summary of its command or configuration."""
     return f"{entry.index}@{entry.term} {KINDS[entry.kind](entry.command)}"
 
 
 def command_text(command: str) -> str:
-    """A command of the queue: the jobs that it submits, or the operation and its worker."""
+    """Summarise a queue command: the task names of a Submit, otherwise the operation and its worker, if any."""
     op, arguments = commands.op_of(command), json.loads(command).get("a", {})
     if op == "Submit":
         return "+".join(job["task"] for job in arguments["jobs"])
@@ -91,13 +90,12 @@ def command_text(command: str) -> str:
 
 
 def configuration_text(command: str) -> str:
-    """Who are members."""
+    """Format an encoded cluster configuration as a list of its voters and learners."""
     configuration = parse_configuration(command)
     return members_text(configuration.voters, configuration.learners)
 
 
 def members_text(voters: Sequence[int], learners: Sequence[int]) -> str:
-    """Who votes, and who is still learning."""
     text = " ".join(f"n{id}" for id in voters)
     return f"({text}, learning: {' '.join(f'n{id}' for id in learners)})" if learners else f"({text})"
 
@@ -158,15 +156,15 @@ TEXTS: Final[dict[type, Callable[[Any], str]]] = {
 
 
 def message_text(message: Message) -> str:
-    """Who says what to whom."""
+    """Format a Raft message as "n1 -> n2" followed by its type and main fields."""
     return f"n{message.sender} -> n{message.receiver} {TEXTS[type(message)](message)}"
 
 
-# Notes
+# Trace events
 
 
 def note_text(note: TraceEvent) -> str | None:
-    """What a student wants to read of a note; None for what the messages tell anyway."""
+    """Format a trace event for the transcript, or return None if the messages already show what happened."""
     say = NOTES.get(note.event)
     return say(note) if say is not None else None
 
@@ -198,11 +196,11 @@ NOTES: Final[dict[str, Callable[[TraceEvent], str | None]]] = {
     "install": lambda note: f"goes on from the snapshot of {note.fields['index']}@{note.fields['base_term']}",
 }
 
-# Answers
+# Results
 
 
 def answer_text(asked: str, result: Result) -> str:
-    """What who asked is told. In doubt is what may have happened, or happen still."""
+    """Describe a node's response to `request`. A request that is "in doubt" may or may not take effect."""
     if isinstance(result, Confirmed):
         return f"answers {asked}, has applied {result.index}"
     if isinstance(result, TransferCompleted):
