@@ -1,18 +1,15 @@
-"""Simulated time, and each machine's own clocks, which run at different rates and can jump.
-
-Nothing here reads a real clock. Next: node.py, whose clocks these are.
-"""
+"""Simulated time, and per-node clocks that can drift and jump. No real clock is ever read."""
 
 WALL_MS = 1_700_000_000_000
-"""What a right wall clock shows when a world begins (UTC, milliseconds)."""
+"""Unix time in milliseconds that an accurate wall clock shows at the start of a simulation."""
 
 FASTEST = 1.1
-"""Seconds that a machine's clock shows in one of the world's, at most; at least it shows SLOWEST."""
+"""Maximum rate of a node's clock, in clock seconds per simulated second."""
 SLOWEST = 0.9
 
 
 class SimulatedTime:
-    """The world's own time (seconds since it began), which nobody in it can read."""
+    """The true time of a simulation, in seconds since its start. Nodes can read only their own clocks."""
 
     __slots__ = ("now",)
 
@@ -21,10 +18,10 @@ class SimulatedTime:
 
 
 class NodeClock:
-    """One machine's monotonic and wall clock. `rate`: the seconds that they show for one of the world's.
+    """A node's monotonic and wall clocks, which advance by `rate` seconds per simulated second.
 
-    While its process waits for a slow disk, the machine's time goes on: `busy_until` is how far
-    (world's seconds) the turn under way has got.
+    Time passes while a node waits for a slow disk, so the node can be ahead of the event loop. `busy_until` is
+    the simulated time that its current iteration has reached.
     """
 
     def __init__(self, time: SimulatedTime, rate: float, wall_offset_ms: int) -> None:
@@ -37,36 +34,36 @@ class NodeClock:
 
     @property
     def now(self) -> float:
-        """The world's time of what this machine does at this moment."""
+        """The simulated time of the node's current action, including any time spent waiting for its disk."""
         now, busy_until = self._time.now, self.busy_until
         return now if now > busy_until else busy_until
 
     def monotonic(self) -> float:
-        """Seconds that this machine has counted, never back."""
+        """Return the node's monotonic clock reading in seconds."""
         now, busy_until = self._time.now, self.busy_until
         return self._shown + ((now if now > busy_until else busy_until) - self._since) * self._rate
 
     def shown_at(self, time: float) -> float:
-        """What its monotonic clock shows at this time of the world, at its present rate."""
+        """Convert a simulated time to the node's monotonic clock reading, assuming the current rate."""
         return self._shown + (time - self._since) * self._rate
 
     def wall_ms(self) -> int:
-        """UTC in whole milliseconds, as this machine believes."""
+        """Return the node's wall clock reading as Unix time in milliseconds."""
         return int(WALL_MS + self._wall_offset_ms + self.monotonic() * 1000)
 
     def world_time_of(self, monotonic: float) -> float:
-        """When, in the world's time, this machine's monotonic clock shows this, at its present rate."""
+        """Convert a monotonic clock reading to simulated time, assuming the current rate."""
         return self._since + (monotonic - self._shown) / self._rate
 
     def set_rate(self, rate: float) -> None:
-        """From now on the clocks run at this rate."""
+        """Change the rate of both clocks without changing their current readings."""
         self._shown, self._since = self.monotonic(), self.now
         self._rate = rate
 
     def skip_to(self, monotonic: float) -> None:
-        """The machine counts up to this at once, and its wall clock with it; never back."""
+        """Advance the monotonic clock to the given reading, and the wall clock equally. Never move them back."""
         self._shown, self._since = max(self.monotonic(), monotonic), self.now
 
     def jump_wall(self, by_ms: int) -> None:
-        """Somebody, or a time server, sets the wall clock."""
+        """Step the wall clock forwards or backwards, as an operator or a time server would."""
         self._wall_offset_ms += by_ms

@@ -1,7 +1,7 @@
-"""What a simulated cluster is made of: the real parts, any of which a run may replace by a broken one.
+"""The production components of a simulated node, any of which a mutant can replace.
 
-A broken rule is a subclass or a function put here in place of one of these. Runs with one leave
-the servers' own assertions out, so that the checks from outside must see it.
+A mutant substitutes a subclass or a function that breaks one rule. It also disables the server's own assertions,
+so that only the simulator's invariant checks can detect the bug.
 """
 
 from collections.abc import Callable
@@ -18,7 +18,7 @@ MakeDisk = Callable[[Effect], Disk]
 
 @dataclass(frozen=True)
 class Components:
-    """The algorithm's rules and its server, the servers' assertions, the machine's book, and the raft disk."""
+    """The replaceable parts of a node: Raft rules, server class, assertions, store class and disk factory."""
 
     rules: Rules = field(default_factory=Rules)
     server: type[Server] = Server

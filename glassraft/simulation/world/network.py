@@ -1,8 +1,7 @@
-"""What carries the nodes' messages: each link delays, loses, doubles, reorders, and can be cut one way or both.
+"""The simulated network, which delays, drops, duplicates and reorders messages, and can be partitioned.
 
-A request is answered over the connection that it came by, so a reply reaches only the life of its
-sender that asked, and a sender mostly learns that its request came to nothing. Requests may
-reach a later life of their receiver. Next: world.py, which delivers.
+A reply uses the connection of its request, so it reaches only the incarnation that sent the request. A request
+can reach a later incarnation of its receiver. The sender is usually notified when a request fails.
 """
 
 from collections import deque
@@ -21,20 +20,20 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.world import World
 
 Link = tuple[int, int]
-"""A direction: (sender, receiver)."""
+"""One direction of a network link, as (sender ID, receiver ID)."""
 
 
 @dataclass(frozen=True, slots=True)
 class Weather:
-    """How bad the network is: probabilities for each message, and how long one takes on average (seconds)."""
+    """The network's fault profile: per-message probabilities of faults, and message delays in seconds."""
 
     loss: float = 0.0
     doubled: float = 0.0
     slow: float = 0.0
-    """Messages that take up to `slow_s`, so that they arrive in another term."""
+    """Probability that a message is delayed by up to `max_slow_delay_s`, so that it may arrive in a later term."""
     slow_s: float = 1.0
     reported: float = 1.0
-    """Lost requests that the sender learns of, rather than wait for ever."""
+    """Probability that the sender is notified of a lost request, instead of waiting indefinitely."""
     delay_s: float = 0.004
 
 
@@ -42,17 +41,17 @@ CALM = Weather()
 
 
 class Hold:
-    """Messages of one kind that take as long as somebody wants, past whatever is cut meanwhile."""
+    """A filter that holds back matching messages until they are released, even across a later network partition."""
 
     def __init__(self, world: "World", wanted: Callable[[Message], bool]) -> None:
         self._world = world
         self._wanted = wanted
         self.messages: list[Message] = []
-        """What is held, in the order of sending."""
+        """The held messages, in the order in which they were sent."""
         self._arrive: list[Callable[[], None]] = []
 
     def takes(self, message: Message, arrive: Callable[[], None]) -> bool:
-        """Whether it is held; `arrive` lets it arrive."""
+        """Hold the message if it matches the filter, and return whether it did. `deliver` is called on release."""
         if not self._wanted(message):
             return False
         self.messages.append(message)
@@ -60,13 +59,13 @@ class Hold:
         return True
 
     def close(self) -> None:
-        """What is sent from now on is not held."""
+        """Stop holding new messages. Messages that are already held stay held."""
         holds = self._world.network.holds
         if self in holds:
             holds.remove(self)
 
     def release(self, times: int = 1) -> None:
-        """What is held arrives now, so many times; nothing else is held."""
+        """Stop holding new messages, and deliver each held message `times` times."""
         self.close()
         arriving, self._arrive = self._arrive, []
         if arriving:
@@ -77,29 +76,29 @@ class Hold:
 
 
 class Network:
-    """The links between nodes, and what is under way on them."""
+    """The simulated links between nodes, with their current faults."""
 
     def __init__(self, world: "World", random: Random) -> None:
         self._world = world
         self._random = random
         self.weather = CALM
         self.cut_links: dict[Link, int] = {}
-        """How many faults hold each link cut."""
+        """Number of active faults that cut each link direction."""
         self.lost = 0
         self.doubled = 0
         self.lagging: dict[int, float] = {}
-        """Until when (world's seconds) everything reaches a node late."""
+        """Simulated time, in seconds, until which all messages to a node are delayed, by node ID."""
         self.holds: list[Hold] = []
 
     # Faults
 
     def cut(self, links: Iterable[Link]) -> None:
-        """Lose what goes this way, until as many `join`."""
+        """Drop messages on these link directions until each cut is undone by a call to `restore`."""
         for link in links:
             self.cut_links[link] = self.cut_links.get(link, 0) + 1
 
     def join(self, links: Iterable[Link]) -> None:
-        """One fault less holds these links cut."""
+        """Undo one cut of each link direction. A link carries messages again once all its cuts are undone."""
         for link in links:
             left = self.cut_links.get(link, 0) - 1
             if left > 0:
@@ -108,7 +107,7 @@ class Network:
                 self.cut_links.pop(link, None)
 
     def hold(self, wanted: Callable[[Message], bool]) -> Hold:
-        """Messages that are sent from now on, and wanted, are on their way until they are released."""
+        """Start holding back new messages that match `predicate`, and return the hold that releases them."""
         hold = Hold(self._world, wanted)
         self.holds.append(hold)
         return hold
@@ -117,7 +116,7 @@ class Network:
         return any(hold.takes(message, arrive) for hold in self.holds)
 
     def heal(self) -> None:
-        """Everything arrives again, soon and once."""
+        """Restore all links, and stop losing, duplicating and slowing messages."""
         self.cut_links.clear()
         self.lagging.clear()
         self.weather = replace(CALM, delay_s=self.weather.delay_s)
@@ -125,7 +124,7 @@ class Network:
     # Messages
 
     def request(self, sender: "Node", message: Message, origin: MessageMetadata) -> None:
-        """A request goes out; its reply comes back by `respond`."""
+        """Send a request, subject to network faults, with a callback that carries its reply back."""
         receiver = self._world.nodes[message.receiver]
         lost = partial(self._request_lost, sender, sender.life, message, origin.id)
         if self._is_lost(sender.id, receiver.id):
@@ -180,7 +179,7 @@ class Network:
             asker.arrive(item)
 
     def _request_lost(self, sender: "Node", life: int, request: Message, id: str, why: str) -> None:
-        """The sender learns of it a little later, or never."""
+        """Notify the sender of a lost request after a short delay, with the fault profile's probability."""
         if self._random.random() < self.weather.reported:
             at = sender.clock.now + self._random.expovariate(20)
             self._world.at(at, partial(self._tell_lost, sender, life, MessageLost(request, id, why)))
@@ -196,7 +195,7 @@ class Network:
         return is_lost
 
     def _delays(self, receiver: int) -> Iterable[float]:
-        """How long each copy of a message takes (seconds)."""
+        """Return the delay in seconds of each copy of a message: one value, or two if it is duplicated."""
         doubled = self.weather.doubled
         if doubled and self._random.random() < doubled:
             self.doubled += 1
@@ -212,7 +211,7 @@ class Network:
 
 
 class Uplink:
-    """One node's end of the network, as its turn sees it: requests out, and one reply to each request."""
+    """A node's interface to the simulated network, which sends its requests and pairs replies with requests."""
 
     def __init__(self, node: "Node", network: Network) -> None:
         self._node = node
@@ -220,17 +219,17 @@ class Uplink:
         self._waiting: dict[int, deque[MessageArrived]] = {}
 
     def expect_reply(self, arrived: MessageArrived) -> None:
-        """A request is about to be stepped."""
+        """Register an incoming request, which the server must reply to."""
         self._waiting.setdefault(arrived.message.sender, deque()).append(arrived)
 
     def send(self, message: Message, origin: MessageMetadata) -> None:
-        """A request goes to its peer, a reply back by the connection of the request that it answers."""
+        """Send a request to its receiver, or a reply over the connection of the corresponding request."""
         self._node.effect("send")
         self._node.sends(message)
         if not type(message).__name__.endswith("Reply"):
             if message.receiver not in self._node.met:
                 if message.receiver in self._node.has_met:
-                    return None  # it was removed in this very turn, and the connections to it have ended
+                    return None  # The peer was removed in this iteration, which closed its connections.
                 raise PropertyViolation(
                     "Members are met first",
                     f"n{self._node.id} speaks to n{message.receiver}, which it never met",
@@ -243,7 +242,7 @@ class Uplink:
             arrived.respond(message, origin)
 
     def _answered_by(self, reply: Message) -> MessageArrived:
-        """The server answers each request with exactly one reply, those of a kind in the order of stepping."""
+        """Remove and return the request that `reply` belongs to: the oldest one of its type from that peer."""
         kind = type(reply).__name__.removesuffix("Reply")
         waiting = self._waiting.get(reply.receiver, deque())
         for arrived in waiting:
@@ -253,7 +252,7 @@ class Uplink:
         raise LookupError(f"n{reply.sender} answers a {kind} that n{reply.receiver} never sent")
 
     def unanswered(self) -> list[MessageArrived]:
-        """The requests that were stepped and not answered."""
-        if not any(self._waiting.values()):  # as it is after every turn but a broken one
+        """Return the requests that the server has processed but not replied to."""
+        if not any(self._waiting.values()):  # Fast path: true after every correct iteration.
             return []
         return [arrived for waiting in self._waiting.values() for arrived in waiting]

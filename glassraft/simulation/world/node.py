@@ -1,7 +1,7 @@
-"""One simulated machine: its disks, its clocks, and the real replica while its process runs.
+"""A simulated host: its disks, its clocks and, while its process is running, a real `Replica`.
 
-The replica is given this machine's parts, each of which can be cut: raising `Cut` between two
-effects of a turn is the process's end at that point. Next: world.py, which runs the machines.
+The Ready loop's side effects, such as saving, sending and applying, pass through the node. The node can raise
+`SimulatedCrash` before any of them, which models a crash at exactly that point.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -34,25 +34,25 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.world import World
 
 CLOCKS_HEARD_FOR_S = 1.5
-"""How long a peer's clock counts after it was heard, as a real node has it for short heartbeats."""
+"""Seconds for which a peer's clock reading stays valid, as on a real node with short heartbeats."""
 
 GATHER_S = 0.003
-"""Something arrived, or is left to do, and is stepped together with what comes within so long."""
+"""Seconds that a node waits for more inputs when it processes them in a batch."""
 
 ROUNDING_S = 1e-6
-"""A wake-up comes so much later than its deadline, or it could come a rounding error before it, for ever."""
+"""Seconds added to each wake-up time. Without them, a rounding error could wake a node too early forever."""
 
 
 FULL = DiskSpace(0, 0, 1)
 
 
 class Cut(BaseException):
-    """The process is gone, between two effects. Not an Exception: nothing in a node may catch it."""
+    """Raised to abort a node's iteration at a crash point. It bypasses `except Exception` handlers in the node."""
 
 
 @dataclass(slots=True)
 class ArmedCut:
-    """End the process before the effect of this name ("any": whichever) comes for the `left`-th time from now."""
+    """A pending crash before the named side effect ("any" matches all), after `skip_count` occurrences of it."""
 
     effect: str
     left: int
@@ -61,14 +61,14 @@ class ArmedCut:
 
 
 class NodeSnapshots(Snapshots, Protocol):
-    """The snapshots of one life of a node, and their bytes."""
+    """The snapshot operations of one incarnation of a node, including reading a snapshot's bytes."""
 
     def read(self, snapshot: SnapshotMeta, offset: int, size: int) -> bytes:
-        """Bytes of the snapshot that was made."""
+        """Return up to `size` bytes of the most recently created snapshot, starting at `offset`."""
 
 
 class Node:
-    """One machine, over all lives of its process. What the replica is given is this node or a part of it."""
+    """A simulated host, which outlives restarts of its process. It also acts as its replica's disk and queue."""
 
     def __init__(
         self,
@@ -80,7 +80,7 @@ class Node:
         queue: QueueFile,
         make_snapshots: Callable[["Node"], NodeSnapshots],
     ) -> None:
-        """`make_snapshots` makes those of one life of the process."""
+        """Create a stopped node. `make_snapshots` is called at every start of its process."""
         self.world = world
         self.id = id
         self.clock = clock
@@ -92,40 +92,40 @@ class Node:
         self.replica: Replica | None = None
         self.paused = False
         self.save_s = 0.0
-        """How long its disk takes for one save; 0 is at once."""
+        """Seconds that one save to the Raft disk takes."""
         self.queue_stands = False
-        """Its disk gets nowhere with the queue's file: syncing, making and checking snapshots wait."""
+        """Whether the queue's disk is stalled, which blocks syncing and the creation and verification of snapshots."""
         self.is_full = False
-        """Its disk has less free than the node keeps."""
+        """Whether the node's free disk space is below its configured minimum."""
         self.armed: list[ArmedCut] = []
         self.last_cut_at = ""
-        """The effect before which it was cut last."""
+        """Name of the side effect before which the node last crashed."""
         self.inbox: list[Input] = []
         self._deadline = 0.0
         self._has_more = False
-        """Whether its last turn left something to do, which what arrives meanwhile may come before."""
+        """Whether the last iteration left work undone. Inputs that arrive in the meantime may be handled first."""
         self._wakes_at = float("inf")
 
     @property
     def up(self) -> Replica:
-        """The replica, which must be running."""
+        """The node's replica. The process must be running."""
         assert self.replica is not None, f"n{self.id} is down"
         return self.replica
 
     @property
     def server(self) -> Server:
-        """The server of a process that runs."""
+        """The node's Raft server. The process must be running."""
         replica = self.replica
         assert replica is not None, f"n{self.id} is down"
         return replica.server
 
-    # Its life
+    # Process lifecycle
 
     def start(self) -> None:
-        """The process starts from what the disks have."""
+        """Start a new incarnation of the process from the state on its disks."""
         self.life += 1
         self.has_met = frozenset[int]()
-        """All that the network has known in this life."""
+        """IDs of all servers whose addresses this incarnation has ever known."""
         self.inbox.clear()
         self.armed.clear()
         self._has_more = False
@@ -203,7 +203,7 @@ class Node:
         return {**event_state(self.up), "pid": self._pid}
 
     def stop(self, *, power: bool) -> None:
-        """The process is gone; with the power, what was not synced is gone too."""
+        """Kill the process. If `power` is true, simulate a power failure, which may also lose unsynced writes."""
         self.replica = None
         self.paused = False
         self.inbox.clear()
@@ -213,15 +213,15 @@ class Node:
         self.queue.stop(self.random, power=power)
 
     def close(self) -> None:
-        """The run is over."""
+        """Close the node's event writer and queue database at the end of a run."""
         if self.replica is not None:
             self.writer.close()
         self.queue.connection.close()
 
-    # What the replica is given: clock and uplink are parts, disk and queue are this node
+    # The replica's disk and queue interfaces, and its callbacks
 
     def effect(self, name: str) -> None:
-        """The effect of this name comes next: the process ends here if a cut is armed for it."""
+        """Announce that the named side effect is next. Raise `SimulatedCrash` if a crash point is due."""
         if not self.armed:
             return
         for cut in self.armed:
@@ -233,7 +233,7 @@ class Node:
                     raise Cut
 
     def save(self, hard_state: HardState | None, truncate_from: int | None, entries: Sequence[Entry]) -> None:
-        """Durable when it returns, which a slow disk delays."""
+        """Persist the hard state and log changes. A slow disk advances the node's clock by `save_latency_s`."""
         self.effect("save")
         if self.save_s:
             self.clock.busy_until = self.clock.now + self.save_s
@@ -254,23 +254,23 @@ class Node:
         queue_file: str,
         configuration: str,
     ) -> None:
-        """save(), and a snapshot takes the log's place: all of it is durable when it returns, or nothing."""
+        """Atomically persist the hard state and log changes together with an installed snapshot."""
         self.disk.install(hard_state, truncate_from, entries, installation, queue_file, configuration)
         self.world.checks.saved(self, entries)
         self.effect("installed")
 
     def compact(self, base: LogPosition) -> None:
-        """The entries up to `base` are gone when it returns."""
+        """Discard the log entries up to and including `base`."""
         self.effect("compact")
         self.disk.compact(base)
         self.world.checks.compacted(self, base)
 
     def persisted(self, last_log: LogPosition) -> Persisted:
-        """What the server is told then."""
+        """Return the input that notifies the server of a completed save."""
         return self.disk.persisted(last_log)
 
     def apply(self, entries: Sequence[Entry]) -> list[Outcome]:
-        """One by one, so that each is compared with what the other nodes made of it."""
+        """Apply entries one at a time, so that each result can be compared with those of the other nodes."""
         outcomes: list[Outcome] = []
         for entry in entries:
             outcomes += self.queue.apply([entry])
@@ -278,39 +278,39 @@ class Node:
         return outcomes
 
     def commit(self) -> None:
-        """Readers see what was applied."""
+        """Commit the queue's open transaction, which makes the applied entries visible to readers."""
         self.queue.commit()
 
     def go_on_from(self, file: str) -> None:
-        """Be an installed snapshot from now on."""
+        """Switch the state machine to an installed snapshot file, and check it against the other nodes."""
         applied_before = self.machine.applied_index
         self.queue.go_on_from(file)
         self.machine = self.queue.machine
         self.world.node_installed(self, applied_before)
 
     def meet(self, addresses: Mapping[int, Address]) -> None:
-        """Whom the network knows from now on."""
+        """Record the servers whose addresses the replica currently knows."""
         self.met = frozenset(addresses)
         self.has_met |= self.met
 
     def sends(self, message: Message) -> None:
-        """A message goes out at this moment."""
+        """Report an outgoing Raft message to the world."""
         self.world.node_sends(self, message)
 
     def noted(self, notes: Sequence[TraceEvent]) -> None:
-        """What the server noted, in order."""
+        """Report the server's trace events to the world, in order."""
         for note in notes:
             self.world.node_noted(self, note)
 
     @property
     def reader(self) -> QueueReader:
-        """Reads what is applied and committed here."""
+        """A reader for this node's copy of the job queue."""
         return QueueReader(self.queue.connection)
 
-    # Turns
+    # Running the Ready loop
 
     def arrive(self, item: Input) -> None:
-        """Something reached the process: it is stepped now, or in a moment together with what comes meanwhile."""
+        """Give an input to the node, if it is running. It is processed at once, or soon in a batch."""
         if self.replica is None:
             return
         self.inbox.append(item)
@@ -323,7 +323,7 @@ class Node:
             self.take_turn()
 
     def take_turn(self) -> None:
-        """Step what has arrived, and do what comes of it."""
+        """Run the Ready loop on the inputs in the inbox and any expired timers, then schedule the next wake-up."""
         if self.replica is None or self.paused:
             return
         world = self.world
@@ -347,7 +347,7 @@ class Node:
             self.wake_at(self.clock.now + GATHER_S)
 
     def _sleep(self) -> None:
-        """Until its replica's next deadline."""
+        """Schedule a wake-up for the replica's next deadline."""
         self._deadline = self.up.next_deadline
         self._sleep_on()
 
@@ -355,7 +355,7 @@ class Node:
         self.wake_at(self.clock.world_time_of(self._deadline) + ROUNDING_S)
 
     def wake_at(self, at: float) -> None:
-        """Take a turn at this time (world's), or before."""
+        """Schedule a wake-up at simulated time `at`, unless an earlier one is already pending."""
         at = max(at, self.world.time.now)
         if at < self._wakes_at:
             self._wakes_at = at
@@ -363,7 +363,7 @@ class Node:
 
     def _wake(self) -> None:
         if self._wakes_at > self.world.time.now:
-            return  # a wake-up that an earlier one made needless
+            return  # An earlier wake-up superseded this one.
         self._wakes_at = float("inf")
         if self.replica is None or self.paused:
             return
@@ -373,12 +373,12 @@ class Node:
             self._sleep_on()
 
     def resume(self) -> None:
-        """A paused process goes on, with all that arrived meanwhile."""
+        """Resume a paused process and handle the inputs that arrived during the pause."""
         if self.paused:
             self.paused = False
             self.take_turn()
 
     def changed_clock(self) -> None:
-        """Its clock runs differently: what it waits for comes at another time."""
+        """Reschedule the node's wake-up after its clock has changed."""
         if self.replica is not None:
             self._sleep_on()

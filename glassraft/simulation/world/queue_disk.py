@@ -1,8 +1,8 @@
-"""What a crash leaves of the queue: SQLite databases in memory, never synced but where a turn asks for it.
+"""An in-memory disk for the queue's SQLite database, which models the effects of crashes.
 
-A kill loses what was not committed, a power failure also the last commits that were not synced; it
-is never torn. An installed snapshot is a file of its own, and the raft disk says which one is in use
-(storage/queue_store.py). Next: snapshots.py, which makes and installs them.
+The database is synced only on request. A kill loses the open transaction. A power failure may also lose the
+latest unsynced commits, but never part of one. An installed snapshot is a separate file, and the Raft disk
+records which file is in use, as in storage/queue_store.py.
 """
 
 import sqlite3
@@ -20,28 +20,28 @@ from glassraft.replica import interfaces
 from glassraft.simulation.world.raft_disk import FIRST_QUEUE_FILE, Disk, Effect
 
 COMMITS_AT_RISK = 12
-"""So many commits that were not synced may be lost at a power failure: in time a system syncs by itself."""
+"""Number of recent commits to which a power failure can roll back. The OS is assumed to have synced older ones."""
 
 SMALL_PAGES = 1_024
-"""Bytes of a page of the database in memory: its images are small, and quick to take."""
+"""Page size of the in-memory database, in bytes. Small pages make the database quick to serialize."""
 
 
 class QueueFile(interfaces.Queue, Protocol):
-    """A node's queue, over all its lives."""
+    """The simulated storage for a node's queue database, which persists across restarts."""
 
     connection: sqlite3.Connection
     synced_index: int
-    """What came of the entries up to this one outlives a power failure."""
+    """The highest log index whose effects on the queue will survive a power failure."""
 
     def open(self) -> None:
-        """A new machine on what is there."""
+        """Open the stored database and create a state machine for it."""
 
     def stop(self, random: Random, *, power: bool) -> None:
-        """The process is gone; `power`: so are perhaps its last commits."""
+        """Simulate the exit of the process. If `power` is true, the latest unsynced commits may be lost."""
 
 
 class Image(NamedTuple):
-    """A queue as it was committed after an entry."""
+    """A serialized queue database and the position of the last entry applied to it."""
 
     last: LogPosition
     data: bytes
@@ -49,9 +49,9 @@ class Image(NamedTuple):
 
 @cache
 def empty_queue(first: str) -> bytes:
-    """The image of an empty queue, whose cluster begins with this configuration.
+    """Return a serialized empty queue database with the given encoded initial configuration.
 
-    Making the tables anew for each node takes longer than a run may.
+    The result is cached, because creating the tables for every node would make runs too slow.
     """
     connection = sqlite3.connect(":memory:", isolation_level=None)
     connection.execute(f"PRAGMA page_size = {SMALL_PAGES}")
@@ -63,7 +63,7 @@ def empty_queue(first: str) -> bytes:
 
 
 class QueueDisk:
-    """The queue's files in memory: storage.QueueStore's rules for transactions."""
+    """In-memory queue storage with the same transaction behaviour as `QueueStore`."""
 
     def __init__(self, effect: Effect, store: type[Store], disk: Disk, first: str) -> None:
         self._effect = effect
@@ -71,7 +71,7 @@ class QueueDisk:
         self._disk = disk
         self._placed: dict[str, Image] = {}
         self.capabilities = CAPABILITIES
-        """What the node's program can apply, from its next start on."""
+        """The features that the node's version supports. A change takes effect at the next start."""
         self._load(FIRST_QUEUE_FILE, Image(EMPTY_LOG, empty_queue(first)))
 
     def _load(self, file: str, image: Image) -> None:
@@ -82,31 +82,31 @@ class QueueDisk:
         self.connection.deserialize(image.data)
 
     def begin_at(self, last: LogPosition) -> None:
-        """Stand for all entries up to this one, of which nothing came."""
+        """Mark all entries up to `last` as applied, without changing the contents of the queue."""
         applied = "UPDATE applied SET applied_index = ?, applied_term = ?"
         self.connection.execute(applied, (last.index, last.term))
         self.be(Image(last, self.connection.serialize()))
 
     def be(self, image: Image) -> None:
-        """Hold this queue from the next start on."""
+        """Replace the database with `image`. The state machine uses it from the next start."""
         self.connection.close()
         self._load(FIRST_QUEUE_FILE, image)
 
     @property
     def committed(self) -> Image:
-        """What readers see, and snapshots are made of."""
+        """The database as of its latest commit, from which snapshots are created."""
         return self._images[-1]
 
     def open(self) -> None:
-        """A new machine on the file that is in use."""
+        """Create a state machine for the queue file that the Raft disk names as current."""
         if self._disk.queue_file != self._file:
-            # A snapshot was installed, and the process ended before it went on.
+            # The process exited after installing a snapshot but before switching to it.
             self.connection.close()
             self._load(self._disk.queue_file, self._placed[self._disk.queue_file])
         self.machine = StateMachine(self.connection, self._store, self.capabilities)
 
     def apply(self, entries: Sequence[Entry]) -> list[Outcome]:
-        """Apply in order, a cut possible before; a transaction stays open until commit()."""
+        """Apply entries in a transaction that stays open until `commit`. A simulated crash may come first."""
         if not self.connection.in_transaction:
             self.connection.execute("BEGIN")
         self._effect("apply")
@@ -115,7 +115,7 @@ class QueueDisk:
         )
 
     def commit(self) -> None:
-        """Readers see what was applied."""
+        """Commit the open transaction, if any, and keep an image of the database for crash simulation."""
         if self.connection.in_transaction:
             self._effect("commit")
             self.machine.flush()
@@ -124,24 +124,24 @@ class QueueDisk:
             self._images.append(Image(last, self.connection.serialize()))
 
     def sync(self) -> None:
-        """What was committed survives a power failure, too."""
+        """Make all commits so far survive a power failure."""
         last = self._images[-1]
         self.synced_index = last.last.index
         self._images.clear()
         self._images.append(last)
 
     def place(self, file: str, image: Image) -> None:
-        """A checked snapshot gets its name, durably; nobody uses it yet."""
+        """Durably store a verified snapshot under the name `file`, without switching to it."""
         self._placed[file] = image
 
     def go_on_from(self, file: str) -> None:
-        """Be an installed snapshot from now on."""
+        """Switch the database and the state machine to the installed snapshot `file`."""
         self.connection.close()
         self._load(file, self._placed[file])
         self.machine = StateMachine(self.connection, self._store, self.capabilities)
 
     def stop(self, random: Random, *, power: bool) -> None:
-        """What was not committed is lost; at a power failure perhaps the last commits, too."""
+        """Roll back the open transaction. If `power` is true, also lose a random number of unsynced commits."""
         if self.connection.in_transaction:
             self.connection.rollback()
         if power:

@@ -1,8 +1,7 @@
-"""What a crash leaves of term, vote and log: a disk in memory that is synced by each save, all or nothing.
+"""An in-memory disk for a node's term, vote and log, which models the effects of crashes.
 
-A save that was cut while it was being synced is there after a kill, and there or not after a power
-failure. So is an installed snapshot, which is one save. Next: queue_disk.py, the queue's;
-files.py, both as real SQLite files.
+Every save is atomic and synced. A save that is interrupted during its sync survives a kill, but may be lost
+entirely in a power failure. Installing a snapshot counts as one save.
 """
 
 from collections.abc import Callable, Sequence
@@ -20,54 +19,54 @@ from glassraft.replica import interfaces
 FIRST_QUEUE_FILE = "queue"
 
 Effect = Callable[[str], None]
-"""Called between two effects with the name of the next one; raises where the node is to be cut."""
+"""A hook called with the name of each side effect before it happens. It raises to simulate a crash."""
 
 
 class Disk(interfaces.Disk, Protocol):
-    """A node's raft disk, over all its lives."""
+    """The simulated storage for a node's Raft state, which persists across restarts."""
 
     @property
     def hard_state(self) -> HardState:
-        """Term and vote on disk."""
+        """The term and vote stored on disk."""
 
     @property
     def queue_file(self) -> str:
-        """Which of the queue's files is in use."""
+        """The name of the queue file that is in use."""
 
     def open(self) -> Log:
-        """What a starting node finds; `hard_state` is the other part of it."""
+        """Open the disk for a starting node and return its log."""
 
     def history(self, first: Configuration) -> list[tuple[int, Configuration]]:
-        """The configurations on disk, each with its entry's index; `first` is what the cluster was made of."""
+        """Return the stored configurations as (log index, configuration) pairs, given the initial one."""
 
     def stop(self, random: Random, *, power: bool) -> None:
-        """The process is gone; `power`: so is everything that was not synced."""
+        """Simulate the exit of the process. If `power` is true, unsynced writes may be lost."""
 
     def term_at(self, index: int) -> int:
-        """The term of the entry on disk at this index; 0 where there is none."""
+        """Return the term of the entry on disk at `index`, or 0 if there is none."""
 
     def holds(self, index: int, term: int) -> bool:
-        """Whether this entry is on disk, or a queue that came of it and those before it."""
+        """Return whether the entry is in the log on disk, or was compacted into the state machine."""
 
     @property
     def last_index(self) -> int:
-        """Where the log on disk ends."""
+        """The index of the last log entry on disk."""
 
 
 @dataclass(slots=True)
 class Contents:
-    """What is on a raft disk."""
+    """The state stored on a Raft disk: term, vote, log and the name of the current queue file."""
 
     hard_state: HardState = INITIAL_HARD_STATE
     base: LogPosition = EMPTY_LOG
     base_configuration: tuple[int, Configuration] | None = None
-    """The one that the base stands under, and its entry's index; None: what the cluster was made of."""
+    """The (log index, configuration) in effect at the log's base, or None for the initial configuration."""
     queue_file: str = FIRST_QUEUE_FILE
     entries: list[Entry] = field(default_factory=list)
 
 
 class RaftDisk:
-    """Figure 2's persistent state in memory."""
+    """An in-memory disk for the persistent state of Figure 2: currentTerm, votedFor and the log."""
 
     def __init__(self, effect: Effect) -> None:
         self.contents = Contents()
@@ -76,21 +75,18 @@ class RaftDisk:
 
     @property
     def hard_state(self) -> HardState:
-        """Term and vote on disk."""
         return self.contents.hard_state
 
     @property
     def queue_file(self) -> str:
-        """Which of the queue's files is in use."""
         return self.contents.queue_file
 
     @property
     def last_index(self) -> int:
-        """Where the log on disk ends."""
         return self.contents.base.index + len(self.contents.entries)
 
     def open(self) -> Log:
-        """The log as a starting server finds it."""
+        """Build the `Log` for a starting server from the entries on disk."""
         terms: list[tuple[int, int]] = []
         for entry in self.contents.entries:
             if not terms or terms[-1][0] != entry.term:
@@ -105,16 +101,16 @@ class RaftDisk:
         )
 
     def _read(self, first: int, last: int) -> Sequence[Entry]:
-        """What the log no longer has in memory."""
+        """Return the entries from index `first` to `last` inclusive, for a `Log` that no longer caches them."""
         below = self.contents.base.index + 1
         return self.contents.entries[first - below : last - below + 1]
 
     def history(self, first: Configuration) -> list[tuple[int, Configuration]]:
-        """The configuration that the base stands under, and those that the log holds."""
+        """Return the configuration at the log's base and those in the log, as (log index, configuration) pairs."""
         return [self.contents.base_configuration or (0, first), *_configurations(self.contents.entries)]
 
     def save(self, hard_state: HardState | None, truncate_from: int | None, entries: Sequence[Entry]) -> None:
-        """Write, then sync: until it is synced, a power failure may undo all of it, never a part."""
+        """Write and sync the changes. A power failure before the sync may undo all of them, but never only some."""
         self._begin()
         self.write(hard_state, truncate_from, entries)
         self._sync()
@@ -128,7 +124,7 @@ class RaftDisk:
         queue_file: str,
         configuration: str,
     ) -> None:
-        """All of it in one transaction (§7)."""
+        """Install a snapshot and save the accompanying hard state and log changes in one transaction (§7)."""
         self._begin()
         self.write(hard_state, truncate_from, ())
         snapshot = installation.snapshot
@@ -142,7 +138,7 @@ class RaftDisk:
         self._sync()
 
     def compact(self, base: LogPosition) -> None:
-        """The entries up to `base` go; the queue's disk holds what came of them."""
+        """Discard the entries up to and including `base`, whose effects are already on the queue's disk."""
         self._begin()
         self._cut_below(base)
         self._sync()
@@ -150,7 +146,7 @@ class RaftDisk:
     def write(
         self, hard_state: HardState | None, truncate_from: int | None, entries: Sequence[Entry]
     ) -> None:
-        """What a save's transaction does."""
+        """Update the hard state, truncate the log and append entries, without syncing."""
         contents = self.contents
         if hard_state is not None:
             contents.hard_state = hard_state
@@ -180,17 +176,17 @@ class RaftDisk:
         self._unsynced_over = None
 
     def persisted(self, last_log: LogPosition) -> Persisted:
-        """What the server is told once save() has returned."""
+        """Return the input that notifies the server of a completed save."""
         return Persisted(self.hard_state, last_log)
 
     def stop(self, random: Random, *, power: bool) -> None:
-        """A transaction that was being synced is there or not."""
+        """Simulate the exit of the process. A power failure loses an unsynced transaction half of the time."""
         if self._unsynced_over is not None and power and random.random() < 0.5:
             self.contents = self._unsynced_over
         self._unsynced_over = None
 
     def term_at(self, index: int) -> int:
-        """The term of the entry on disk at this index, the base's too; 0 where there is none."""
+        """Return the term at `index`, which may be the log's base, or 0 if the disk has no such entry."""
         base = self.contents.base
         if index == base.index:
             return base.term
@@ -198,7 +194,7 @@ class RaftDisk:
         return self.contents.entries[place].term if 0 <= place < len(self.contents.entries) else 0
 
     def holds(self, index: int, term: int) -> bool:
-        """Whether this entry is on disk; what was compacted was committed, and is in the queue."""
+        """Return whether the disk has this entry. Compacted entries count, because they were committed and applied."""
         return index < self.contents.base.index or self.term_at(index) == term
 
 

@@ -1,6 +1,6 @@
-"""A node's recorder in a simulation: real event files, or nothing at all, which is much cheaper.
+"""Event recorders for simulated nodes, which write either real event files or, much faster, nothing.
 
-Either way the world is told what the server noted, and the run is the same. Next: node.py.
+Both kinds pass the server's trace events to the world, so recording does not change the run.
 """
 
 from collections.abc import Callable, Iterable, Sequence
@@ -14,25 +14,25 @@ from glassraft.replica.inputs import MessageMetadata
 from glassraft.replica.recorder import Recorder
 
 FILE_BYTES = 64 * 1024 * 1024
-"""Larger than any run's file, so that a recorded run is one file a node."""
+"""Size in bytes at which an event file would rotate. No run reaches it, so each node writes one file."""
 
 TellNotes = Callable[[Sequence[TraceEvent]], None]
 
 
 class SilentWriter(EventWriter):
-    """An event log that nobody will read."""
+    """An event writer that discards all events."""
 
     def __init__(self) -> None:
         self.dropped = 0
 
     @property
     def clock(self) -> int:
-        """No Lamport clock is kept where there is nothing to order."""
+        """The Lamport clock, which is always 0 because there are no events to order."""
         return 0
 
     @property
     def seq(self) -> int:
-        """Nothing was written."""
+        """The event sequence number, which is always 0 because nothing is written."""
         return 0
 
     def heard(self, clock: int) -> None: ...
@@ -44,7 +44,7 @@ class SilentWriter(EventWriter):
 
 
 class WatchedRecorder(Recorder):
-    """Records, and tells the world what the server noted."""
+    """A recorder that also passes the server's trace events to a callback."""
 
     def __init__(
         self, node: int, writer: EventWriter, term: Callable[[], int], life: str, tell: TellNotes
@@ -53,17 +53,16 @@ class WatchedRecorder(Recorder):
         self._tell = tell
 
     def notes(self, notes: Iterable[TraceEvent]) -> None:
-        """What the server noted since the last call."""
         noted = list(notes)
         super().notes(noted)
         self._tell(noted)
 
 
 class SilentRecorder(WatchedRecorder):
-    """Tells the world, and writes nothing."""
+    """A recorder that passes trace events to a callback but writes nothing."""
 
     def next_message_id(self) -> str:
-        """Nobody will read it."""
+        """Return an empty message ID, because no events are recorded."""
         return ""
 
     def sent(self, message: Message, id: str) -> None: ...
@@ -71,7 +70,6 @@ class SilentRecorder(WatchedRecorder):
     def lost(self, message: Message, id: str, why: str) -> None: ...
     def applied(self, entries: Sequence[Entry], outcomes: Sequence[Outcome]) -> None: ...
     def notes(self, notes: Iterable[TraceEvent]) -> None:
-        """What the server noted since the last call."""
         self._tell(list(notes))
 
 
@@ -82,7 +80,7 @@ def event_writer(
     now: Callable[[], float],
     mono: Callable[[], float],
 ) -> EventWriter:
-    """The writer of node-N.jsonl in this folder, by the node's own clocks; a silent one without a folder."""
+    """Return a writer for node-N.jsonl in `directory` that uses the given clocks, or a null writer for None."""
     if folder is None:
         return SilentWriter()
     return EventWriter(

@@ -1,7 +1,7 @@
-"""Snapshots of a simulated node: made, kept, received in chunks, checked and put in place, all in memory.
+"""In-memory snapshots for a simulated node: creating, receiving, verifying and installing them.
 
-What a real node does on a thread of its own (replica/snapshots.py) takes a while here, too, one
-piece after the other, and ends with the process. Next: queue_disk.py, whose images they are.
+A real node does the slow parts on a background thread (replica/snapshots.py). Here they run one at a time, each
+after a random delay, and are abandoned if the process exits.
 """
 
 import hashlib
@@ -22,15 +22,15 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
 
 LONGEST_S = 0.15
-"""How long a piece of work takes at most."""
+"""Maximum simulated duration of a background task, in seconds."""
 
 STANDS_S = 0.01
-"""How often work looks whether a disk that stood still goes on."""
+"""Seconds between checks of whether a stalled disk has recovered."""
 
 
 @dataclass(slots=True)
 class _Incoming:
-    """A snapshot that is being received."""
+    """A snapshot that is being received from the leader."""
 
     snapshot: SnapshotMeta
     data: bytearray = field(default_factory=bytearray)
@@ -38,16 +38,16 @@ class _Incoming:
 
 
 class OwnTime:
-    """Work of one life of a node beside its turns: one piece after the other, each in its own time."""
+    """A simulated background thread of one node incarnation. It runs tasks in order, each after a random delay."""
 
     def __init__(self, node: "Node") -> None:
         self.node = node
         self._life = node.life
         self._waiting: deque[Callable[[], Input | None]] = deque()
-        """The piece under way, and those after it."""
+        """The task in progress, followed by the queued tasks."""
 
     def later(self, work: Callable[[], Input | None]) -> None:
-        """What it comes to arrives at the node, if its process still runs."""
+        """Queue a background task. Its result, if any, is delivered to the node unless the process has exited."""
         self._waiting.append(work)
         if len(self._waiting) == 1:
             self._begin()
@@ -57,7 +57,7 @@ class OwnTime:
         node.world.at(node.clock.now + node.random.uniform(0.0, LONGEST_S), self._end)
 
     def _end(self) -> None:
-        """The piece under way is done, unless the disk stands still or the process is gone."""
+        """Run the current task and deliver its result, unless the process exited. Wait if the disk is stalled."""
         node = self.node
         if node.replica is None or node.life != self._life:
             return
@@ -74,10 +74,10 @@ class OwnTime:
 
 
 class MemorySnapshots(OwnTime):
-    """Those of one life of a node."""
+    """The in-memory snapshot storage of one incarnation of a node."""
 
     failure = ""
-    """It always has room."""
+    """The last snapshot error, which is always empty because in-memory storage cannot run out of space."""
 
     def __init__(self, node: "Node", queue: QueueDisk) -> None:
         super().__init__(node)
@@ -85,10 +85,10 @@ class MemorySnapshots(OwnTime):
         self._made = Image(LogPosition(0, 0), b"")
         self._incoming: _Incoming | None = None
 
-    # In its own time
+    # Background operations
 
     def sync(self, index: int) -> None:
-        """Make durable what the queue has committed, up to `index`."""
+        """Sync the queue's committed state in the background, then report it as durable up to `index`."""
 
         def sync() -> Input:
             self._queue.sync()
@@ -97,7 +97,7 @@ class MemorySnapshots(OwnTime):
         self.later(sync)
 
     def make(self) -> None:
-        """Make a snapshot of what the queue has committed."""
+        """Create a snapshot of the queue's committed state in the background."""
 
         def make() -> Input:
             self._made = self._queue.committed
@@ -106,10 +106,10 @@ class MemorySnapshots(OwnTime):
         self.later(make)
 
     def drop(self) -> None:
-        """The one that was made is read no more."""
+        """Do nothing: an in-memory snapshot is kept until the next one replaces it."""
 
     def check(self, snapshot: SnapshotMeta) -> None:
-        """See whether what was received is this snapshot."""
+        """Verify the size and SHA-256 hash of a received snapshot in the background."""
         incoming = self._the_incoming(snapshot)
 
         def check() -> Input | None:
@@ -122,16 +122,16 @@ class MemorySnapshots(OwnTime):
         self.later(check)
 
     def remove_left(self) -> None:
-        """The file before takes no room in memory once nobody uses it."""
+        """Do nothing, because in-memory queue files use no disk space."""
 
-    # Within the turn
+    # Operations within the Ready loop
 
     def read(self, snapshot: SnapshotMeta, offset: int, size: int) -> bytes:
-        """Bytes of the snapshot that was made."""
+        """Return up to `size` bytes of the most recently created snapshot, starting at `offset`."""
         return self._made.data[offset : offset + size]
 
     def write(self, chunk: SnapshotChunk) -> None:
-        """Another snapshot's first piece ends the one before."""
+        """Store a received chunk. A chunk at offset 0, or of a different snapshot, discards the earlier chunks."""
         self.node.world.chunk_comes(self.node)
         incoming = self._incoming
         if incoming is None or incoming.snapshot != chunk.snapshot or chunk.offset == 0:
@@ -139,7 +139,7 @@ class MemorySnapshots(OwnTime):
         incoming.data[chunk.offset : chunk.offset + len(chunk.data)] = chunk.data
 
     def put_in_place(self, snapshot: SnapshotMeta) -> tuple[str, str]:
-        """The checked snapshot gets its name as the queue's file."""
+        """Store a verified snapshot as a new queue file. Return the file's name and its encoded configuration."""
         self.node.effect("place")
         incoming = self._the_incoming(snapshot)
         file = f"queue.{snapshot.last.index}.{self.node.life}"

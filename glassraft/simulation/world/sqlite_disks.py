@@ -1,9 +1,8 @@
-"""The two disks of a node as real SQLite files, in a folder for the run: what crashes leave is what SQLite finds.
+"""Simulated disks backed by real SQLite files, so that runs exercise SQLite's crash recovery.
 
-A kill leaves the files as they are, with their write-ahead logs; a power failure also tears the last
-save that was not synced, at any byte, and cuts off what was not synced of the queue's write-ahead
-log. What the raft file holds is compared at each start with what was saved. Next: disks.py and
-queue_disk.py, the same in memory.
+A kill leaves the databases and their write-ahead logs as they are. A power failure also tears the last unsynced
+Raft save at a random byte, and truncates the unsynced part of the queue's write-ahead log. At every start, the
+Raft database is compared with what was saved.
 """
 
 import shutil
@@ -32,25 +31,24 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
 
 MEMORY_FOLDER = Path("/dev/shm")
-"""Files that nobody syncs for real are quick here."""
+"""A memory-backed directory for the files of a run, used if it exists because syncing there is fast."""
 
 Image = tuple[bytes, bytes]
-"""A database's file, and its write-ahead log."""
+"""The contents of a database file and of its write-ahead log."""
 
 
 def run_folder() -> Path:
-    """A new folder for a run's files; whoever asks for it removes it."""
+    """Create a temporary directory for the files of a run. The caller must remove it."""
     place = MEMORY_FOLDER if MEMORY_FOLDER.is_dir() else None
     return Path(tempfile.mkdtemp(prefix="glassraft-", dir=place))
 
 
 def remove(folder: Path) -> None:
-    """The run is over."""
     shutil.rmtree(folder, ignore_errors=True)
 
 
 class FileDisk(RaftDisk):
-    """storage.RaftStore; what must be on it is in memory, too."""
+    """A Raft disk that writes to a real `RaftStore` and keeps the expected contents in memory for comparison."""
 
     def __init__(
         self, folder: Path, identity: Identity, effect: Effect, may_be_cut: Callable[[], bool]
@@ -64,10 +62,10 @@ class FileDisk(RaftDisk):
         node_files.create(self.raft_file, first_queue_file, identity)
         self.contents.queue_file = first_queue_file.name
         self._image_before: Image = (b"", b"")
-        """The file before a save that may be cut."""
+        """The contents of the Raft files before the latest save that a crash could interrupt."""
 
     def open(self) -> Log:
-        """Open both files; the raft file must hold what was saved, or what was there before the save that was torn."""
+        """Open both databases, and check that the Raft database has the saved state or the state before a torn save."""
         self.files = node_files.open_files(self.raft_file, self._identity)
         expected = [self.contents] + ([self._unsynced_over] if self._unsynced_over else [])
         found = [contents for contents in expected if self._is_on_disk(contents)]
@@ -90,11 +88,11 @@ class FileDisk(RaftDisk):
         ) and store.read(1, self.files.log.last_index) == contents.entries
 
     def history(self, first: Configuration) -> list[tuple[int, Configuration]]:
-        """The configurations that the file has; the first one, too."""
+        """Return the configurations stored in the Raft database, which include the initial one."""
         return self.files.raft.load_history()
 
     def save(self, hard_state: HardState | None, truncate_from: int | None, entries: Sequence[Entry]) -> None:
-        """The store's own transaction; a cut comes before it is known to be synced."""
+        """Save to the real store and then to the in-memory copy. A crash may occur before the save counts as synced."""
         self._remember()
         self.files.raft.save(hard_state, truncate_from, entries)
         super().save(hard_state, truncate_from, entries)
@@ -108,14 +106,13 @@ class FileDisk(RaftDisk):
         queue_file: str,
         configuration: str,
     ) -> None:
-        """The store's own transaction, too."""
+        """Install a snapshot in the real store and then in the in-memory copy."""
         self._remember()
         what = (hard_state, truncate_from, entries, installation, queue_file, configuration)
         self.files.raft.install(*what)
         super().install(*what)
 
     def compact(self, base: LogPosition) -> None:
-        """And this."""
         self._remember()
         self.files.raft.compact(base)
         super().compact(base)
@@ -125,11 +122,10 @@ class FileDisk(RaftDisk):
             self._image_before = _image(self.raft_file)
 
     def persisted(self, last_log: LogPosition) -> Persisted:
-        """What the server is told once save() has returned."""
         return self.files.raft.persisted(last_log)
 
     def stop(self, random: Random, *, power: bool) -> None:
-        """The process is gone: nothing is checkpointed on the way out, and at a power failure the last save is torn."""
+        """Leave the files as a crash would, without a checkpoint. A power failure also tears an unsynced save."""
         image = _image(self.raft_file)
         self.files.raft.connection.close()
         if power and self._unsynced_over is not None and self._image_before[0] == image[0]:
@@ -142,7 +138,7 @@ class FileDisk(RaftDisk):
 
 
 class FileQueue:
-    """storage.QueueStore."""
+    """Queue storage that adds simulated crashes to a real `QueueStore`."""
 
     def __init__(self, disk: FileDisk, effect: Effect) -> None:
         self._disk = disk
@@ -150,16 +146,16 @@ class FileQueue:
         self.synced_index = 0
         self._committed_index = 0
         self._synced_bytes: dict[Path, int] = {}
-        """How much of each file's write-ahead log every power failure leaves, over all lives of the process."""
+        """Bytes of each file's write-ahead log that are synced and so survive any power failure, across restarts."""
 
     def open(self) -> None:
-        """The disk has opened both files."""
+        """Attach to the queue database, which `FileDisk.open` has already opened."""
         self.machine: StateMachine = self._disk.files.queue.machine
         self.connection: sqlite3.Connection = self._disk.files.queue.connection
         self._committed_index = self.machine.applied_index
 
     def apply(self, entries: Sequence[Entry]) -> list[Outcome]:
-        """One by one, a cut possible before each."""
+        """Apply entries one at a time, allowing a simulated crash before each."""
         outcomes = []
         for entry in entries:
             self._effect("apply")
@@ -167,35 +163,35 @@ class FileQueue:
         return outcomes
 
     def commit(self) -> None:
-        """Readers see what was applied."""
+        """Commit the open transaction, allowing a simulated crash first."""
         if self.connection.in_transaction:
             self._effect("commit")
         self._disk.files.queue.commit()
         self._committed_index = self.machine.applied_index
 
     def sync(self) -> None:
-        """What was committed survives a power failure, too."""
+        """Sync the database, and record how much of its write-ahead log will survive a power failure."""
         self._disk.files.queue.sync()
         self.synced_index = self._committed_index
         self._synced_bytes[self.path] = len(_image(self.path)[1])
 
     @property
     def path(self) -> Path:
-        """The file that is in use."""
+        """The path of the queue database that is in use."""
         return self._disk.files.queue.path
 
     def remove_left(self) -> None:
-        """Remove the files that an installed snapshot took the place of."""
+        """Remove the queue files that an installed snapshot has replaced."""
         self._disk.files.queue.remove_left()
 
     def go_on_from(self, file: str) -> None:
-        """Be an installed snapshot from now on."""
+        """Switch the database and the state machine to the installed snapshot `file`."""
         self._disk.files.queue.go_on_from(file)
         self.open()
         self.synced_index = self._committed_index
 
     def stop(self, random: Random, *, power: bool) -> None:
-        """What was not committed is lost; at a power failure what was not synced of the log, too."""
+        """Lose the open transaction. If `power` is true, also truncate the unsynced part of the write-ahead log."""
         store = self._disk.files.queue
         database, log = _image(store.path)
         self.connection.close()
@@ -207,7 +203,7 @@ class FileQueue:
 
 
 class FileSnapshots(SnapshotKeeper):
-    """Those of one life of a node: a real one's, whose own time is simulated, and which is cut between its effects."""
+    """The production snapshot code for one node incarnation, with simulated background tasks and crashes."""
 
     def __init__(self, node: "Node", disk: FileDisk, queue: FileQueue) -> None:
         names = SnapshotNames(disk.raft_file)
@@ -215,12 +211,12 @@ class FileSnapshots(SnapshotKeeper):
         self._node = node
 
     def write(self, chunk: SnapshotChunk) -> None:
-        """As a real one does, a cut possible before."""
+        """Write a received snapshot chunk, allowing a simulated crash first."""
         self._node.world.chunk_comes(self._node)
         super().write(chunk)
 
     def put_in_place(self, snapshot: SnapshotMeta) -> tuple[str, str]:
-        """As a real one does, a cut possible before and after."""
+        """Make a verified snapshot a queue file, allowing a simulated crash before and after."""
         self._node.effect("place")
         placed = super().put_in_place(snapshot)
         self._node.effect("install")
@@ -233,7 +229,7 @@ def _image(path: Path) -> Image:
 
 
 def _put_back(path: Path, image: Image) -> None:
-    """The files as a kill leaves them: closing the connection had tidied them up."""
+    """Rewrite a database and its write-ahead log from `image`, undoing the checkpoint made when it was closed."""
     path.with_name(path.name + "-shm").unlink(missing_ok=True)
     path.write_bytes(image[0])
     _wal(path).write_bytes(image[1])

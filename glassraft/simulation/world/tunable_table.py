@@ -1,8 +1,7 @@
-"""Each bound of production code that a run may have small, and how it shows that one was reached.
+"""The production constants that a simulation may override, and how to detect that each limit was reached.
 
-`small` are values at which a run of some seconds comes to the bound, and still gets on. What a function where
-the bound counts is called with (`before`) or returns (`after`) tells whether it was reached.
-What is no such bound is in KEPT, with the reason. Next: bounds.py, which puts them in force.
+Each has small values at which a run of a few seconds reaches the limit but still makes progress.
+`EXCLUDED_CONSTANTS` lists the constants that are never overridden, with the reasons.
 """
 
 from collections.abc import Callable, Mapping
@@ -21,33 +20,33 @@ Kind = Literal["", "one by one", "in pieces"]
 
 @dataclass(frozen=True)
 class Tunable:
-    """One number of production code."""
+    """A numeric constant of production code that a simulation may override with a small value."""
 
     path: str
-    """Its module within glassraft, and its name there."""
+    """Dotted path of the constant, relative to the `glassraft` package."""
     small: tuple[float, ...]
     text: str
-    """What happened where it was reached, for the table of situations."""
+    """Description for the coverage report of what happens when the limit is reached."""
     function: str
-    """Where it counts: a module within glassraft, and a function or method."""
+    """The function that uses the constant, as "module:qualified_name" relative to the `glassraft` package."""
     before: Callable[..., bool] | None = None
-    """Of the bound and the function's arguments."""
+    """Predicate that detects the limit before a watched call, given the limit and the call's arguments."""
     after: Callable[..., bool] | None = None
-    """Of the bound, what the function returned, and its arguments."""
+    """Predicate that detects the limit after a watched call, given the limit, the result and the arguments."""
     kind: Kind = ""
-    """In which runs with small bounds it is small: in all of one kind and in no others, or in some of all."""
+    """The kind of run that always overrides this tunable. If empty, any run with overrides may do so."""
 
     along: Mapping[str, float] = field(default_factory=dict)
-    """Others that have to be smaller than this one, and are so with it."""
+    """Overrides applied together with this tunable, for constants that must remain smaller than it."""
 
     @property
     def module(self) -> str:
-        """Where it is defined."""
+        """The full name of the module that defines the constant."""
         return f"glassraft.{self.path.rpartition('.')[0]}"
 
     @property
     def name(self) -> str:
-        """How it is called there."""
+        """The name of the constant within its module."""
         return self.path.rpartition(".")[2]
 
 
@@ -164,7 +163,8 @@ REPLICA: Final = (
         "looks at clocks that were too far ahead to be believed at once",
         "replica.cluster_clock:ClusterClock._is_doubted",
         after=lambda bound, is_doubted, clock, ahead_ms, now: is_doubted,
-        along={"replica.proposals.SLEPT_MS": 500},  # a leap that is doubted ends no lease once it is believed
+        # A clock jump that is accepted late must not expire leases.
+        along={"replica.proposals.SLEPT_MS": 500},
     ),
     Tunable(
         "replica.cluster_clock.BELIEVED_AFTER_S",
@@ -222,7 +222,7 @@ REPLICA: Final = (
 TIME: Final = (
     Tunable(
         "jobqueue.machine.timers.DUE_BUDGET",
-        (2, 3, 8),  # with 1, a step of an operation on all jobs of a filter has nothing left for a job
+        (2, 3, 8),  # With 1, a step of a bulk operation has no budget left for a job.
         "commands that left something due to the next",
         "jobqueue.machine.timers:_handle",
         after=lambda bound, left, *_: left <= 0,
@@ -328,7 +328,7 @@ JOBS: Final = (
     ),
     Tunable(
         "jobqueue.machine.jobs.attempts.TIMEOUT_GRACE_MS",
-        (3_000,),  # with less, a lease would be shorter than its worker was told
+        (3_000,),  # With less, a lease would be shorter than the one granted to the worker.
         "leases that ended at the machine's own end of a job's timeout",
         "jobqueue.machine.jobs.attempts:lease_ran_out",
         before=lambda bound, store, job: (
@@ -569,7 +569,7 @@ def _is_full(answer: Any, what: str) -> bool:
 
 
 def _more_than(bound: int, store: Any, query: str, value: object) -> bool:
-    """Whether a query that the function itself is about to ask would find more than the bound."""
+    """Return whether `query`, which the watched function is about to run, finds more than `limit` rows."""
     return len(store.read(query, (value, bound + 1)).fetchall()) > bound
 
 
@@ -577,7 +577,7 @@ TUNABLES: Final[Mapping[str, Tunable]] = {
     bound.path: bound
     for bound in (*RAFT, *REPLICA, *TIME, *JOBS, *WORKERS, *PARTITIONS, *TAKES, *RESTS, *LOG_SIZE, *RUNS)
 }
-"""By their paths. They are drawn in this order: one that is added last leaves those of known seeds as they are."""
+"""All tunables by path, in the order of drawing. Append new ones, so that known seeds keep their values."""
 
 KEPT: Final[Mapping[str, str]] = {
     "no bounds but names, formats, units and other constants": """
@@ -614,4 +614,4 @@ KEPT: Final[Mapping[str, str]] = {
         replica.disk_space replica.low_disk replica.snapshots storage.queue_store
         storage.raft_store.CHECKPOINT_PAGES storage.raft_store.CHECK_SIZE_LIMIT storage.snapshot_file""",
 }
-"""Numbers, or all of a module, that no run has small: by the reason."""
+"""Constants, or whole modules, that the simulator never overrides, keyed by the reason."""

@@ -1,8 +1,8 @@
-"""The bounds, batches and periods of production code, small in some runs: no branch hides behind a large number.
+"""Override production limits, batch sizes and intervals with small values in some runs.
 
-A thousand entries applied at once never show what a server does between two of them. So each number of
-BOUNDS can be drawn small (settings.py), for all nodes of a run alike, since the replicated machine depends on
-some; and how often each was reached where it was small is counted, as a situation of coverage.py. Next: bound_table.py.
+Short runs never reach a limit such as 1,000 entries per batch, so the code that handles it would go untested. Any
+constant in `TUNABLES` can be overridden. All nodes of a run use the same values, because the replicated state
+machine depends on some of them. A coverage probe counts how often each limit is reached.
 """
 
 import sys
@@ -18,20 +18,20 @@ from typing import Any, Final
 from glassraft.simulation.world.tunable_table import TUNABLES, Tunable
 
 Values = Mapping[str, float]
-"""By the names of BOUNDS, what is not as usual."""
+"""Override values for production constants, keyed by their paths in `TUNABLES`."""
 
 SMALL: Final = 0.25
-"""So many runs have small bounds, and each entry applied on its own."""
+"""Fraction of runs that override tunables and apply committed entries one at a time."""
 
 IN_PIECES: Final = 0.05
-"""So many more have small bounds but for that, which hides what becomes of a batch of which a part is applied."""
+"""Fraction of runs that override tunables but keep multi-entry batches, to test partly applied batches."""
 
 EACH: Final = 0.5
-"""In those, so many of the others are small: all at once, one would hide another."""
+"""Probability that a run with overrides includes a given tunable. Overriding all would let one mask another."""
 
 
 def draw(random: Random) -> Values:
-    """The bounds of a run that are not as usual: in most runs none."""
+    """Return random tunable overrides for a run. For most runs the result is empty."""
     fate = random.random()
     if fate >= SMALL + IN_PIECES:
         return {}
@@ -49,10 +49,11 @@ def draw(random: Random) -> Values:
 
 @contextmanager
 def in_force(values: Values) -> Iterator[Counter[str]]:
-    """Production code has these bounds meanwhile; counts how often each of them was reached.
+    """Patch production constants within a `with` block, and yield a counter of how often each limit is reached.
 
-    Whoever has a bound's number under its name has it changed, too: modules that imported it, and checks that
-    know it by themselves. So a bound must be read when it is needed: a test looks for defaults made of one.
+    Every Glassraft module that has the constant under the same name and with the same value is patched. This
+    includes modules that import it and checks that define their own copy. Code must therefore read a tunable at
+    the time of use; a test verifies that no default argument is derived from one.
     """
     reached: Counter[str] = Counter()
     with ExitStack() as undo:
@@ -66,7 +67,7 @@ def in_force(values: Values) -> Iterator[Counter[str]]:
 
 
 def _holders(bound: Tunable, modules: Iterable[ModuleType]) -> list[ModuleType]:
-    """The modules with this value under this name, but for those that have a bound of their own so called."""
+    """Return the modules that have a copy of the tunable, excluding those that define another of the same name."""
     usual = getattr(import_module(bound.module), bound.name)
     others = {other.module for other in TUNABLES.values() if other.name == bound.name} - {bound.module}
     return [
@@ -77,7 +78,7 @@ def _holders(bound: Tunable, modules: Iterable[ModuleType]) -> list[ModuleType]:
 
 
 def _watch(undo: ExitStack, bound: Tunable, reached: Counter[str], modules: Iterable[ModuleType]) -> None:
-    """Each call of the function where the bound counts tells whether it was reached."""
+    """Wrap the function that uses the tunable, so that each call that reaches the limit is counted in `reached`."""
     place, _, path = bound.function.partition(":")
     *owners, name = path.split(".")
     module = import_module(f"glassraft.{place}")

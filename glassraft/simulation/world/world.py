@@ -1,8 +1,7 @@
-"""The world of one run: the event loop, the nodes, their clients, and everybody who watches.
+"""The discrete-event loop of a simulation, which connects the nodes, network, actors and checks.
 
-Nothing happens but by the agenda, in order of simulated time, and all chance comes from the seed:
-the same arguments give the same run. Each party draws from a stream of its own, so that one fault
-less changes little else. Next: run.py, which plays a world from beginning to end.
+Events run in order of simulated time, and all randomness comes from the seed, so the same arguments give the same
+run. Each actor has its own random stream, so that removing one fault changes little else.
 """
 
 import heapq
@@ -48,34 +47,32 @@ from glassraft.simulation.world.node import ArmedCut, Node
 Action = Callable[[], None]
 
 ASKS_WHO_BELIEVES = 0.3
-"""How often a client asks a node that takes itself for the leader, and not the one that others found."""
+"""Probability that a call goes first to a node that considers itself the leader, even if it was deposed."""
 
 LATE = 0.02
-"""How often a client's message is late, in runs of the rich mix, while faults go on."""
+"""Probability that a client request arrives after its timeout, in fault phases of the mixed workload."""
 LATEST_S = 3.0
 
 END_SEEN_WITHIN_S = 0.001, 0.05
-"""How soon a node sees that a process has ended, on a machine that goes on."""
+"""Minimum and maximum seconds until a node detects that a peer's process has exited while its host stays up."""
 
 FIRST_PORT = 7_000
-"""Of the addresses that machines have in name."""
+"""Base of the nominal port numbers of simulated nodes. No socket is opened."""
 
 
 class Listener(Protocol):
-    """Whoever wants the run told in words: the transcript."""
+    """A callback that receives each transcript line with its simulated time in seconds."""
 
     def __call__(self, at: float, text: str) -> None: ...
 
 
 class NobodyWaits(Watchers):
-    """The simulated clients ask again instead of waiting on a node."""
+    """A `Watchers` that does nothing, because simulated clients poll for results instead of waiting on a node."""
 
     def waiting_for(self, outcomes: Sequence[Outcome]) -> Sequence[Event]:
-        """Nobody."""
         return ()
 
     def look_again(self) -> None:
-        """Nobody looks."""
         return
 
 
@@ -83,10 +80,10 @@ NOBODY_WAITS = NobodyWaits()
 
 
 class World:
-    """One cluster and all around it."""
+    """One simulated cluster with its event loop, network, actors and invariant checks."""
 
     cluster_clock: type[ClusterClock] = ClusterClock
-    """What each node reads the time by."""
+    """The class that each node uses to compute cluster time."""
 
     def __init__(
         self,
@@ -104,7 +101,7 @@ class World:
         self.listener = listener
         self.founders = tuple(range(1, settings.nodes + 1))
         self.members = tuple(range(1, settings.nodes + settings.spares + 1))
-        """All machines, even those that are not, or no longer, members of the cluster."""
+        """IDs of all hosts, including standby hosts and those removed from the cluster."""
         self.addresses: Mapping[int, Address] = {id: ("sim", FIRST_PORT + id) for id in self.members}
         self._seed = seed
         self._random = self.stream("world")
@@ -125,24 +122,24 @@ class World:
         self.stillborn: list[StillbornLeader] = []
         self.receiver_cuts: list[ArmedCut] = []
         self.fault: TargetedFault | None = None
-        """The one that is under way."""
+        """The targeted fault in progress, if any."""
         self.all_is_calm = True
-        """No faults, for the time being or for good."""
+        """Whether the run is outside a fault phase."""
         self.refusals_unheard_until = 0.0
-        """Until when (seconds) no client hears that the queue refuses something."""
+        """Simulated time, in seconds, until which the state machine's rejections are lost on their way to clients."""
         self.clients_cut_until = 0.0
-        """Until when (seconds) no client reaches a node while faults go on."""
+        """Simulated time, in seconds, until which all client messages are lost during a fault phase."""
         self.calm_since = 0.0
         self.finished = False
         self._known: list[KnownNodes] = []
         self.late_messages = 0
-        """Of clients, on their way."""
+        """Number of delayed client requests that are still in flight."""
         self.open_calls: dict[Call, None] = {}
-        """In the order in which they were called."""
+        """Client calls in progress, in the order in which they started."""
         self.emptied: Emptied | None = None
-        """Who looks after the machine whose disk was emptied."""
+        """The actor that restores the host whose disk was wiped, if any."""
         self._joined: set[int] = set()
-        """Founders that were removed, and whose machines are others now."""
+        """IDs of initial members that were removed and restarted as new servers with no configuration."""
         self._make_node = make_node
         self.nodes: dict[int, Node] = {}
         for id in self.members:
@@ -154,7 +151,7 @@ class World:
             for number, width in enumerate(settings.client_widths, 1)
         ]
         self.parties: list[Planner | JobAdmin | Emptied] = []
-        """Who does other things than submit and work."""
+        """The actors other than clients and workers, such as the job and schedule administrators."""
         if settings.periodic:
             self.parties.append(Planner(self, self.stream("planner"), settings.periodic))
         if settings.mixed:
@@ -163,7 +160,7 @@ class World:
         self.workers = [self._make_worker(place) for place in range(settings.workers)]
 
     def stream(self, name: str) -> Random:
-        """A source of chance for one party."""
+        """Return an independent random stream derived from the seed and `name`."""
         return Random(f"{self._seed} {name}")
 
     def _make_network(self, random: Random) -> Network:
@@ -178,24 +175,24 @@ class World:
         return NodeClock(self.time, 1.0, offset_ms)
 
     def _make_worker(self, place: int) -> Worker:
-        """One that dies is followed by one that knows the same tasks."""
+        """Create a worker for a slot. The slot determines its tasks, so a replacement supports the same ones."""
         name = f"w{next(self._workers_made)}"
         if self.settings.specialists:
             self.queue_checks.known[name] = frozenset({TASKS[place]})
         return (HandyWorker if self.settings.mixed else Worker)(self, name, self.stream(name))
 
-    # The agenda
+    # Event loop
 
     def at(self, time: float, action: Action) -> None:
-        """Let this happen at that time."""
+        """Schedule `action` at the given simulated time, in seconds."""
         heapq.heappush(self._agenda, (time, next(self._order), action))
 
     def after(self, delay_s: float, action: Action) -> None:
-        """Let this happen after so long."""
+        """Schedule `action` after `delay_s` seconds of simulated time."""
         heapq.heappush(self._agenda, (self.time.now + delay_s, next(self._order), action))
 
     def until_calm(self, lasts_s: float, undo: Action) -> None:
-        """Undo something after so long, unless everything heals before."""
+        """Call `undo` after `duration_s` seconds or at the end of the fault phase, whichever comes first."""
         key = next(self._order)
         self._to_undo[key] = undo
         self.after(lasts_s, partial(self._undo, key))
@@ -206,7 +203,7 @@ class World:
             undo()
 
     def run(self, seconds: float, until: Callable[[], bool] | None = None) -> bool:
-        """Let everything happen that happens in so long, or until it is so; whether it came to be so."""
+        """Process events for `seconds` of simulated time or until `until()` is true. Return whether it became true."""
         end = self.time.now + seconds
         agenda = self._agenda
         while agenda and agenda[0][0] <= end:
@@ -220,53 +217,53 @@ class World:
         return until is not None and until()
 
     def tell(self, text: str) -> None:
-        """A line for the transcript."""
+        """Send a line to the transcript listener, if there is one."""
         if self.listener is not None:
             self.listener(self.time.now, text)
 
-    # Chance
+    # Random choices
 
     def chance(self, probability: float) -> bool:
-        """True so often."""
+        """Return True with the given probability."""
         return self._random.random() < probability
 
     def gathers(self) -> bool:
-        """Whether an arrival waits for others, to be stepped together."""
+        """Decide randomly whether a node waits briefly to process its inputs in a batch."""
         return self._random.random() < self.settings.together
 
     def known_nodes(self) -> KnownNodes:
-        """What another client knows of the nodes: where they are."""
+        """Return a new client's list of node addresses, and register it for `point_clients_at`."""
         known = KnownNodes(list(self.addresses.values()))
         self._known.append(known)
         return known
 
     def all_believe_in(self, leader: Node) -> None:
-        """All clients take this node for the leader."""
+        """Make every client treat the given node as the leader."""
         for known in self._known:
             known.leader = self.members.index(leader.id)
 
     def believed_leader(self) -> int | None:
-        """Now and then the place of a node that believes that it leads, though it may be deposed and not told."""
+        """Sometimes return the index of a node that considers itself the leader, even if deposed; otherwise None."""
         if self.client_random.random() >= ASKS_WHO_BELIEVES:
             return None
         leaders = self.leaders
         return self.members.index(self.client_random.choice(leaders).id) if leaders else None
 
     def client_delay_s(self) -> float:
-        """How long a message between a client and a node takes."""
+        """Return a random latency in seconds for a message between a client and a node."""
         return self.client_random.uniform(0.001, 0.008)
 
     def client_message_is_late(self) -> bool:
-        """Whether a client's message is on its way for longer than the client waits for the answer."""
+        """Decide randomly whether a client request arrives only after the client has timed out."""
         is_possible = self.settings.mixed and not self.all_is_calm
         return is_possible and self.client_random.random() < LATE
 
     def client_lateness_s(self) -> float:
-        """By how much."""
+        """Return a random number of seconds by which a late request misses the client's timeout."""
         return self.client_random.uniform(0.0, LATEST_S)
 
     def client_message_lost(self) -> bool:
-        """Whether a message between a client and a node is lost: as often as one between nodes."""
+        """Decide randomly whether a message between a client and a node is lost. None is lost outside fault phases."""
         if self.all_is_calm:
             return False
         return (
@@ -277,56 +274,56 @@ class World:
 
     @property
     def running(self) -> list[Node]:
-        """The nodes whose process runs, even if paused."""
+        """The nodes whose process is running, including paused ones."""
         return [node for node in self.nodes.values() if node.replica is not None]
 
     @property
     def leaders(self) -> list[Node]:
-        """The nodes that believe that they lead."""
+        """The running nodes that consider themselves the leader."""
         return [node for node in self.running if node.server.role == "leader"]
 
     def first_configuration(self, id: int) -> Configuration:
-        """What a machine's disk is made with: the cluster's founders; nobody, where it is yet to be added."""
+        """Return the configuration for a node's new disk: the initial members, or none if the node must join later."""
         return Configuration(self.founders if id in self.founders and id not in self._joined else ())
 
     @property
     def cluster(self) -> tuple[int, ...]:
-        """The members by the newest leader's log; all founders where nobody leads."""
+        """The member IDs according to the leader with the highest term, or the initial members if there is none."""
         newest = max(self.leaders, key=lambda node: node.server.current_term, default=None)
         return self.founders if newest is None else newest.server.members
 
     def voters(self, node: Node) -> tuple[int, ...]:
-        """Who decides what this node's server may call committed."""
+        """Return the IDs of the voters in the node's current configuration."""
         return node.server.configuration.voters
 
     def watchers(self, node: Node) -> Watchers:
-        """Those who wait at a node for jobs to be finished."""
+        """Return the registry of clients that wait on this node for jobs to finish."""
         return NOBODY_WAITS
 
     def crash(self, node: Node, down_s: float, *, power: bool) -> None:
-        """The process ends, and starts again after so long."""
-        if node.replica is None or self.all_is_calm:  # the end of a turn came after that of the storm
+        """Kill the node's process, or cut its power if `power` is true, and restart it after `down_s` seconds."""
+        if node.replica is None or self.all_is_calm:  # A postponed crash can outlast its fault phase.
             return
-        if node.clock.busy_until > self.time.now:  # its turn goes on to then
+        if node.clock.busy_until > self.time.now:  # Wait for the iteration to finish.
             return self.at(node.clock.busy_until, partial(self.crash, node, down_s, power=power))
         self._ends(node, power)
         self.until_calm(down_s, partial(self.restart, node))
 
     def restart(self, node: Node) -> None:
-        """Its process starts again, if it does not run and there is a disk to start from."""
+        """Start the node's process, unless it is running, has been replaced, or is down with a wiped disk."""
         is_emptied = self.emptied is not None and self.emptied.id == node.id and self.emptied.is_down
         if node.replica is None and not is_emptied and self.nodes[node.id] is node:
             node.start()
 
     def empty_disk(self, node: Node, down_s: float) -> None:
-        """The power fails. The old disk is kept beside: it says what was promised."""
+        """Cut the node's power and treat its disk as lost. The old disk is kept, so that checks can consult it."""
         self._ends(node, power=True)
         self.emptied = Emptied(self, node.id)
         self.parties.append(self.emptied)
         self.after(down_s, self.emptied.go_on)
 
     def replace_machine(self, id: int) -> None:
-        """A node begins on empty disks."""
+        """Replace a node with one that has the same ID and empty disks, and start it."""
         old = self.nodes[id]
         old.close()
         node = self.nodes[id] = self._make_node(self, id, old.clock, old.random)
@@ -334,7 +331,7 @@ class World:
         node.start()
 
     def join_anew(self, id: int) -> None:
-        """A server that was removed begins as one that belongs to no cluster yet."""
+        """Restart a removed server with empty disks and no configuration, ready to be added again."""
         self._joined.add(id)
         self.checks.joins_anew(id)
         self.replace_machine(id)
@@ -343,12 +340,12 @@ class World:
         self.situations.ends(node, power)
         self.tell(f"n{node.id} {'loses its power' if power else 'is killed'}")
         node.stop(power=power)
-        if self.settings.sees_ends and not power:  # a machine without power closes no connection
+        if self.settings.sees_ends and not power:  # A host without power closes no connections.
             for other in self.running:
                 self.after(self._ends_seen.uniform(*END_SEEN_WITHIN_S), partial(self._looks_for, other, node))
 
     def _looks_for(self, node: Node, gone: Node) -> None:
-        """The connection has ended, and the node opens another: nobody listens, or it is another process."""
+        """Report a peer's exit to `node`, unless a link between them is cut or the peer is the leader again."""
         links = {(node.id, gone.id), (gone.id, node.id)}
         leads = gone.replica is not None and gone.server.role == "leader"
         if node.replica is not None and not leads and not links & self.network.cut_links.keys():
@@ -357,25 +354,25 @@ class World:
             node.arrive(LeaderGone(gone.id))
 
     def node_cut(self, node: Node, cut: ArmedCut) -> None:
-        """The process ends between two effects; `node_died` comes once its turn has been left."""
+        """Record that a node reached a crash point. `on_node_crashed` follows once its iteration has unwound."""
         self.situations.cut(node)
         self.tell(f"n{node.id} is cut before: {node.last_cut_at}")
         self._cut_with = cut
 
     def node_died(self, node: Node) -> None:
-        """The turn was left: now the process is gone."""
+        """Stop a node whose iteration was aborted at a crash point, and schedule its restart."""
         cut = self._cut_with
         self._ends(node, cut.power)
         self.until_calm(cut.down_s, partial(self.restart, node))
 
-    # What nodes tell while they run
+    # Callbacks from nodes
 
     def event_time(self, node: Node) -> float:
-        """What a node's next event is stamped with, seconds: its wall clock."""
+        """Return the timestamp for the node's next recorded event: its wall clock, in seconds."""
         return node.clock.wall_ms() / 1000
 
     def node_started(self, node: Node) -> None:
-        """A process begins."""
+        """Update the coverage probes and run the checks for a node whose process has just started."""
         if node.life > 1:
             self.tell(
                 f"n{node.id} starts again with term {node.disk.hard_state.term}, log {node.server.log.last}"
@@ -384,13 +381,13 @@ class World:
         self.checks.started(node)
 
     def node_sends(self, node: Node, message: Message) -> None:
-        """A message goes out."""
+        """Check an outgoing Raft message against the invariants and add it to the transcript."""
         self.checks.sent(node, message)
         if self.listener is not None:
             self.tell(f"{message_text(message)} term={message.term}")
 
     def node_noted(self, node: Node, note: TraceEvent) -> None:
-        """A server noted what happened."""
+        """Pass a server's trace event to the transcript and the checks, and trigger any crash that waits for it."""
         if self.listener is not None:
             text = note_text(note)
             if text is not None:
@@ -413,24 +410,24 @@ class World:
         return node.server.log.term_at(note.fields["was"]) != note.term
 
     def node_applied(self, node: Node, entry: Entry, outcome: Outcome) -> None:
-        """A node applied an entry."""
+        """Pass an entry that a node has applied to the Raft checks, the queue checks and the coverage probes."""
         self.checks.applied(node, entry)
         self.queue_checks.applied(node, entry, outcome)
         self.situations.applied(entry, outcome)
 
     def chunk_comes(self, node: Node) -> None:
-        """A node is about to write a chunk of a snapshot."""
+        """Give a pending snapshot-receiver crash point to a node that is about to write a snapshot chunk."""
         if self.receiver_cuts:
             node.armed.append(self.receiver_cuts.pop())
         node.effect("chunk")
 
     def node_installed(self, node: Node, applied_before: int) -> None:
-        """A node went on from a snapshot: it must be what the others hold at its index."""
+        """Check that the snapshot that a node has installed matches the state of the other nodes at its index."""
         self.checks.installed(node, applied_before)
         self.queue_checks.installed(node)
 
     def node_settled(self, node: Node) -> None:
-        """A node's turn is over."""
+        """Check the invariants after a node's Ready loop iteration, and advance any targeted fault."""
         self.checks.settled(node)
         if node.server.spared:
             self.coverage.saw("turns_that_spared")
@@ -443,7 +440,7 @@ class World:
             )
 
     def read_answered(self, node: Node, committed_before: int) -> None:
-        """A linearizable read was answered by this node; so much was committed when it was asked for."""
+        """Check a linearizable read against `committed_before`, the commit index at the time of the request."""
         self.checks.read(node, committed_before)
         self.coverage.saw("reads")
         if has_lease(node.server):
@@ -454,7 +451,7 @@ class World:
     # Faults
 
     def play(self, planned: Iterable[Fault]) -> None:
-        """Let these faults come, each at its time from now."""
+        """Start a fault phase, and schedule each fault at its offset from the current time."""
         self.all_is_calm = False
         for fault in planned:
             self.after(fault.at, partial(self._fault, fault))
@@ -466,7 +463,7 @@ class World:
         fault.happen(self)
 
     def heal(self) -> None:
-        """Everything that is wrong is put right, and nothing else goes wrong."""
+        """End the fault phase: undo all faults, repair the network, and restart or resume the nodes."""
         self.tell("everything heals")
         self.all_is_calm = True
         self.calm_since = self.time.now
@@ -487,7 +484,7 @@ class World:
             node.resume()
 
     def replace_worker(self, which: int) -> None:
-        """A worker dies, and another begins."""
+        """Kill the worker in slot `index`, modulo the number of workers, and start a replacement."""
         place = which % len(self.workers)
         if self.workers[place].held:
             self.coverage.saw("workers_died")
