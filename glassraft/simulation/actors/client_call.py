@@ -1,7 +1,7 @@
-"""One call of a client on its way through the nodes, in simulated time: tried again until it has its answer.
+"""A simulated client call, which is retried across nodes until it gets a response or times out.
 
-Whom it asks next, how long it pauses and what stays in doubt is the real client's (rpc/leader_search.py). A call ends
-as answered, refused, or in doubt. Next: clients.py and workers.py, who call.
+The real client's `LeaderSearch` chooses the next node, sets the backoff and decides whether the outcome is
+unknown. A call ends with a result, with a rejection, or in doubt.
 """
 
 from collections.abc import Callable
@@ -20,32 +20,32 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.world import World
 
 TRY_S = 1.5
-"""How long one node may take for one answer."""
+"""Seconds that a client waits for one node to respond before it tries another."""
 
 FAULTS = {"deposed": "outcome_unknown", "no_room": "full", "too_new": "not_yet", "transferring": "not_leader"}
-"""What a node calls the reasons for which it does not serve, where it is another name."""
+"""The RPC fault name for each `NotServed` reason whose name differs from it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """What a call ended with: a value, or a refusal, or neither where nobody knows what came of it."""
+    """The outcome of a client call: a value, a rejection, or in doubt if the call may or may not have taken effect."""
 
     value: Any = None
     refusal: Rejection | None = None
     in_doubt: bool = False
     repeated: bool = False
-    """Whether it was asked for more than once, so that an earlier try may have been served, too."""
+    """Whether the request was sent more than once, so that an earlier attempt may also have taken effect."""
 
 
 MakeArrival = Callable[["Node", Resolvable], Input]
-"""The arrival that a try is, for the node that is asked."""
+"""A function that builds the replica input for one attempt, given the target node and a completion."""
 
 Look = Callable[["Node"], Any]
-"""What a confirmed read looks at."""
+"""A function that reads a value from a node once its linearizable read has been confirmed."""
 
 
 class Call:
-    """One call of a client that knows these nodes. `done` is told once what it ended with."""
+    """One client call, including its retries. It starts on creation and calls `done` once with the outcome."""
 
     def __init__(
         self,
@@ -84,7 +84,7 @@ class Call:
         self._go_on(self._tries)
 
     def _go_on(self, tried: int) -> None:
-        """Ask the next node, or after a pause any."""
+        """Send the request to the next node, back off before another round, or give up if the deadline has passed."""
         now = self._world.time.now
         if tried != self._tries:
             return
@@ -115,7 +115,7 @@ class Call:
         world.after(TRY_S + self._wait_s, partial(self._no_answer, tried, sent=True))
 
     def _reach(self, node: "Node", tried: int) -> None:
-        """The try comes to the node, or finds nobody there."""
+        """Deliver an attempt to the node, unless the attempt is obsolete, the message is lost or the node is down."""
         if tried != self._tries or self._world.client_message_lost():
             return
         if node.replica is None:
@@ -123,22 +123,22 @@ class Call:
         node.arrive(self._make(node, _Ticket(self, node, tried)))
 
     def _reach_late(self, node: "Node", tried: int) -> None:
-        """The try comes to the node when its client has long given it up, and perhaps had its answer by another."""
+        """Deliver an attempt that has already timed out, and whose call may have completed through another node."""
         self._world.late_messages -= 1
         if node.replica is not None:
             node.arrive(self._make(node, _Ticket(self, node, tried)))
 
     def _no_answer(self, tried: int, *, sent: bool) -> None:
-        """Nobody is there, or nobody answers in time."""
+        """Try another node after a timeout (`sent` is true) or a failure to connect."""
         if tried == self._tries:
-            self._tries += 1  # answers to this try come too late from now on
+            self._tries += 1  # Ignore any later response to this attempt.
             self._search.no_answer(self._place, self._world.time.now, "", sent=sent, timed_out=sent)
             self._go_on(self._tries)
 
-    # Answers
+    # Responses
 
     def settled(self, node: "Node", tried: int, result: Result) -> None:
-        """Called from within the node's turn: the answer goes out, if the process lives that long."""
+        """Send the result of an attempt to the client. This runs in the node's iteration, which may crash first."""
         node.effect("answer")
         value: Any = result
         if isinstance(result, Confirmed) and self._look is not None:
@@ -166,7 +166,7 @@ class Call:
         self._end(Answer(None if isinstance(value, NothingReady) else value))
 
     def _refused(self, fault: Fault, refusal: Rejection | None = None) -> None:
-        """Raised again, it is the answer."""
+        """Retry after a fault, or finish the call if `LeaderSearch` raises because the fault is final."""
         self._tries += 1
         try:
             self._search.refused(self._place, self._world.time.now, fault)
@@ -178,7 +178,7 @@ class Call:
             self._go_on(self._tries)
 
     def _fault(self, node: "Node", why: str) -> Fault:
-        """As a node says that it does not serve (service/backend.py)."""
+        """Convert a `NotServed` reason to the RPC fault that a real node would return (service/backend.py)."""
         coverage = self._world.coverage
         if why == "full":
             coverage.saw("proposals_refused_full")
@@ -194,7 +194,7 @@ class Call:
         return Fault.named(name, why, {"host": host, "port": port})
 
     def abandon(self) -> None:
-        """The run is over before the call is: nobody knows what came of it."""
+        """Finish the call with an unknown outcome, because the run has ended."""
         self._end(Answer(in_doubt=True))
 
     def _end(self, answer: Answer) -> None:
@@ -207,7 +207,7 @@ NO_QUORUM = Rejection("no_quorum", "no node serves", {})
 
 
 class _Ticket:
-    """Where the turn puts the result of one try."""
+    """The completion through which a node's Ready loop returns the result of one attempt."""
 
     __slots__ = ("_call", "_is_settled", "_node", "_tried")
 
@@ -218,7 +218,7 @@ class _Ticket:
         self._is_settled = False
 
     def resolve(self, result: Result) -> None:
-        """Once, from within the turn."""
+        """Pass the result to the call. The node's Ready loop must call this method at most once."""
         if self._is_settled:
             raise RuntimeError("a ticket was settled twice")
         self._is_settled = True

@@ -1,8 +1,7 @@
-"""Clients that submit jobs and ask for them, several calls at a time, under sessions as the real client has them.
+"""Simulated clients, which submit and query jobs concurrently and use sessions as the real client does.
 
-Each submission carries its own arguments, which tell it from all others: (client, submission,
-position). What a client saw goes into the history of operations. Next: calls.py, one call;
-workers.py, who runs the jobs; history.py, what is kept of it.
+The arguments of each job identify it uniquely, as (client name, submission number, position). The results that
+clients observe are recorded in the history for the linearizability check.
 """
 
 from collections.abc import Callable, Sequence
@@ -26,14 +25,14 @@ if TYPE_CHECKING:
 Submission = tuple[Any, ...]
 
 LIST_LIMIT = 1_000
-"""More than a run submits, so that one page shows all."""
+"""Page size for listing jobs. It exceeds the number of jobs in a run, so that one page shows them all."""
 
 POLL_S = 0.3
-"""Between two looks at jobs that a client waits for."""
+"""Seconds between polls while a client waits for a job to finish."""
 
 
 class Session:
-    """A client's session: its numbers, and which of them are open (jobqueue/client has the same over threads)."""
+    """A client session, which assigns sequence numbers to commands and tracks those that await a response."""
 
     def __init__(self, random: Random) -> None:
         self.id = f"{random.getrandbits(128):032x}"
@@ -44,36 +43,36 @@ class Session:
 
     @property
     def may_open(self) -> bool:
-        """A session begins on the nodes with its number 1, so until that is answered others wait."""
+        """Whether a new command may start. Commands wait until number 1 has established the session."""
         return not self._open or (self.has_begun and self._last + 1 - min(self._open) < MAX_OPEN)
 
     @property
     def is_open(self) -> bool:
-        """Whether an answer is still waited for."""
+        """Whether any command of the session still awaits a response."""
         return bool(self._open)
 
     def open(self) -> tuple[int, int]:
-        """The next number, and the lowest one that is still waited for."""
+        """Allocate the next sequence number. Return it with the lowest number that still awaits a response."""
         self._last += 1
         self._open.add(self._last)
         return self._last, min(self._open)
 
     def command(self, op: str, arguments: str) -> "tuple[int, Callable[[Node, Resolvable], CommandArrived]]":
-        """The next number, and what arrives at a node that is asked for this under it."""
+        """Allocate a sequence number, and return it with a function that builds the command's replica input."""
         number, low = self.open()
         return number, lambda node, completion: CommandArrived(
             op, arguments, completion, self.id, number, low
         )
 
     def close(self, number: int, *, was_answered: bool) -> None:
-        """Nobody waits for this number any longer."""
+        """Stop waiting for a sequence number. If the session's first command failed, the session becomes unusable."""
         self._open.discard(number)
         self.has_begun = self.has_begun or was_answered
         self.is_over = self.is_over or not self.has_begun
 
 
 class Client:
-    """One client with up to `width` calls at a time, until it is told that it is enough."""
+    """A simulated client that makes up to `concurrency` random calls at a time until `stopped` is set."""
 
     def __init__(self, world: "World", name: str, random: Random, width: int, gap_s: float) -> None:
         self._world = world
@@ -84,16 +83,16 @@ class Client:
         self._session = Session(random)
         self._submissions = 0
         self._waiting: list[tuple[Sequence[dict[str, Any]], float]] = []
-        """Submissions that wait for their session to begin, and when they were called."""
+        """Submissions that wait until the session accepts another command, each with the time of its call."""
         self.jobs: list[tuple[str, Submission]] = []
-        """The jobs that it knows: id, and what was submitted as it; another's, where that held the key."""
+        """The client's (job ID, submission) pairs. After a key conflict, a job may be another client's."""
         self.stopped = False
         for _ in range(width):
             self._pause()
 
     @property
     def is_submitting(self) -> bool:
-        """Whether a submission is under way, so that its job may still come to be."""
+        """Whether a submission is in progress, and so may still create a job."""
         return self._session.is_open or bool(self._waiting)
 
     def _pause(self) -> None:
@@ -122,7 +121,7 @@ class Client:
         if self._world.settings.mixed:
             link(self._random, items, [job for job, _ in self.jobs])
         elif self._random.random() < 0.5:
-            for position in range(1, count):  # a chain, whose jobs run whatever becomes of those before
+            for position in range(1, count):  # Build a chain whose jobs run even if a dependency fails.
                 items[position] |= {"after": [position - 1], "on_dependency": "run"}
         if self._session.may_open:
             self._send(items, self._world.time.now)
@@ -145,7 +144,8 @@ class Client:
             job["priority"] = random.randrange(-3, 4)
         if self._world.settings.mixed:
             enrich(random, job)
-        if self._world.settings.specialists and "key" not in job:  # no job replaces one of another task
+        # A job must not replace one of another task.
+        if self._world.settings.specialists and "key" not in job:
             job["task"] = random.choice(TASKS)
         return job
 
@@ -175,7 +175,7 @@ class Client:
         while self._waiting and self._session.may_open:
             self._send(*self._waiting.pop(0))
 
-    # Asking
+    # Queries
 
     def _read(self, look: Any, done: Any) -> None:
         Call(self._world, self._known, read_arrival, done, changes=False, look=look)
@@ -193,7 +193,7 @@ class Client:
         self._read(_all_states, partial(self._listed, known, self._world.time.now))
 
     def _listed(self, known: list[Submission], called_at: float, answer: Answer) -> None:
-        """A page shows the state of every job at one moment; those that it lacks were not there."""
+        """Record each known job's state from a listing, which is atomic. A job that is missing did not exist then."""
         if answer.refusal is None and not answer.in_doubt:
             ids_of = {submission: job for job, submission in self.jobs}
             for submission in known:
@@ -202,7 +202,7 @@ class Client:
         self._pause()
 
     def _wait(self, job: str, submission: Submission, looks_left: int = 5) -> None:
-        """Look again until the job is finished, a few times."""
+        """Poll a job until it is finished, repeating the read at most `polls_left` times."""
         done = partial(self._waited, job, submission, self._world.time.now, looks_left)
         self._read(partial(_state_of, job), done)
 
@@ -217,7 +217,7 @@ class Client:
 
 
 def read_arrival(node: "Node", completion: Any) -> ReadArrived:
-    """A linearizable read."""
+    """Return the replica input that requests a linearizable read."""
     return ReadArrived(completion)
 
 

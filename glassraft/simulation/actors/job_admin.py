@@ -1,7 +1,7 @@
-"""Somebody who does things by hand: cancels, tries again, changes and purges jobs, pauses queues and limits them.
+"""A simulated administrator that cancels, retries, updates and purges jobs, and pauses and limits queues.
 
-One call at a time, under a session like the command line's. Jobs are chosen as people do, from what
-a list shows: mostly those with which the call can do something. In the end all queues are let go.
+It makes one call at a time, in a session like that of the command line. It mostly picks recent jobs in a state
+that the operation applies to. At the end of a run it lifts the limits, so that all jobs can finish.
 """
 
 from collections.abc import Callable, Mapping, Sequence
@@ -19,23 +19,23 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.world import World
 
 GAP_S: Final = 0.35
-"""On average, between two of its calls."""
+"""Mean number of seconds between the job administrator's calls."""
 
 LOOKS_AT: Final = 25
-"""How many of the newest jobs it chooses from."""
+"""Number of most recent jobs from which the administrator chooses."""
 
 AIMED: Final = 0.85
-"""How often it chooses a job with which the call can do something."""
+"""Probability that the administrator chooses only among jobs in a state that the operation applies to."""
 
 SWEEPS: Final[Mapping[str, Callable[[Any], str]]] = {
     "Cancel": commands.check_cancel,
     "Retry": commands.check_retry,
     "Purge": commands.check_purge,
 }
-"""What can be done to all jobs of a filter."""
+"""The argument validator for each operation that can be applied to all jobs matching a filter."""
 
 STOPS: Final = 0.6
-"""How often it cancels what runs, which is rarely much."""
+"""Probability that a Cancel targets only running jobs, which are few and would otherwise rarely be chosen."""
 
 SUITS: Final[Mapping[str, Sequence[str]]] = {
     "Cancel": (states.RUNNING, states.READY, states.SCHEDULED, states.WAITING),
@@ -43,7 +43,7 @@ SUITS: Final[Mapping[str, Sequence[str]]] = {
     "Update": (states.READY, states.SCHEDULED, states.WAITING),
     "Purge": states.FINISHED,
 }
-"""Each operation, and the states in which it does something."""
+"""The job states in which each administrative operation has an effect."""
 
 LIMITS: Final[Sequence[dict[str, Any]]] = (
     {"paused": True},
@@ -79,7 +79,7 @@ LET_GO: Final[dict[str, Any]] = {
 
 
 class JobAdmin:
-    """Keeps an eye on all jobs and queues."""
+    """A simulated administrator that performs random operations on jobs and queues."""
 
     def __init__(self, world: "World", random: Random) -> None:
         self._world = world
@@ -92,7 +92,7 @@ class JobAdmin:
 
     @property
     def is_done(self) -> bool:
-        """Whether nothing is held back any longer, and no call under way."""
+        """Whether the administrator has stopped, has lifted the limits of all queues and has no call in progress."""
         return self.stopped and not self._to_let_go and not self._session.is_open
 
     def _pause(self) -> None:
@@ -116,13 +116,13 @@ class JobAdmin:
             self._pause()
 
     def _clear_up(self) -> None:
-        """Nothing is held back, and what a worker would run for ever is cancelled."""
+        """Take one end-of-run step: lift a queue's limits, or cancel jobs that would otherwise run forever."""
         world = self._world
         running = [job for job in world.queue_checks.jobs.values() if job.state == states.RUNNING]
         wedged = [job.name for job in running if job.extended and not (job.told_to_stop or job.timeout_ms)]
         if world.finished:
             return
-        if world.late_messages:  # one of its own may hold a queue back yet
+        if world.late_messages:  # A late request may still pause or limit a queue.
             self._pause()
         elif self._to_let_go:
             self._set_queue(self._to_let_go[0], LET_GO)
@@ -132,7 +132,7 @@ class JobAdmin:
             self._pause()
 
     def _choose(self, op: str) -> list[str]:
-        """One job, or some."""
+        """Return the IDs of up to three recent jobs to apply the operation to."""
         shown = [job for job in self._world.queue_checks.jobs.values() if not job.is_gone][-LOOKS_AT:]
         if self._random.random() < AIMED:
             suits = SUITS[op][:1] if op == "Cancel" and self._random.random() < STOPS else SUITS[op]
@@ -152,7 +152,7 @@ class JobAdmin:
         self._call(op, arguments, partial(self._acted, op, jobs, argument, self._world.time.now))
 
     def _sweep(self) -> None:
-        """All jobs of a tag, or those in a queue or a state."""
+        """Cancel, retry or purge all jobs that have `BULK_TAG`, sometimes only those in one queue or state."""
         random = self._random
         tagged = {job.state for job in self._world.queue_checks.jobs.values() if job.tags}
         ops = [op for op in SWEEPS if not tagged.isdisjoint(SUITS[op])]
@@ -188,7 +188,7 @@ class JobAdmin:
         if is_last and answer.value is not None:
             self._to_let_go.remove(queue)
 
-    # Calling
+    # Sending commands
 
     def _call(self, op: str, arguments: str, done: Callable[[Answer], None]) -> None:
         session = self._session
@@ -206,7 +206,7 @@ class JobAdmin:
 
 
 def _session(random: Random) -> Session:
-    """As the command line's: unused for ten minutes it is over."""
+    """Return a session that, like those of the command line, expires after ten idle minutes."""
     session = Session(random)
     session.id += "-600"
     return session

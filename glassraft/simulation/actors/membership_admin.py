@@ -1,4 +1,4 @@
-"""An operator who adds and removes servers and hands the lead over, at bad moments, and never waits."""
+"""A simulated operator that adds and removes servers and transfers leadership, without waiting for results."""
 
 from collections.abc import Callable
 from functools import partial
@@ -21,30 +21,30 @@ if TYPE_CHECKING:
 Change = Literal["add", "remove"]
 
 IN_DOUBT = frozenset({"deposed", "no_quorum", "shutting_down"})
-"""What a node says of a command that may still happen."""
+"""The `NotServed` reasons after which a command may still take effect."""
 
 
 class Operator:
-    """Asks whoever leads; what came of it is seen in the logs."""
+    """A simulated operator that sends membership changes and leadership transfers to the newest leader."""
 
     def __init__(self, world: "World") -> None:
         self._world = world
 
     def change(self, change: Change, server: int) -> None:
-        """Add or remove a server. Nothing happens where nobody leads."""
+        """Ask the leader to add or remove a server, and count the result for coverage. Do nothing without a leader."""
         leader = self._leader()
         if leader is not None:
             self.ask(change, server, Ticket(partial(self._changed, leader, change, server)))
 
     def ask(self, change: Change, server: int, completion: "Ticket") -> None:
-        """As change(), and the ticket is told what comes of it, if anything does."""
+        """Ask the leader, if there is one, to add or remove a server. `completion` receives the result, if any."""
         leader = self._leader()
         if leader is not None:
             address = self._world.addresses[server] if change == "add" else None
             self._ask(leader, f"{change} n{server}", ChangeArrived(change, server, completion, address))
 
     def transfer(self, target: int) -> None:
-        """Let another server lead: this one, or with 0 any."""
+        """Ask the leader, if there is one, to transfer leadership to `target`, or to any server if `target` is 0."""
         leader = self._leader()
         if leader is not None:
             item = TransferArrived(Ticket(self._transferred), target or None)
@@ -74,11 +74,10 @@ class Operator:
 
 
 class Ticket:
-    """Lets the operator know, from within the turn."""
+    """A completion that passes its result to a callback, from within the node's Ready loop."""
 
     def __init__(self, tell: Callable[[Result], None]) -> None:
         self._tell = tell
 
     def resolve(self, result: Result) -> None:
-        """What came of it."""
         self._tell(result)

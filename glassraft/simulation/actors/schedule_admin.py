@@ -1,7 +1,7 @@
-"""Somebody who sets schedules, runs them by hand and drops them, one call at a time; at the end drops them all.
+"""A simulated administrator that creates, changes, triggers and drops periodic job schedules.
 
-The schedules go by seconds, since a run is too short for a calendar. Next: promises/schedules.py, which
-looks at when they fire.
+It makes one call at a time and drops every schedule at the end of the run. The schedules use intervals of a few
+seconds, because a run is too short for cron expressions.
 """
 
 from functools import partial
@@ -17,11 +17,11 @@ if TYPE_CHECKING:
 
 EVERY_MS = (1_000, 1_000, 1_700, 2_500)
 GAP_S = 0.8
-"""On average, between two of its calls."""
+"""Mean number of seconds between the schedule administrator's calls."""
 
 
 class Planner:
-    """Keeps up to so many schedules."""
+    """A simulated administrator that maintains up to `max_schedules` periodic job schedules."""
 
     def __init__(self, world: "World", random: Random, schedules: int) -> None:
         self._world = world
@@ -34,7 +34,7 @@ class Planner:
 
     @property
     def is_done(self) -> bool:
-        """Whether all is dropped, and nothing under way that could set one again."""
+        """Whether the administrator has stopped, all schedules are dropped and no pending call could create one."""
         return self.stopped and not self._session.is_open and not self._world.queue_checks.schedules
 
     def _pause(self) -> None:

@@ -1,8 +1,8 @@
-"""Workers that take jobs, keep their leases or lose them, and report; some die with all that they hold.
+"""Simulated workers, which claim jobs, renew or lose their leases, report results and sometimes crash.
 
-A worker's Takes are under a session of its own, one at a time, as the real worker's are. What
-becomes of an attempt is drawn from the seed: completed, failed, released, held for too
-long. Once faults are over every worker is a good one, so that every job can be finished.
+Like a real worker, each sends one Take request at a time in its own session. The seed decides whether an attempt
+is completed, failed, released or held past its lease. Outside fault phases workers behave well, so that every job
+can finish.
 """
 
 from collections.abc import Callable, Sequence
@@ -25,18 +25,18 @@ QUEUE = "default"
 LEASES_MS = (1_000, 1_500, 3_000)
 COUNTS = (1, 1, 2, 4)
 WAIT_S = 0.8
-"""How long a Take waits for a job before it is answered with none."""
+"""Seconds for which a Take request waits for a job before it returns none."""
 
 TOO_LONG_S = 4.0
-"""A worker that was held up, by so much at most, comes back with a token that may be over."""
+"""Maximum seconds by which a stalled worker overruns its lease before reporting with a possibly stale token."""
 
 RUNS = "jobqueue.machine.retention.id_ranges.LONGEST"
 TOGETHER = 0.7
-"""Where that bound is small, so many of the Takes that got several jobs have them completed in one command."""
+"""Probability that jobs claimed together are completed in one command, if the ID range tunable is overridden."""
 
 
 class Worker:
-    """One worker process; `die` lets it die where it stands."""
+    """A simulated worker process, which claims and runs jobs until `kill` is called or the run ends."""
 
     def __init__(self, world: "World", name: str, random: Random, queues: Sequence[str] = (QUEUE,)) -> None:
         self._world = world
@@ -51,10 +51,10 @@ class Worker:
         self._next()
 
     def die(self) -> None:
-        """Nothing is heard of it any longer; what it holds is held until its leases end."""
+        """Stop the worker abruptly. Its jobs stay leased until their leases expire."""
         self.dead = True
 
-    # Taking
+    # Claiming jobs
 
     def _next(self) -> None:
         if self.dead or self._world.finished:
@@ -74,7 +74,7 @@ class Worker:
         Call(self._world, self._known, item, done, wait_s=WAIT_S)
 
     def _knows(self) -> Knows | None:
-        """What the leader has heard of it, where it does not know all tasks."""
+        """Return the tasks that this worker has declared to the leader, or None if it supports every task."""
         tasks = self._world.queue_checks.known.get(self.name)
         return None if tasks is None else Knows(tasks, lambda queue: None)
 
@@ -97,10 +97,10 @@ class Worker:
                 self._begin(job, token)
         self._world.after(self._random.uniform(0.0, 0.15), self._next)
 
-    # Running
+    # Running jobs
 
     def _complete_together(self, jobs: Sequence[tuple[str, int]]) -> None:
-        """In one command; each is told its own answer."""
+        """Complete several jobs with one command, and record the result of each separately."""
         if self.dead:
             return
         arguments = commands.check_complete([[job, token, self.name] for job, token in jobs])
@@ -124,7 +124,7 @@ class Worker:
         fate = self._random.random()
         is_calm = self._world.all_is_calm
         if fate < 0.05 and not is_calm:
-            return  # forgotten: never reported, its lease runs out
+            return  # The job is never reported, so its lease expires.
         if fate < 0.15 and not is_calm:
             runs_s = lease_s + self._random.uniform(0.0, TOO_LONG_S)
         elif fate < 0.35:
@@ -136,7 +136,7 @@ class Worker:
         self._world.after(runs_s, partial(self._report, job, token))
 
     def _keep(self, job: str, token: int, until: float) -> None:
-        """Extend the lease each third of it while the job runs."""
+        """Schedule a lease renewal after a third of the lease duration. Renewals repeat until time `until`."""
         self._world.after(self._lease_ms / 3000, partial(self._extend, job, token, until))
 
     def _extend(self, job: str, token: int, until: float) -> None:
@@ -170,7 +170,7 @@ class Worker:
         argument: Any,
         done: Callable[[Answer], None] | None = None,
     ) -> None:
-        """These need no session: the token makes them safe to repeat. `done` is told the answer, too."""
+        """Send a command for a job attempt. It needs no session, as the fencing token makes it idempotent."""
 
         def item(node: "Node", completion: Any) -> CommandArrived:
             return CommandArrived(op, arguments, completion)

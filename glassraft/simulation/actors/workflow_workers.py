@@ -1,7 +1,7 @@
-"""Workers of the rich mix: they hand jobs on, learn that they are to stop, and some do not care.
+"""Workers for the mixed workload, which submit follow-up jobs and may ignore cancellations and timeouts.
 
-They take from both queues, each in an order of its own. One that does not stop, or does not keep its
-job's timeout, extends its lease for as long as it may: the machine has to end that.
+Each worker claims jobs from both queues, in its own order. A worker that ignores a cancellation or a timeout
+keeps renewing its lease, so the state machine must end the attempt.
 """
 
 from functools import partial
@@ -18,32 +18,32 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.world import World
 
 HANDS_ON: Final = 0.2
-"""How often a completion submits jobs."""
+"""Probability that a worker submits follow-up jobs when it completes a job."""
 
 OVERRUNS: Final = 0.4
-"""How often a job with a timeout is not ended by its worker in time."""
+"""Probability that a worker ignores a job's timeout and keeps running it."""
 
 WEDGED: Final = 0.005
-"""How often one without a timeout is not ended at all, until somebody cancels it."""
+"""Probability that a job without a timeout hangs until it is cancelled."""
 
 LASTS: Final = 0.12
-"""How often a job runs for long under a lease that is kept, so that its worker can learn of a cancellation."""
+"""Probability that a job runs long enough for its worker to learn of a cancellation from a lease renewal."""
 
 OBEYS: Final = 0.6
 STUBBORN: Final = 0.85
-"""Of those that learn that they are to stop, so many do, up to so many are stubborn; the rest goes on to its end."""
+"""Cumulative probability that a worker stops or hangs when its job is cancelled. Otherwise it finishes the job."""
 
 
 class HandyWorker(Worker):
-    """One worker process."""
+    """A simulated worker that also submits follow-up jobs, reacts to cancellations and sometimes hangs."""
 
     def __init__(self, world: "World", name: str, random: Random) -> None:
         self._handed_on = 0
         self._told: set[tuple[str, int]] = set()
         self._stuck: set[tuple[str, int]] = set()
-        """Attempts of which nothing is reported: mostly since only the machine will end them."""
+        """Attempts, as (job ID, token), that will not report a result because they hang or were stopped."""
         self._asking: set[tuple[str, int]] = set()
-        """Attempts whose Extend is under way: the next one waits for its answer, as the real worker's does."""
+        """Attempts with an Extend request in flight. As in the real worker, the next renewal waits for its response."""
         super().__init__(world, name, random, random.sample(QUEUES, len(QUEUES)))
 
     def _begin(self, job: str, token: int) -> None:

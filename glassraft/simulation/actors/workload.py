@@ -1,7 +1,7 @@
-"""What runs of the rich mix submit: jobs with keys, deadlines and retention, in two queues, and after one another.
+"""Job options for the mixed workload: two queues, uniqueness keys, deadlines, retention and dependencies.
 
-Half of the seeds play it; the others submit plain jobs, so that faults of the cluster are not hidden behind
-the queue's. Next: clients.py, who submits; steward.py, who does things by hand.
+Half of the seeds use the mixed workload. The others submit plain jobs, so that bugs in the queue do not mask bugs
+in the cluster.
 """
 
 from collections.abc import Sequence
@@ -10,24 +10,24 @@ from typing import Any, Final
 
 QUEUES: Final = ("default", "side")
 KEYS: Final = ("k1", "k2")
-"""Few, so that they meet."""
+"""Uniqueness keys for jobs. There are only two, so that conflicts are frequent."""
 ON_CONFLICT: Final = ("return", "replace", "refuse", "refuse")
 
 RETENTION_MS: Final = 600_000
-"""The shortest that there is: over only when the world stood still for that long."""
+"""The minimum job retention, in milliseconds. It expires only in runs with a long outage of all nodes."""
 
 TAG: Final = "nightly"
-"""Of jobs that are cancelled, retried and purged by a filter, too."""
+"""The tag by which bulk operations select jobs to cancel, retry or purge."""
 
 PARTITIONS: Final = ("ada", "bob", "cyd")
-"""Whose jobs they are, beside those of nobody."""
+"""The queue partitions (tenants) of simulated jobs. Some jobs have no partition."""
 
 TIMEOUT_MS: Final = 1_000
-"""The shortest that there is; a worker that does not keep it is stopped ten seconds later."""
+"""The minimum job timeout, in milliseconds. The state machine ends an attempt that overruns it by ten seconds."""
 
 
 def enrich(random: Random, job: dict[str, Any]) -> None:
-    """A job gets some of the options that there are."""
+    """Add random options, such as a key, a deadline or a queue partition, to `job` in place."""
     if random.random() < 0.3:
         job["queue"] = "side"
     if random.random() < 0.4:
@@ -47,7 +47,7 @@ def enrich(random: Random, job: dict[str, Any]) -> None:
 
 
 def link(random: Random, jobs: Sequence[dict[str, Any]], known: Sequence[str]) -> None:
-    """The jobs of one command come after one another, or after a job that is known: chain, group, fan-in."""
+    """Randomly link the jobs of one submission as a chain, group or fan-in, and sometimes to an earlier job."""
     shape = random.choice(("none", "chain", "group", "fan-in"))
     for position in range(1, len(jobs)):
         if shape == "chain":
