@@ -1,5 +1,10 @@
-"""The promises of the queue that its model (queue_model/) cannot show, since it knows neither clocks nor workers.
+"""The invariants and other properties that are checked during a simulation.
 
-outages.py: no lease is lost while nobody runs; schedules.py: the times that leaders work out; known_tasks.py: which
-jobs they find for a worker. Who feeds them: ../queue_checks.py.
+Reading order:
+
+- raft_invariants.py: Raft's safety properties.
+- queue_invariants.py: comparison of the state machine with the reference model in `queue_model`.
+- outages.py, schedules.py, task_routing.py: guarantees that depend on clocks or workers, which the model lacks.
+- client_history.py, job_model.py, linearizability.py: linearizability of what clients observed.
+- coverage_probes.py: counts of the notable situations that a run reached.
 """

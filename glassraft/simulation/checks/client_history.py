@@ -1,7 +1,7 @@
-"""What the clients and workers of a run saw, as operations on single jobs: the checker of linearizability reads it.
+"""Recording of what clients and workers observed, as per-job operations for the linearizability check.
 
-A job is known by its submission, since the client of one whose answer was lost never learned its id.
-Next: linearizability.py, the search; job_model.py, which kinds there are and what they answer.
+A job is identified by its submission's arguments, because a client whose response was lost never learns the job's
+ID. job_model.py lists the kinds of operations and their results.
 """
 
 from collections.abc import Mapping, Sequence
@@ -17,14 +17,14 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.world import World
 
 NO_EFFECT = frozenset({"no_quorum", "full", "not_yet"})
-"""Refusals that never reached the log."""
+"""Codes of the rejections that are issued before a command reaches the log."""
 
 HISTORY_KEPT: Final = "jobqueue.machine.jobs.history.HISTORY_KEPT"
-"""Where this bound is small, a job may have moved on as often before a worker asks again."""
+"""Path of the tunable that limits a job's history. A small limit can drop an attempt before a retry."""
 
 
 class History:
-    """The operations of one run, in the order in which they ended."""
+    """The client operations of one run, in the order in which they returned."""
 
     def __init__(self, world: "World") -> None:
         self._world = world
@@ -52,7 +52,7 @@ class History:
     def submitted(
         self, client: str, called_at: float, items: Sequence[dict[str, Any]], answer: Answer
     ) -> None:
-        """A submission of one or many jobs. One whose key was held made no job: its holder may have been put off."""
+        """Record a submission, except for items whose uniqueness key was held, which created no job."""
         result = REFUSED if answer.refusal is not None else "submitted"
         hows = answer.value.get("how") if answer.value is not None else None
         for position, item in enumerate(items):
@@ -63,7 +63,7 @@ class History:
     def handed_on(
         self, worker: str, called_at: float, items: Sequence[dict[str, Any]], answer: Answer
     ) -> None:
-        """A completion brought jobs with it: they came to be with it, or it was refused."""
+        """Record the jobs that were submitted with a completion. They exist only if it was accepted."""
         is_done = answer.value is not None and answer.value["jobs"][0]["ok"]
         answer = self._or_forgotten(answer)
         for item in items:
@@ -71,16 +71,16 @@ class History:
             self._note(worker, called_at, answer, "submit", tuple(item["args"]), asked_for(item), result)
 
     def got(self, client: str, called_at: float, submission: Any, state: str | None) -> None:
-        """A job's state was read. Whoever knows it by many submissions under its key reads it as often at once."""
+        """Record a read of a job's state. Identical reads, made via a shared uniqueness key, count once."""
         read = client, called_at, self._world.time.now, submission, state
-        if read not in self._reads:  # else the search would try their orders, all of which are the same
+        if read not in self._reads:  # duplicates would make the search try equivalent orders
             self._reads.add(read)
             self._note(client, called_at, None, "get", submission, None, state)
 
     def took(
         self, worker: str, called_at: float, call: tuple[str, int], lease_ms: int, answer: Answer
     ) -> None:
-        """A Take was answered with some jobs, or none, or its answer never came. `call`: its session and number."""
+        """Record a Take request, whether or not it got a response. `call` is (session, sequence number)."""
         told = set()
         for job, token in answer.value["jobs"] if answer.value else []:
             seen = self._world.queue_checks.jobs[ids.from_text(job)]
@@ -91,9 +91,10 @@ class History:
             self._doubtful_takes.append((worker, called_at, call, lease_ms, told))
 
     def whole(self) -> list[Operation]:
-        """At the end: also the jobs that Takes leased without their workers' being told.
+        """Return the complete history, including scheduled jobs and claims whose response was lost.
 
-        A worker never learns which; the log says it. So the search need not try every job for each.
+        A worker never learns which jobs such a Take request claimed. They are read from the log, so that the
+        search does not have to try every job.
         """
         untold = [
             Operation(worker, called_at, None, "take", job.submission, (job.lease_ms or lease_ms) / 1000)
@@ -104,7 +105,7 @@ class History:
         return self.operations + untold + self._fired()
 
     def _fired(self) -> list[Operation]:
-        """What schedules submitted: nobody called, and promises/schedules.py looks at when."""
+        """Return a submit operation for each job that a schedule created. schedules.py checks their times."""
         jobs = self._world.queue_checks.jobs.items()
         fired = [(number, job.max_attempts) for number, job in jobs if job.submission == number]
         return [
@@ -115,7 +116,7 @@ class History:
         ]
 
     def ended(self, worker: str, called_at: float, op: str, job: str, argument: Any, answer: Answer) -> None:
-        """A worker extended a lease, or ended an attempt."""
+        """Record a worker's Extend, Complete, Fail or Release request."""
         if answer.refusal is not None and answer.refusal.code_name in NO_EFFECT:
             return
         key = self._world.queue_checks.jobs[ids.from_text(job)].submission
@@ -128,14 +129,14 @@ class History:
     def asked_by_hand(
         self, who: str, called_at: float, op: str, jobs: Sequence[str], argument: Any, answer: Answer
     ) -> None:
-        """Somebody cancelled jobs, tried them again, changed or purged them: each is answered on its own."""
+        """Record a Cancel, Retry, Update or Purge request as one operation per job."""
         if answer.refusal is not None:
-            return  # without effect, as a session that is over, or before it came to the log
+            return  # no effect: the session expired, or the command never reached the log
         items = answer.value["jobs"] if answer.value is not None else [None] * len(jobs)
         for job, item in zip(jobs, items, strict=True):
             key = self._world.queue_checks.jobs[ids.from_text(job)].submission
             result = REFUSED if item is None or not item["ok"] else item["state"] or "gone"
-            # "busy" says nothing of the job: those before it in the command were too much.
+            # "busy" reveals nothing about this job: earlier items used up the command's budget.
             is_vague = item is not None and item.get("why") == "busy"
             if result == REFUSED and (is_vague or self._may_have_run(answer)):
                 told = replace(answer, in_doubt=True)
@@ -144,11 +145,11 @@ class History:
             self._note(who, called_at, told, op.lower(), key, argument, result)
 
     def _may_have_run(self, answer: Answer) -> bool:
-        """Asked again after its session had run out in a blackout, a command is run a second time."""
+        """Return True if a blackout may have expired the session, so that a retried command ran twice."""
         return answer.repeated and self._world.coverage["blackouts"] > 0
 
     def _or_forgotten(self, answer: Answer) -> Answer:
-        """When its job or the line of its history is gone, nobody can say what came of the first try."""
+        """Mark a retry's response as in doubt if the job or its record of the first try may be gone."""
         why = None if answer.value is None else answer.value["jobs"][0].get("why")
         is_cut = HISTORY_KEPT in self._world.settings.bounds
         if answer.repeated and (why == "not_found" or (why == "stale_token" and is_cut)):
@@ -157,7 +158,7 @@ class History:
 
 
 def asked_for(item: Mapping[str, Any]) -> Submission:
-    """What the model of a job has to know of the options that it was submitted with."""
+    """Extract the options that the job model needs from an item of a Submit command."""
     return Submission(
         item.get("max_attempts", 10),
         is_delayed="delay_ms" in item,

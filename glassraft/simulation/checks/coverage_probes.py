@@ -1,4 +1,4 @@
-"""Sees the interesting situations of a run and counts them: coverage.py says which there are."""
+"""Coverage probes, which count the notable situations that occur in a run. coverage.py lists them."""
 
 from typing import TYPE_CHECKING
 
@@ -31,20 +31,18 @@ CUT_BEFORE = {
 
 
 class Situations:
-    """Watches one run."""
+    """An observer that counts the notable situations of one run, such as split votes and log repairs."""
 
     def __init__(self, world: "World") -> None:
         self._world = world
         self._saw = world.coverage.saw
         self._campaigns: dict[int, int] = {}
-        """How many candidates each term had."""
         self._elected: set[int] = set()
         self._applied_up_to = 0
         self._applied_before: dict[int, int] = {}
-        """What each node had applied when its last life ended."""
 
     def noted(self, node: "Node", note: TraceEvent) -> None:
-        """A server noted something."""
+        """Pass a server's trace event to the probe for its kind, if there is one."""
         see = _NOTES.get(note.event)
         if see is not None:
             see(self, node, note)
@@ -115,23 +113,23 @@ class Situations:
             self._saw("refused_appends")
 
     def chunk_answered(self, node: "Node", request: InstallSnapshot, reply: InstallSnapshotReply) -> None:
-        """A node took a chunk of a snapshot, or says that it needs none of it."""
+        """Count a snapshot chunk that a node stored, or a snapshot that the node no longer needs."""
         if not reply.installed:
             self._saw("chunks_received")
         elif node.server.log.base != request.snapshot.last:
             self._saw("snapshots_overtaken")
 
     def snapshot_checked(self, node: "Node", snapshot: SnapshotMeta) -> None:
-        """All of a snapshot is there and sound; meanwhile its node may have applied what it holds."""
+        """Count a verified snapshot as obsolete if the node has applied its entries in the meantime."""
         if snapshot.last.index <= node.server.last_applied:
             self._saw("snapshots_overtaken")
 
     def cut(self, node: "Node") -> None:
-        """A process is cut between two effects."""
+        """Count a crash that was injected between two effects of a Ready loop iteration."""
         self._saw(CUT_BEFORE[node.last_cut_at])
 
     def ends(self, node: "Node", power: bool) -> None:
-        """A process ends."""
+        """Count a crash, and record the node's applied index for comparison after the restart."""
         self._saw("crashes")
         if power:
             self._saw("power_failures")
@@ -140,12 +138,12 @@ class Situations:
             self._saw("clusters_without_quorum")
 
     def started(self, node: "Node") -> None:
-        """A process begins."""
+        """Count a restart after which the node's queue is behind its state before the crash."""
         if node.machine.applied_index < self._applied_before.get(node.id, 0):
             self._saw("queues_behind_at_a_start")
 
     def applied(self, entry: Entry, outcome: Outcome) -> None:
-        """An entry was applied; the first time counts."""
+        """Count ticks and finished jobs when an entry is applied for the first time."""
         if entry.index <= self._applied_up_to:
             return
         self._applied_up_to = entry.index
@@ -158,7 +156,7 @@ class Situations:
                 self._saw("jobs_succeeded")
 
     def at_the_end(self) -> None:
-        """What can be counted only now."""
+        """Add the counts that are known only at the end of the run, such as split votes."""
         world = self._world
         self._saw("votes_split", sum(1 for term in self._campaigns if term not in self._elected))
         for name, times in world.queue_checks.events.items():

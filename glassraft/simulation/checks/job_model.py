@@ -1,26 +1,25 @@
-"""What one job answers when calls come one at a time: the model behind the check of the clients' histories.
+"""The sequential specification of one job, used to check client histories for linearizability.
 
-Written from docs/guarantees.md and not from the machine, so that a mistake in the one is not in the
-other. Clients see a job's state, tokens and refusals. What time does is written into the history
-as operations that nobody answers: the end of a lease may happen once it can have come, or later, or never.
+The model follows docs/guarantees.md rather than the state machine's code, so that the two do not share mistakes.
+Clients observe a job's state, its fencing tokens and rejections. Lease expiry is added to the history as an
+operation without a response: it may take effect at any time after the earliest possible expiry, or never.
 
-The kinds of operations, with their arguments and results:
+    Kind     Argument                   Result
+    submit   Submission                 any value, or REJECTED
+    get      None                       the state, or None if the job does not exist
+    take     lease duration in seconds  the token (recorded only for jobs that were claimed)
+    extend   token                      "running", or REJECTED
+    complete token                      "succeeded", or REJECTED
+    fail     (token, whether to retry)  the new state, or REJECTED
+    release  token                      the new state, or REJECTED
+    cancel   None                       "cancelled", "running" (cancellation requested), or REJECTED
+    retry    attempts, or None          the new state, or REJECTED
+    update   None                       the new state, or REJECTED
+    purge    None                       "gone", or REJECTED
+    expire   token                      none (added by `with_lease_expiries`)
 
-    submit   Submission                 anything; or REFUSED
-    get      None                       the state, or None: there is no such job, or no more
-    take     the lease (s)              the token. No operation for jobs that were not handed out
-    extend   token                      "running", or REFUSED
-    complete token                      "succeeded", or REFUSED
-    fail     (token, whether to retry)  the state it went to, or REFUSED
-    release  token                      the state it went to, or REFUSED
-    cancel   None                       "cancelled", "running" (it was told to stop), or REFUSED
-    retry    attempts, or None          the state it went to, or REFUSED
-    update   None                       the state it went to, or REFUSED
-    purge    None                       "gone", or REFUSED
-    expire   token                      made by `with_ends_of_leases`
-
-A Take that is repeated tells no more of jobs whose lease has ended meanwhile: history.py notes an
-unanswered `take` of each job that the log says was leased.
+The response to a retried Take request omits jobs whose lease has ended in the meantime. For each such job in the
+log, client_history.py records a `take` without a response.
 """
 
 from collections.abc import Iterable, Sequence
@@ -30,12 +29,12 @@ from typing import Final
 from glassraft.simulation.checks.linearizability import Operation
 
 REFUSED: Final = "refused"
-"""The result of a call that was told that it changes nothing."""
+"""The recorded result of an operation that the queue rejected, and that therefore had no effect."""
 
 MAX_NEVER_STARTED: Final = 20
-"""A job dies after so many leases in a row that ran out without a sign of life."""
+"""Number of consecutive leases that may expire without an extension before the job is dead."""
 MAX_RELEASES: Final = 1_000
-"""And after it was given back so often in a row."""
+"""Number of consecutive releases after which a job is dead."""
 
 UNSTARTED: Final = ("waiting", "scheduled", "ready")
 RETRIED: Final = ("dead", "cancelled")
@@ -44,40 +43,40 @@ FINISHED: Final = ("succeeded", *RETRIED)
 
 @dataclass(frozen=True, slots=True)
 class Submission:
-    """What was asked for: how often it may be tried, and what may come of it without anybody's asking."""
+    """The options of a submitted job that determine which transitions it can make without a request."""
 
     max_attempts: int = 10
     is_delayed: bool = False
     comes_after: bool = False
     follows: bool = False
-    """Whether a bad end before it cancels it, and a retry there brings it back."""
+    """Whether the job is cancelled when a dependency fails, and revived when that one is retried."""
     has_deadline: bool = False
     has_key: bool = False
-    """Another submission may put it off, and give it a deadline."""
+    """Whether the job has a uniqueness key, so another submission can delay it or set its deadline."""
     may_be_cancelled: bool = False
-    """By its schedule, which fires again."""
+    """Whether the job's schedule may cancel it when the schedule fires again."""
     may_be_pruned: bool = False
     may_be_swept: bool = False
-    """Cancelled, tried again or purged with all others of a filter."""
+    """Whether a bulk operation with a filter may cancel, retry or purge the job."""
 
     @property
     def may_be_too_late(self) -> bool:
-        """Whether a deadline may end it: its own, or that of another submission with its key."""
+        """Whether the job may have a deadline, either its own or from a submission with the same key."""
         return self.has_deadline or self.has_key
 
 
 @dataclass(frozen=True, slots=True)
 class Job:
-    """A job between two operations."""
+    """The model's state of one job between two operations."""
 
     state: str
     token: int | None = None
-    """Of the attempt that is running. None where the answer that told it was lost: it may be any new one."""
+    """Fencing token of the running attempt. None if the response was lost, so any new token may match."""
     highest_token: int = 0
     attempts: int = 0
     limit: int = 0
     ended: frozenset[tuple[str, int, str]] = frozenset()
-    """How each attempt was ended by its worker: (kind, token, state it went to)."""
+    """The attempts that a worker has ended, each as (operation kind, token, resulting state)."""
     asked: Submission = Submission()
     told_to_stop: bool = False
 
@@ -86,25 +85,24 @@ class Job:
         return f"running under {token}" if self.state == "running" else self.state
 
     def may_hold(self, token: int | None) -> bool:
-        """Whether the attempt with this token may be the one that runs."""
+        """Return True if the running attempt may have this fencing token."""
         if self.state != "running" or self.token is None or token is None:
             return self.state == "running" and (token is None or token > self.highest_token)
         return token == self.token
 
     def surely_holds(self, token: int) -> bool:
-        """Whether no other attempt can be the one that runs."""
         return self.state == "running" and token == self.token
 
 
 ABSENT: Final = Job("absent")
-"""There is no such job."""
+"""The model state of a job that has not been submitted."""
 
 BY_ITSELF: Final = {"waiting": ("scheduled", "ready"), "scheduled": ("ready",)}
-"""States that every job leaves without anybody's asking, and those it goes to."""
+"""The states that any job can leave without a request, each with its possible successors."""
 
 
 def _moves_by_itself(job: Job) -> Iterable[Job]:
-    """Where time, other jobs or its schedule may take it next."""
+    """Yield the states to which time, other jobs, a schedule or a bulk operation can move the job."""
     asked, state = job.asked, job.state
     may_be_cancelled = asked.may_be_cancelled or asked.may_be_swept
     to = list(BY_ITSELF.get(state, ()))
@@ -122,7 +120,7 @@ def _moves_by_itself(job: Job) -> Iterable[Job]:
 
 
 def _again(job: Job, state: str, attempts: int | None = None) -> Job:
-    """Its attempts begin anew, and its tokens go on."""
+    """Return the job as it is after a manual retry, which resets the attempt count but not the tokens."""
     return replace(
         job, state=state, attempts=0, limit=_limit(attempts or job.asked.max_attempts), told_to_stop=False
     )
@@ -133,7 +131,7 @@ def _limit(max_attempts: int) -> int:
 
 
 def reachable(job: Job) -> Sequence[Job]:
-    """The job, and all that it may have become by itself."""
+    """Return the job's current state and all states that it can reach without a request."""
     found = [job]
     for each in found:
         found += [further for further in _moves_by_itself(each) if further not in found]
@@ -141,12 +139,11 @@ def reachable(job: Job) -> Sequence[Job]:
 
 
 class JobModel:
-    """The queue's promises about one job (docs/guarantees.md)."""
+    """The sequential specification of one job, according to docs/guarantees.md."""
 
     initial = ABSENT
 
     def apply(self, state: Job, operation: Operation) -> Iterable[Job]:
-        """The states that may follow (linearizability.Model)."""
         if operation.kind == "submit":
             return _submit(state, operation)
         if state is ABSENT:
@@ -160,7 +157,7 @@ def _submit(job: Job, operation: Operation) -> Iterable[Job]:
     if operation.is_answered and operation.result == REFUSED:
         return [job]
     if job is not ABSENT:
-        return []  # a second job would have come to be
+        return []  # the submission would have created a second job
     asked: Submission = operation.argument
     state = "waiting" if asked.comes_after else "scheduled" if asked.is_delayed else "ready"
     return [Job(state, limit=_limit(asked.max_attempts), asked=asked)]
@@ -206,7 +203,7 @@ def _release(job: Job, operation: Operation) -> Iterable[Job]:
 
 
 def _end(job: Job, operation: Operation, token: int, after: Iterable[str]) -> Iterable[Job]:
-    """A worker ends its attempt. Told again it gets the first answer; a token that is over changes nothing."""
+    """Apply a complete, fail or release. A repeat gets the first result; a stale token has no effect."""
     told = operation.result if operation.is_answered else None
     results: list[tuple[str, Job]] = []
     if job.may_hold(token):
@@ -229,7 +226,6 @@ def _expire(job: Job, operation: Operation) -> Iterable[Job]:
 
 
 def _after_a_failure(job: Job, *, retry: bool = True) -> tuple[str, ...]:
-    """Tried again, now or later; dead only when it was tried often enough; and never if it was told to stop."""
     if job.told_to_stop:
         return ("cancelled",)
     if not retry:
@@ -242,7 +238,7 @@ def _by_deadline(job: Job) -> tuple[str, ...]:
     return ("dead", "cancelled") if job.asked.may_be_too_late else ()
 
 
-# By hand
+# Administrative operations
 
 
 def _cancel(job: Job, operation: Operation) -> Iterable[Job]:
@@ -254,7 +250,7 @@ def _cancel(job: Job, operation: Operation) -> Iterable[Job]:
 
 
 def _retry(job: Job, operation: Operation) -> Iterable[Job]:
-    """Refused, too, where another job holds its key."""
+    """Apply a manual retry, which may also be rejected because another job holds the uniqueness key."""
     refused = _told(operation, REFUSED, job) if job.state not in RETRIED or job.asked.has_key else []
     if job.state not in RETRIED:
         return refused
@@ -264,7 +260,7 @@ def _retry(job: Job, operation: Operation) -> Iterable[Job]:
 
 
 def _update(job: Job, operation: Operation) -> Iterable[Job]:
-    """Refused, too, where another job holds its key in the queue that it is to go to."""
+    """Apply an update, which may also be rejected because the job's key is held in the target queue."""
     refused = _told(operation, REFUSED, job) if job.state not in UNSTARTED or job.asked.has_key else []
     if job.state not in UNSTARTED:
         return refused
@@ -274,7 +270,7 @@ def _update(job: Job, operation: Operation) -> Iterable[Job]:
 
 
 def _purge(job: Job, operation: Operation) -> Iterable[Job]:
-    """Refused, too, where a job that comes after it is not finished."""
+    """Apply a purge, which may also be rejected because an unfinished job depends on this one."""
     refused = _told(operation, REFUSED, job)
     if job.state not in FINISHED:
         return refused
@@ -282,7 +278,7 @@ def _purge(job: Job, operation: Operation) -> Iterable[Job]:
 
 
 def _told(operation: Operation, result: str, after: Job) -> list[Job]:
-    """What the job is after an operation with this result, if it can have been told so."""
+    """Return `[after]` if the operation may have had this result, and an empty list otherwise."""
     return [after] if not operation.is_answered or operation.result == result else []
 
 
@@ -302,9 +298,9 @@ APPLY: Final = {
 
 
 def with_ends_of_leases(history: Iterable[Operation], fastest: float = 1.0) -> list[Operation]:
-    """The history, and for each lease its end: an operation that nobody answers, from when it can come.
+    """Return the history with an `expire` operation for each lease, starting at its earliest expiry.
 
-    `fastest` is how many seconds the cluster's time may go on in one of the history's, at most.
+    `max_clock_rate` is the maximum number of seconds of cluster time per second of the history.
     """
     complete = list(history)
     for operation in tuple(complete):

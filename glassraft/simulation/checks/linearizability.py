@@ -1,13 +1,12 @@
-"""Whether a history of calls can be explained by calls that happened one at a time: linearizability.
+"""A linearizability checker for histories of client operations.
 
-Each operation must seem to happen at one instant between its call and its answer; one that was
-never answered may happen at any later instant, or never. The search is Wing and Gong's in Lowe's
-just-in-time form: the calls and answers are gone through in order of time, and all that may have
-happened so far is kept as a set of (what has happened already, state), so that nothing is tried
-twice. An operation is made to happen only when an answer cannot be explained without it. Each key
-has a history of its own, which keeps them short (Herlihy and Wing's locality).
+Each operation must appear to take effect at one instant between its call and its response. An operation without a
+response may take effect at any later instant, or never.
 
-Only the search lives here. Next: job_model.py, what a job answers when calls come one at a time.
+The search is Wing and Gong's algorithm in Lowe's just-in-time form. It processes calls and responses in time
+order and keeps the set of possible (linearized operations, state) pairs, so that nothing is tried twice. An
+operation is linearized only when a response cannot be explained without it. Each key is checked separately, which
+keeps the histories short (Herlihy and Wing's locality property).
 """
 
 from collections import defaultdict
@@ -20,10 +19,10 @@ from typing import Any, Protocol, TypeVar
 
 @dataclass(frozen=True, slots=True)
 class Operation:
-    """One call as its client saw it. Times in seconds, from the same clock for all clients.
+    """One call as its client observed it. Times are in seconds, on a clock that all clients share.
 
-    `return_at` is None where no answer came: whatever was asked may have happened, at any time
-    after the call, or may happen yet, or never; `result` says nothing then.
+    `return_at` is None if no response arrived. The operation may then take effect at any time after the call, or
+    never, and `result` is meaningless.
     """
 
     client: str
@@ -36,7 +35,6 @@ class Operation:
 
     @property
     def is_answered(self) -> bool:
-        """Whether its client knows that it happened, and with what result."""
         return self.return_at is not None
 
 
@@ -44,31 +42,31 @@ State = TypeVar("State", bound=Hashable)
 
 
 class Model(Protocol[State]):
-    """What one key does when its operations come one at a time."""
+    """The sequential specification of the object behind one key."""
 
     initial: State
 
     def apply(self, state: State, operation: Operation) -> Iterable[State]:
-        """The states that may follow if the operation happens in `state` with the result that it had.
+        """Return the states that can follow if the operation runs in `state` and gives its recorded result.
 
-        None at all if it cannot have that result. An unanswered operation may have any result, so
-        at least what follows each of its results may follow it.
+        Return no states if that result is impossible. An operation without a response may have had any result, so
+        the returned states must cover all of them.
         """
 
 
 @dataclass(frozen=True, slots=True)
 class Violation:
-    """Operations on one key that no order explains; without any one of the answers there would be one."""
+    """A minimal set of operations on one key that has no linearization."""
 
     key: Hashable
     part: tuple[Operation, ...]
-    """As few as possible, in the order of their calls."""
+    """The operations that contradict each other, in call order."""
     culprit: Operation
-    """At whose answer it shows."""
+    """The first operation whose response cannot be explained."""
     possible: tuple[Any, ...]
-    """The states in which the key may have been then, were it not for that answer."""
+    """The states that were possible just before the culprit's response."""
     left_out: int
-    """Answered operations on the key that make no difference."""
+    """Number of completed operations on the key that are irrelevant to the violation."""
 
     def __str__(self) -> str:
         states = " or ".join(sorted(str(state) for state in self.possible))
@@ -83,7 +81,7 @@ class Violation:
 
 
 def describe(operation: Operation) -> str:
-    """One operation in a line: when, who, what, and what came of it."""
+    """Format an operation as one line with its times, client, kind, argument and result."""
     argument = "" if operation.argument is None else f" {operation.argument}"
     when, came = f"{operation.call_at:8.3f}          ", "never answered"
     if operation.return_at is not None:
@@ -92,7 +90,7 @@ def describe(operation: Operation) -> str:
 
 
 def check(history: Iterable[Operation], model: Model[State]) -> Violation | None:
-    """The first key's operations that cannot be explained; None if all can."""
+    """Return the violation for the first key that is not linearizable, or None if all keys are."""
     for key, operations in by_key(history).items():
         violation = check_key(key, operations, model)
         if violation is not None:
@@ -101,7 +99,7 @@ def check(history: Iterable[Operation], model: Model[State]) -> Violation | None
 
 
 def by_key(history: Iterable[Operation]) -> dict[Hashable, list[Operation]]:
-    """Each key's operations, in the order of their calls."""
+    """Group operations by key, and sort each group by call time."""
     parts: dict[Hashable, list[Operation]] = defaultdict(list)
     for operation in history:
         parts[operation.key].append(operation)
@@ -109,7 +107,7 @@ def by_key(history: Iterable[Operation]) -> dict[Hashable, list[Operation]]:
 
 
 def check_key(key: Hashable, operations: Sequence[Operation], model: Model[State]) -> Violation | None:
-    """The part of one key's operations that cannot be explained; None if all can."""
+    """Return a minimal violation among one key's operations, or None if they are linearizable."""
     if first_unexplained(operations, model) is None:
         return None
     part = _shortest_part(operations, model)
@@ -127,18 +125,18 @@ def check_key(key: Hashable, operations: Sequence[Operation], model: Model[State
 
 @dataclass(frozen=True, slots=True)
 class Unexplained:
-    """An operation that cannot have been answered as it was, and the states possible just before its answer."""
+    """An operation whose result is impossible, and the states that were possible before its response."""
 
     operation: Operation
     possible: frozenset[Any]
 
 
 Configuration = tuple[int, State]
-"""What may be true: the operations that happened and whose answer is still to come, as bits, and the state."""
+"""A search state: a bit mask of the linearized operations that have not returned, and the model state."""
 
 
 def first_unexplained(operations: Sequence[Operation], model: Model[State]) -> Unexplained | None:
-    """The first answer after which no order of what happened so far is left; None if there is none."""
+    """Return the first response that no linearization can explain, or None if there is none."""
     configurations: set[Configuration[State]] = {(0, model.initial)}
     called: list[int] = []
     for number, is_answer in _events(operations):
@@ -155,7 +153,7 @@ def first_unexplained(operations: Sequence[Operation], model: Model[State]) -> U
 
 
 def _events(operations: Sequence[Operation]) -> list[tuple[int, bool]]:
-    """Calls and answers as (operation's number, is an answer), in order of time; where it is the same, calls first."""
+    """Return calls and responses as (operation index, is_response) in time order, calls first on ties."""
     calls = [(operation.call_at, False, number) for number, operation in enumerate(operations)]
     answers = [
         (operation.return_at, True, number)
@@ -166,7 +164,7 @@ def _events(operations: Sequence[Operation]) -> list[tuple[int, bool]]:
 
 
 class _Choices:
-    """Operations that may happen before an answer is given: called, and not answered themselves."""
+    """The operations that have been called but have not returned, and so may be linearized next."""
 
     def __init__(self, operations: Sequence[Operation], open_: Sequence[int]) -> None:
         self.operations = operations
@@ -180,7 +178,7 @@ class _Choices:
         return f"{operation.kind} {operation.argument!r}", -1
 
     def after(self, happened: int) -> Iterable[int]:
-        """Those that may happen next. Of unanswered ones that ask for the same, one stands for all."""
+        """Yield the operations that may be linearized next, and only one of any identical in-doubt ones."""
         for group in self._groups:
             for number in group:
                 if not happened >> number & 1:
@@ -191,7 +189,7 @@ class _Choices:
 def _explain(
     number: int, configurations: set[Configuration[State]], choices: _Choices, model: Model[State]
 ) -> tuple[set[Configuration[State]], set[Configuration[State]]]:
-    """What may be true once operation `number` is answered, others perhaps before it; and just before it."""
+    """Linearize operation `number`. Return the search states after its response and those before it."""
     operation = choices.operations[number]
     explained: set[Configuration[State]] = set()
     tried = set(configurations)
@@ -213,11 +211,10 @@ def _explain(
 
 
 def _shortest_part(operations: Sequence[Operation], model: Model[State]) -> list[Operation]:
-    """The operations with as few answers as still contradict each other.
+    """Remove as many responses as possible while the history remains non-linearizable.
 
-    An answer that is left out counts as never given, so its operation may still have happened: what
-    remains is a contradiction in itself, and never one that leaving out has made. Later ones are
-    left out first: what people look for is mostly the change, and not who saw it too.
+    An operation whose response is removed may still take effect, so a removal never creates a violation. Later
+    responses are removed first, because the write is usually more informative than the reads that observed it.
     """
     part = list(operations)
     for number, operation in reversed(list(enumerate(part))):

@@ -1,4 +1,4 @@
-"""No lease is lost to an outage: over one of all nodes it lasts, by the world's time, for what was left of it."""
+"""The check that an outage of all nodes does not use up the remaining time of any job lease."""
 
 from glassraft.jobqueue.states import RUNNING
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
@@ -9,15 +9,15 @@ from glassraft.simulation.world.clock import FASTEST, SLOWEST, WALL_MS
 
 
 class OutageChecks:
-    """The leases that there were when all nodes were off."""
+    """A check that the job leases held at the start of a blackout do not expire early."""
 
     def __init__(self, model: QueueModel) -> None:
         self._model = model
         self._last_until_s: dict[Job, tuple[int, int, float]] = {}
-        """Of each job the token, the lease's end, and until when (world's time) it lasts at least."""
+        """Per job: fencing token, lease expiry in ms, and earliest permitted expiry in simulated seconds."""
 
     def all_is_dark(self, at_s: float, clocks_apart_s: float) -> None:
-        """No node runs from now on; not counting how clocks may differ."""
+        """Record the minimum remaining time of each job lease at a blackout, allowing for clock skew."""
         off_s = clocks_apart_s + (FASTEST - SLOWEST) * at_s
         since_ms = max(0.0, WALL_MS + (at_s + off_s) * 1000 - self._model.now_ms)
         for job in self._model.jobs.values():
@@ -27,7 +27,7 @@ class OutageChecks:
                 self._model.saw["leases_in_a_blackout"] += 1
 
     def applied(self, index: int, at_s: float) -> None:
-        """An entry was applied for the first time."""
+        """Check that a newly applied entry has not expired a recorded job lease too early."""
         for job, (token, until_ms, until_s) in tuple(self._last_until_s.items()):
             if job.state == RUNNING and (job.token, job.lease_until_ms) == (token, until_ms):
                 continue

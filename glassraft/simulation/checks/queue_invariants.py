@@ -1,8 +1,7 @@
-"""The queue's promises (docs/guarantees.md), checked from outside whenever an entry is applied or a client answered.
+"""The queue's guarantees (docs/guarantees.md), checked after each applied entry and client response.
 
-Each entry is read once, when the first node applies it: its answer, and the state of every job, must be the
-model's (queue_model/). What the other nodes make of it must be the same, down to the digest. What needs clocks, or
-the workers' side, is in promises/.
+When the first node applies an entry, its response and the state of every job must match the reference model in
+`queue_model`. Every other node must then produce the same response and the same digest.
 """
 
 import json
@@ -23,42 +22,42 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
 
 AS_PROMISED: Final = "The queue does as promised"
-"""Machine and model come to the same."""
+"""Name of the property that the state machine and the reference model give the same results."""
 
 
 class QueueChecks:
-    """What was applied, what was acknowledged, and the model beside it."""
+    """A checker that compares applied entries and client responses with the queue's reference model."""
 
     def __init__(self) -> None:
         self.model = model = QueueModel()
         self.jobs: dict[int, Job] = {}
-        """All that ever were."""
+        """All jobs that have ever existed, including purged and pruned ones."""
         self.schedules = model.schedules
         self.events = model.saw
         self.known: dict[str, frozenset[str]] = {}
-        """Of each worker that does not know all tasks, those that it knows."""
+        """The tasks that each worker supports. Workers that support all tasks are not listed."""
         self._tasks = TaskChecks(model, self.known)
         self._times = ScheduleChecks(model)
         self._outages = OutageChecks(model)
         self.digests: dict[int, str] = {}
         self.answers: dict[int, dict[str, Any] | None] = {}
         self.takes: dict[tuple[str, int], list[Job]] = {}
-        """Of each Take, by session and number: the jobs that it leased."""
+        """The jobs that each Take request claimed, by (session, sequence number)."""
         self._submitted: dict[Any, int] = {}
-        """The job of each submission, whose arguments tell it from every other."""
+        """The job ID for each submission, which is identified by its unique arguments."""
         self._states: dict[int, str] = {}
-        """What the machine said last of each job."""
+        """The most recent state that the state machine reported for each job."""
         self.unfinished = 0
 
     @property
     def is_quiet(self) -> bool:
-        """Whether all jobs are finished, and nothing is under way that could change that."""
+        """Whether all jobs are finished and no bulk operation is in progress."""
         return not self.unfinished and all(bulk.is_done for bulk in self.model.bulk.values())
 
-    # Applying
+    # Applied entries
 
     def applied(self, node: "Node", entry: Entry, outcome: Outcome) -> None:
-        """Deterministic: the same entry leaves the same queue and gives the same answer on every node."""
+        """Check that an entry produces the same digest and the same response on every node."""
         digest = node.machine.digest
         known = self.digests.get(entry.index)
         if known is None:
@@ -78,7 +77,7 @@ class QueueChecks:
             )
 
     def installed(self, node: "Node") -> None:
-        """A snapshot is the queue as it was after its index, nothing else (§7)."""
+        """Check that an installed snapshot has the digest that other nodes had at its index (§7)."""
         index = node.machine.applied_index
         if self.digests.get(index) != node.machine.digest:
             raise PropertyViolation(
@@ -86,7 +85,7 @@ class QueueChecks:
             )
 
     def first_applied(self, at_s: float, entry: Entry, outcome: Outcome) -> None:
-        """Nobody has applied this entry before: the model comes to the same."""
+        """Apply a new entry to the reference model and compare the result with the state machine's."""
         model = self.model
         if entry.kind != "command":
             model.apply(entry.index, entry.term, entry.kind, entry.command)
@@ -130,21 +129,21 @@ class QueueChecks:
                 "Exactly once", f"{submission} is there as {ids.to_text(first)} and as {ids.to_text(number)}"
             )
 
-    # What clients were told
+    # Responses to clients
 
     def told_submitted(self, submission: Any, job: str) -> None:
-        """A client was told that its submission is this job: it must be applied somewhere, as this very job."""
+        """Check that an acknowledged submission was applied and has the job ID that the client received."""
         if self._submitted.get(submission) != ids.from_text(job):
             raise PropertyViolation(
                 "What was acknowledged is there", f"{submission} was acknowledged as {job}, and is not there"
             )
 
     def told_of_nothing(self, worker: str, queues: Sequence[str], at_s: float, calm_since_s: float) -> None:
-        """A worker that waited for a job was told that there is none."""
+        """Check for a starved job when a worker's long poll returns empty."""
         self._tasks.found_nothing(worker, queues, at_s, calm_since_s)
 
     def told_completed(self, job: str, token: int) -> None:
-        """A worker was told that its completion stands."""
+        """Check that a job whose completion was acknowledged has succeeded with that fencing token."""
         seen = self.jobs[ids.from_text(job)]
         if seen.state not in (states.SUCCEEDED, states.NOWHERE) or seen.token != token:
             raise PropertyViolation(
@@ -153,17 +152,16 @@ class QueueChecks:
             )
 
     def all_is_dark(self, at_s: float, clocks_apart_s: float) -> None:
-        """No node runs from now on, and time goes on for long: that costs no lease anything."""
+        """Record the job leases at the start of a blackout, which must not shorten them."""
         self._outages.all_is_dark(at_s, clocks_apart_s)
 
-    # At the end
+    # The end of the run
 
     def are_fired(self, now_ms: int) -> bool:
-        """Whether no schedule is due any longer, at this cluster time."""
         return all(schedule.due_ms > now_ms for schedule in self.schedules.values())
 
     def at_the_end(self, node: "Node") -> None:
-        """A node's own tables hold what the model does, neither more nor less, all of it finished."""
+        """Check that a node's tables contain exactly the model's jobs, and that all are finished."""
         rows = node.queue.connection.execute(
             "SELECT id, state, queue, args FROM jobs JOIN arguments ON job = id ORDER BY id"
         ).fetchall()

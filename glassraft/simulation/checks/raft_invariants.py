@@ -1,8 +1,8 @@
-"""Raft's promises, checked from outside after every step: Figure 3's properties and what they stand on.
+"""Raft's safety properties (Figure 3) and the invariants behind them, checked after every step.
 
-Each property is checked where it could first be broken, from messages, disks, logs and applied
-entries, never from a server's own assertions: so servers with a broken rule are caught too.
-Everything is incremental: a step costs what it changed. Next: queue_checks.py, the queue's own.
+Each property is checked at the first point where it could be violated. The checks use messages, disks, logs and
+applied entries, never a server's own assertions, so they also catch mutants. They are incremental: the cost of a
+step depends only on what the step changed.
 """
 
 from dataclasses import dataclass
@@ -27,7 +27,7 @@ if TYPE_CHECKING:
 
 
 class PropertyViolation(AssertionError):
-    """A property does not hold: its name, and what was seen."""
+    """The error raised when a checked property is violated, with the property's name and the details."""
 
     def __init__(self, name: str, text: str) -> None:
         super().__init__(f"{name}: {text}")
@@ -36,17 +36,17 @@ class PropertyViolation(AssertionError):
 
 
 Runs = list[tuple[int, int, int]]
-"""A log's terms as (first index, last index, term)."""
+"""A log's terms, run-length encoded as (first index, last index, term)."""
 
 
 def term_in(runs: Runs, index: int) -> int:
-    """The term at this index, 0 where the log has none."""
+    """Return the term of the entry at an index, or 0 if the log has no such entry."""
     return next((term for first, last, term in reversed(runs) if first <= index <= last), 0)
 
 
 @dataclass(slots=True)
 class Seen:
-    """A node as it was after its last turn in this life."""
+    """A node's Raft state at the end of its most recent Ready loop iteration."""
 
     life: int
     term: int
@@ -56,43 +56,43 @@ class Seen:
 
 
 class Checks:
-    """Everything that was promised so far, and the check of each promise."""
+    """A checker of Raft's invariants, with the votes, entries and commits that it has observed so far."""
 
     def __init__(self, world: "World") -> None:
         self._world = world
         self.leaders: dict[int, tuple[int, int]] = {}
-        """Who led each term, as (node, which of its lives)."""
+        """The leader of each term, as (node ID, incarnation)."""
         self.elected_with: dict[int, Runs] = {}
-        """The log with which each term's leader was elected."""
+        """The terms in the log of each term's leader at the time of its election."""
         self.entries: dict[tuple[int, int], tuple[Entry, int]] = {}
-        """Every entry that reached a disk, by (index, term), and the term of the one before it."""
+        """Every entry that reached a disk and the term of the preceding entry, by (index, term)."""
         self.committed: dict[int, tuple[int, int]] = {}
-        """By index: the entry's term, and the first term in which a leader called it committed."""
+        """For each committed index: the entry's term, and the earliest term in which it was committed."""
         self.commit_index = 0
         self.applied_entries: dict[int, Entry] = {}
         self.told_term: dict[int, int] = {}
-        """The highest term that each node ever said in a message."""
+        """The highest term that each node has sent in a message."""
         self.told_vote: dict[tuple[int, int], int] = {}
-        """For whom a node said that it votes, by (node, term)."""
+        """The candidate for which a node has announced its vote, by (node ID, term)."""
         self._voted_before: dict[tuple[int, int], int] = {}
-        """Of a server that was removed, and joined anew with an empty disk."""
+        """Votes that servers cast before they were removed and rejoined with an empty disk."""
         self.begun_terms = {0}
-        """Terms in which somebody stood for election."""
+        """The terms in which some server has been a candidate."""
         self.wanted: set[tuple[int, int]] = set()
-        """(candidate, term) of elections that a leader asked for (diss. §3.10)."""
+        """The (candidate, term) pairs of elections started by a leadership transfer (diss. §3.10)."""
         self._heard: dict[int, tuple[int, float]] = {}
-        """In which of its lives, and when by its own clock, each node heard the leader whom it answered last."""
+        """Each node's last reply to a leader, as (incarnation, time on the node's own clock)."""
         self._other_log: set[int] = set()
-        """Nodes whose log, and perhaps their configuration, is not what it was before their turn."""
+        """Nodes whose configuration may have changed with their log in the current iteration."""
         self._seen: dict[int, Seen] = {}
 
-    # What is said must be on disk: terms and votes never go back, over crashes too (§5.1, §5.2)
+    # Terms and votes must be on disk before they are sent, and must survive crashes (§5.1, §5.2)
 
     def sent(self, node: "Node", message: Message) -> None:
-        """A message goes out."""
+        """Check that the term, vote or acknowledgement in an outgoing message is on the sender's disk."""
         on_disk = node.disk.hard_state
         is_pre_vote = isinstance(message, RequestVote | RequestVoteReply) and message.pre_vote
-        # Who asks for a pre-vote names the term that would be next (diss. §9.6).
+        # A pre-vote request carries the sender's next term (diss. §9.6).
         term = message.term - (is_pre_vote and isinstance(message, RequestVote))
         if term < self.told_term.get(node.id, 0):
             raise PropertyViolation("Terms", f"n{node.id} says term {term} after {self.told_term[node.id]}")
@@ -108,7 +108,7 @@ class Checks:
         elif isinstance(message, RequestVoteReply) and message.vote_granted:
             self._votes(node.id, message.receiver, message.term, on_disk)
         elif isinstance(message, AppendEntriesReply) and (message.success or message.conflict_index):
-            if node.server.now >= node.server.hurries_until:  # else it knows by now that who asked is gone
+            if node.server.now >= node.server.hurries_until:  # otherwise it knows that this leader is gone
                 self._heard[node.id] = (node.life, node.clock.shown_at(self._world.time.now))
             if message.success:
                 self._holds(node, message)
@@ -126,7 +126,7 @@ class Checks:
             )
 
     def _holds(self, node: "Node", reply: AppendEntriesReply) -> None:
-        """What is acknowledged is on disk (§5.3), unless a later leader has overwritten it."""
+        """Check that acknowledged entries are on disk (§5.3), unless the node is already in a later term."""
         disk = node.disk
         if reply.match_index > disk.last_index and disk.hard_state.term == reply.term:
             raise PropertyViolation(
@@ -135,10 +135,10 @@ class Checks:
             )
 
     def committed_on(self, node: "Node", first: int) -> LogPosition | None:
-        """The last entry that this disk has at `first` or behind it, and may not lose in its node's term.
+        """Return the last committed entry, at index `first` or later, that the node must not lose.
 
-        One committed in a later term than the node has heard of may go: it is not this copy that
-        counted, and the leader of the node's term need not have it (§5.4 speaks of later leaders).
+        The node may lose an entry that was committed in a term later than its own. Its copy did not count towards
+        that commit, and the leader of its term need not have the entry (§5.4 covers only later leaders).
         """
         disk = node.disk
         for index in range(min(disk.last_index, self.commit_index), first - 1, -1):
@@ -148,14 +148,14 @@ class Checks:
         return None
 
     def truncated(self, node: "Node", committed: LogPosition) -> None:
-        """A log was cut, and written on; that had been its last committed entry (§5.4)."""
+        """Check that a node's disk still has its last committed entry after a log truncation (§5.4)."""
         if node.disk.term_at(committed.index) != committed.term:
             raise PropertyViolation(
                 "Committed entries stay", f"n{node.id} no longer has {committed}, which is committed"
             )
 
     def saved(self, node: "Node", entries: "Sequence[Entry]") -> None:
-        """Log Matching (§5.3): same index and term, same entry and, by induction, all before it."""
+        """Check Log Matching (§5.3): equal index and term imply equal entries and equal preceding terms."""
         for entry in entries:
             before = node.disk.term_at(entry.index - 1)
             place = (entry.index, entry.term)
@@ -170,7 +170,7 @@ class Checks:
                 )
 
     def started(self, node: "Node") -> None:
-        """A process begins: what it ever said of term and vote must be on its disk (§5.1)."""
+        """Check that a starting node's disk has the term and vote that the node last announced (§5.1)."""
         on_disk = node.disk.hard_state
         if on_disk.term < self.told_term.get(node.id, 0):
             raise PropertyViolation(
@@ -184,9 +184,10 @@ class Checks:
             )
 
     def joins_anew(self, node: int) -> None:
-        """A server was removed, and its machine is a new one, in no term yet. Its votes count once all the same.
+        """Reset the records of a removed server that rejoins with an empty disk.
 
-        But for those for itself, which ended with its process: nobody else ever counted them.
+        Its earlier votes for other candidates still count, so it must not vote differently in those terms. Its
+        votes for itself are dropped, because only its old process ever counted them.
         """
         self.told_term.pop(node, None)
         for place in [place for place in self.told_vote if place[0] == node]:
@@ -194,16 +195,16 @@ class Checks:
             if candidate != node:
                 self._voted_before[place] = candidate
 
-    # Elections and commits, as the servers note them
+    # Elections and commits, as reported in trace events
 
     def noted(self, node: "Node", note: TraceEvent) -> None:
-        """A server changed its role, or calls more committed."""
+        """Run the checks for a server's trace event, such as an election, a vote or a commit."""
         if note.event == "role" and note.fields["role"] == "leader":
             self._leads(node, note.term)
         elif note.event == "role" and note.fields["role"] == "candidate":
             self.begun_terms.add(note.term)
         elif note.event == "leader" and note.why == "leader_is_gone":
-            self._heard.pop(node.id, None)  # it stands by nobody any more
+            self._heard.pop(node.id, None)  # the node is free to vote again
         elif note.event in ("vote", "pre_vote") and note.fields["granted"]:
             self._stands_by_its_leader(node, note)
         elif note.event in ("truncate", "membership", "install"):
@@ -214,7 +215,7 @@ class Checks:
             self._counts_on(node, note.fields["peer"], note.fields["match"], note.term)
 
     def _stands_by_its_leader(self, node: "Node", note: TraceEvent) -> None:
-        """Who has heard a leader within the shortest election timeout votes for no other (diss. §4.2.3, §9.6)."""
+        """Check that no vote follows leader contact within the minimum election timeout (diss. §4.2.3, §9.6)."""
         raft, candidate = self._world.settings.raft, note.fields["candidate"]
         is_bound = raft.check_quorum or note.event == "pre_vote"
         if not is_bound or candidate == node.id or (candidate, note.term) in self.wanted:
@@ -231,7 +232,7 @@ class Checks:
             )
 
     def _leads(self, node: "Node", term: int) -> None:
-        """Election Safety (§5.2), Leader Completeness (§5.4)."""
+        """Check Election Safety (§5.2) and Leader Completeness (§5.4) for a newly elected leader."""
         leader = (node.id, node.life)
         first = self.leaders.setdefault(term, leader)
         if first != leader:
@@ -249,7 +250,7 @@ class Checks:
                 )
 
     def _is_elected(self, node: "Node", term: int) -> None:
-        """A leader has the votes of a majority, as they were cast (§5.2)."""
+        """Check that a majority of the voters really voted for the new leader (§5.2)."""
         voters = self._world.voters(node)
         votes = self._voted_before | self.told_vote
         cast = [id for id in voters if id == node.id or votes.get((id, term)) == node.id]
@@ -260,7 +261,7 @@ class Checks:
             )
 
     def _counts_on(self, node: "Node", peer: int, match: int, term: int) -> None:
-        """What a leader takes a follower to hold is on its disk (§5.3), unless a later leader has overwritten it."""
+        """Check that a follower's disk has the entry at its matchIndex (§5.3), unless its term changed."""
         disk, log = self._world.nodes[peer].disk, node.server.log
         own = log.term_at(match)
         if disk.hard_state.term == term and match > log.base.index and not disk.holds(match, own):
@@ -270,7 +271,7 @@ class Checks:
             )
 
     def _commits(self, node: "Node", first: int, last: int, term: int) -> None:
-        """What a leader calls committed must be on a majority's disks, and in later leaders' logs."""
+        """Check that newly committed entries are on a majority of disks and in all later leaders' logs."""
         log = node.server.log
         for index in range(first, last + 1):
             entry_term = log.term_at(index)
@@ -283,7 +284,7 @@ class Checks:
             self.committed[index] = (entry_term, min(committed_in, term))
             self._later_leaders_have(index, entry_term, term)
         self.commit_index = max(self.commit_index, last)
-        # The last one says it of all before it, by Log Matching.
+        # By Log Matching, a disk that has the last entry also has the earlier ones.
         self._is_on_majority(node, last, log.term_at(last))
 
     def _is_on_majority(self, node: "Node", index: int, term: int) -> None:
@@ -305,17 +306,17 @@ class Checks:
     # Reads (§8)
 
     def read(self, node: "Node", committed_before: int) -> None:
-        """A read shows nothing older than what was committed when it was asked for (§8, diss. §6.4)."""
+        """Check that a read reflects everything committed before it was requested (§8, diss. §6.4)."""
         if node.machine.applied_index < committed_before:
             raise PropertyViolation(
                 "Reads are not stale",
                 f"n{node.id} answers from {node.machine.applied_index}, {committed_before} was committed before",
             )
 
-    # What each node applies, and how it changes from turn to turn
+    # Applied entries, and changes between iterations of the Ready loop
 
     def applied(self, node: "Node", entry: Entry) -> None:
-        """State Machine Safety (§5.4): what is applied at an index is the same everywhere, committed and on disk."""
+        """Check that an applied entry is the same on all nodes (§5.4), committed, and on the local disk."""
         first = self.applied_entries.setdefault(entry.index, entry)
         if first is not entry and first != entry:
             raise PropertyViolation(
@@ -332,7 +333,7 @@ class Checks:
             )
 
     def compacted(self, node: "Node", base: LogPosition) -> None:
-        """What is gone from the log cannot be lost with the queue either (§7)."""
+        """Check that the effects of all compacted entries are synced to the queue's database (§7)."""
         if node.queue.synced_index < base.index:
             raise PropertyViolation(
                 "Only what is durable is compacted",
@@ -340,7 +341,7 @@ class Checks:
             )
 
     def installed(self, node: "Node", applied_before: int) -> None:
-        """A snapshot took the queue's place: lastApplied only rises (Figure 2, §7)."""
+        """Check that installing a snapshot has not decreased lastApplied (Figure 2, §7)."""
         if node.machine.applied_index < applied_before:
             raise PropertyViolation(
                 "Applied never goes back",
@@ -349,7 +350,7 @@ class Checks:
             )
 
     def settled(self, node: "Node") -> None:
-        """After a turn: terms and commit indexes rise, and a leader only appends (§5.1, §5.3)."""
+        """Check that the term and commitIndex never decrease and that a leader only appends (§5.1, §5.3)."""
         server = node.server
         if node.id in self._other_log:
             self._other_log.discard(node.id)
@@ -375,7 +376,7 @@ class Checks:
             raise PropertyViolation("Leader Append-Only", f"n{node.id} no longer has {was.last}")
 
     def _newest_configuration_counts(self, node: "Node") -> None:
-        """A server uses the newest configuration in its log, committed or not (diss. §4.1)."""
+        """Check that a server uses the latest configuration in its log, committed or not (diss. §4.1)."""
         index, newest = node.disk.history(self._world.first_configuration(node.id))[-1]
         if node.server.configuration != newest:
             raise PropertyViolation(

@@ -1,6 +1,6 @@
-"""When leaders fire schedules: never early, and what had passed is caught up with as the schedule says.
+"""The check that leaders never fire a schedule early and handle missed firings as `catch_up` specifies.
 
-Their times are worked out here again, for schedules that go by seconds. What comes of a firing is the model's.
+The due times of interval schedules are recomputed here. The queue model checks the effects of a firing.
 """
 
 from collections.abc import Mapping
@@ -11,17 +11,17 @@ from glassraft.simulation.queue_model.model import QueueModel, Schedule
 
 CAUGHT_UP: Final = 100
 ON_TIME_MS: Final = 10_000
-"""What docs/guarantees.md says of catch_up."""
+"""Maximum delay of a firing with `catch_up="none"` before it is skipped (docs/guarantees.md)."""
 
 
 class ScheduleChecks:
-    """The times in the commands of leaders."""
+    """A check of the due times in the SetSchedule and FireSchedule commands that leaders propose."""
 
     def __init__(self, model: QueueModel) -> None:
         self._model = model
 
     def comes(self, index: int, command: Mapping[str, Any]) -> None:
-        """A command is about to be applied for the first time."""
+        """Check a command's schedule times before the command is applied for the first time."""
         now_ms, arguments = command["t"], command["a"]
         schedule = self._model.schedules.get(arguments.get("name", ""))
         if command["op"] == "SetSchedule":
@@ -39,7 +39,7 @@ class ScheduleChecks:
 
 
 def _expected_times(schedule: Schedule, now_ms: int) -> tuple[int | None, int]:
-    """For which due time it has to fire now, and when it is due next."""
+    """Return the due time that the schedule should fire for (None to skip) and its next due time."""
     due_ms, every_ms, catch_up = schedule.due_ms, schedule.options["every_ms"], schedule.options["catch_up"]
     latest_ms = due_ms + (now_ms - due_ms) // every_ms * every_ms
     if catch_up == "all":

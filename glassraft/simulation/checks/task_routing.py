@@ -1,7 +1,4 @@
-"""Workers that know some tasks only: each gets jobs of these, and none waits beside one that knows its task.
-
-A worker's tasks are known from the world that made it.
-"""
+"""Checks that a worker receives only jobs of tasks that it supports, and is not idle while one is ready."""
 
 from collections.abc import Collection, Mapping
 from typing import Final
@@ -12,20 +9,20 @@ from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.model import QueueModel
 
 STARVES_S: Final = 1.5
-"""So long after it became ready, while all is calm, a job was either found or something holds it."""
+"""Maximum number of seconds, without faults or limits, that a ready job may be withheld from a worker."""
 
 
 class TaskChecks:
-    """All workers that have said what they know."""
+    """Checks of job routing for the workers that have declared which tasks they support."""
 
     def __init__(self, model: QueueModel, known: Mapping[str, frozenset[str]]) -> None:
         self._model = model
         self._known = known
         self.ready_at_s: dict[int, float] = {}
-        """World's time; when each job became ready last."""
+        """Simulated time at which each job last became ready."""
 
     def taken(self, index: int, worker: str, started: Collection[Job]) -> None:
-        """A Take leased these."""
+        """Check that the worker supports the task of every job that it has claimed."""
         known = self._known.get(worker)
         strange = [job for job in started if known is not None and job.task not in known]
         if strange:
@@ -35,7 +32,7 @@ class TaskChecks:
             )
 
     def found_nothing(self, worker: str, queues: Collection[str], at_s: float, calm_since_s: float) -> None:
-        """The worker waited, and was told that there is no job. Limits may hold those of some queues back."""
+        """Check that an empty long poll did not miss a long-ready job. Queues with settings are exempt."""
         known = self._known.get(worker)
         if known is None:
             return
