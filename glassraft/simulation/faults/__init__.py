@@ -1,1 +1,5 @@
-"""Fault injection: the kinds of faults, and the plan that a seed draws."""
+"""Fault injection for the simulator.
+
+Reading order: kinds.py (the kinds of faults), plan.py (the fault schedule that a seed draws), targeted/ (faults
+with several steps), disk_wipe.py (recovery from a lost disk).
+"""

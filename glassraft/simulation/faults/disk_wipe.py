@@ -1,8 +1,8 @@
-"""A machine whose disk was emptied, and what people do then: they start its node as new, beside others that have begun.
+"""Recovery of a node whose disk was wiped, starting with an operator's attempt to bootstrap it again.
 
-As a voter it would have forgotten what it promised. The product's own rule decides what becomes of it
-(node/bootstrap.py asks the same over connections): refused, its server is removed, and then the machine
-joins as a new one. Until then its node is down, and the old disk says what had been promised. Next: faults.py.
+The node has lost its votes and its log, so it must not resume as a voter. The production bootstrap rule decides
+whether the other nodes reject it. If they do, the operator removes the server and adds it as a new member. Until
+the removal the node stays down, and the checks use its old disk as the record of what it acknowledged.
 """
 
 from collections.abc import Mapping
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.world import World
 
 AGAIN_S: Final = 0.5
-"""Between two tries."""
+"""Seconds between attempts at a step of the recovery from a disk wipe."""
 
 SEED: Final = "of its start as new"
 
@@ -24,7 +24,7 @@ Step = Literal["start it as new", "remove", "add", "done"]
 
 
 def answer(node: "Node", founders: tuple[int, ...]) -> tuple[tuple[str, ...], Mapping[str, str]]:
-    """Whom a node says that it founds its cluster with, and whom it has met: nobody, where its files were there."""
+    """Return the initial members and the bootstrap seeds that a node knows, or nothing after a restart."""
     if node.life > 1:
         return (), {}
     members = tuple(map(str, founders))
@@ -32,7 +32,7 @@ def answer(node: "Node", founders: tuple[int, ...]) -> tuple[tuple[str, ...], Ma
 
 
 class Emptied:
-    """Whoever looks after the machine, one step after the other."""
+    """A simulated operator that brings a node with a wiped disk back into the cluster, step by step."""
 
     def __init__(self, world: "World", id: int) -> None:
         self._world = world
@@ -42,16 +42,15 @@ class Emptied:
 
     @property
     def is_down(self) -> bool:
-        """Whether its process does not run, whatever else heals."""
+        """Whether the node must stay down, even when all other faults are healed."""
         return self._step in ("start it as new", "remove")
 
     @property
     def is_done(self) -> bool:
-        """Whether its node takes part again."""
         return self._step == "done"
 
     def go_on(self) -> None:
-        """Try the next step; until it is done, again and again."""
+        """Attempt the current recovery step, and schedule the next attempt."""
         world = self._world
         if world.finished or self._step == "done":
             return
@@ -62,7 +61,7 @@ class Emptied:
         world.after(AGAIN_S, self.go_on)
 
     def _start_as_new(self) -> None:
-        """It asks those with whom it would found a cluster, and begins only once all have answered."""
+        """Ask the other initial members to accept the node as new. It starts only if all of them agree."""
         world, rules = self._world, self._world.parts.rules
         others = [world.nodes[id] for id in world.founders if id != self.id]
         reached = [
@@ -82,7 +81,7 @@ class Emptied:
             self._step = "done"
 
     def _answered(self, result: Result) -> None:
-        """The operator is told what came of it; whatever is in doubt is asked again."""
+        """Advance to the next step if the membership change succeeded. Otherwise the step is retried."""
         why = result.why if isinstance(result, NotServed) else ""
         if self._step == "remove" and (isinstance(result, Applied) or why == "not_member"):
             self._world.join_anew(self.id)

@@ -1,8 +1,8 @@
-"""All that can go wrong in a run, one class a kind: how it is drawn from the seed, and what it does to the world.
+"""The kinds of faults: how each is drawn from the seed, and what it does to the simulated world.
 
-Whom a fault meets is often said by role ("leader"), since the faults that find most are those at the
-worst moment; where nobody is of that role, nothing happens. What a fault does it undoes after its
-time, and `World.heal` undoes all at once. Next: schedule.py, which draws them; coups/, those of many steps.
+A fault often selects its target by role, such as "leader", because well-timed faults find the most bugs. If no
+node has that role, nothing happens. A temporary fault undoes itself after its duration, and `World.heal` undoes
+all of them at once. The class and field names appear in traces and in shrunk schedules.
 """
 
 from abc import ABC, abstractmethod
@@ -26,22 +26,22 @@ EFFECTS: Final = (
     "save", "sync", "saved", "send", "apply", "commit", "answer", "elected", "first_commit",
     "chunk", "place", "install", "installed", "compact",
 )  # fmt: skip
-"""Where a process can be cut: before each of these; "saved" is right after persisting."""
+"""The effects before which a crash can be injected. "saved" is the point just after persisting."""
 
 ROLES: Final = ("leader", "candidate", "ahead", "behind")
 
 FEWEST_MEMBERS = 2
-"""No server is removed from so small a cluster."""
+"""Cluster size at or below which no server is removed and no disk is wiped."""
 
 LEASED_DRIFT = 0.4
-"""Of a drift this share is left where leases are on: clocks then differ by less than they may."""
+"""Factor that scales clock drift when lease reads are enabled, to keep it within the assumed bound."""
 
 UNHEARD = 0.6
-"""How likely nobody hears a stillborn leader."""
+"""Probability that a leader hit by `StillbornLeader` also loses its outgoing links."""
 
 
 def _some_node(random: Random) -> str:
-    """Half of the time by role."""
+    """Return a random target for a fault: a role or a node name, with equal probability."""
     return random.choice(ROLES) if random.random() < 0.5 else f"n{random.randrange(1, 8)}"
 
 
@@ -50,7 +50,7 @@ def _short(random: Random, most_s: float) -> float:
 
 
 def node_meant(world: "World", who: str) -> "Node | None":
-    """The running node that is of this role, or "n3"; the number counts round, so it fits every size."""
+    """Return the running node with a role ("leader") or name ("n3", modulo the node count), or None."""
     running = world.running
     if not running:
         return None
@@ -69,23 +69,23 @@ def node_meant(world: "World", who: str) -> "Node | None":
 
 @dataclass(frozen=True)
 class Fault(ABC):
-    """Something goes wrong `at` so many seconds after its storm began."""
+    """A fault that is injected `at` seconds after the start of its fault phase."""
 
     at: float
 
     @classmethod
     @abstractmethod
     def draw(cls, random: Random, at: float) -> "Fault":
-        """One that comes at this time."""
+        """Return a fault of this kind with random parameters, scheduled for time `at`."""
 
     @abstractmethod
     def happen(self, world: "World") -> None:
-        """It comes."""
+        """Apply the fault to the simulated world."""
 
 
 @dataclass(frozen=True)
 class NumberedFault(Fault):
-    """Whom it meets a number decides, by its remainder: so it fits clusters of every size."""
+    """A fault that selects its target by `number` modulo the number of choices, to fit any cluster size."""
 
     number: int = 0
 
@@ -96,7 +96,7 @@ class NumberedFault(Fault):
 
 @dataclass(frozen=True)
 class NodeFault(Fault):
-    """It meets one node, if there is such a one."""
+    """A fault that affects the node selected by `who`, a role or a name, if that node is running."""
 
     who: str
 
@@ -107,12 +107,12 @@ class NodeFault(Fault):
 
     @abstractmethod
     def strike(self, world: "World", node: "Node") -> None:
-        """It meets this node."""
+        """Apply the fault to the node that `who` selects."""
 
 
 @dataclass(frozen=True)
 class LastingFault(NodeFault):
-    """Something is wrong with one node for a while."""
+    """A fault that affects one node for `lasts_s` seconds."""
 
     lasts_s: float
 
@@ -123,15 +123,15 @@ class LastingFault(NodeFault):
         return cls(at, _some_node(random), _short(random, cls.longest_s))
 
 
-# Processes that end
+# Crashes and pauses
 
 
 @dataclass(frozen=True)
 class Crash(LastingFault):
-    """A process ends, and comes back after a while."""
+    """A fault that kills a node's process and restarts it after `lasts_s` seconds."""
 
     power: bool = False
-    """Whether what was not synced is lost, too."""
+    """Whether the crash is a power failure, which also loses unsynced writes."""
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
@@ -143,7 +143,7 @@ class Crash(LastingFault):
 
 @dataclass(frozen=True)
 class CutTurn(NodeFault):
-    """A process ends between two effects of a turn."""
+    """A fault that crashes a node between two effects of a Ready loop iteration."""
 
     cut: ArmedCut
 
@@ -160,7 +160,7 @@ class CutTurn(NodeFault):
 
 @dataclass(frozen=True)
 class StillbornLeader(Fault):
-    """The next leader to be elected ends soon after, mostly unheard: so arise the logs of Figure 8."""
+    """A fault that crashes the next leader soon after its election, which produces Figure 8's logs."""
 
     cut: ArmedCut
 
@@ -170,7 +170,7 @@ class StillbornLeader(Fault):
         return cls(at, ArmedCut("any", left, _short(random, 1.0), random.random() < 0.3))
 
     def happen(self, world: "World") -> None:
-        """The world tells when one is elected."""
+        """Register the fault with the world, which triggers it at the next election."""
         world.stillborn.append(self)
 
     def is_elected(self, world: "World", node: "Node") -> None:
@@ -181,7 +181,7 @@ class StillbornLeader(Fault):
 
 @dataclass(frozen=True)
 class CutReceiver(Fault):
-    """The next server that gets a chunk of a snapshot ends then, or at a step that follows."""
+    """A fault that crashes the next node to receive a snapshot, during or just after the transfer."""
 
     cut: ArmedCut
 
@@ -190,13 +190,13 @@ class CutReceiver(Fault):
         return cls(at, snapshots.receiver_cut(random))
 
     def happen(self, world: "World") -> None:
-        """The world tells when a chunk comes."""
+        """Register the crash point with the world, which arms it when the next snapshot chunk arrives."""
         world.receiver_cuts.append(replace(self.cut))
 
 
 @dataclass(frozen=True)
 class MajorityDown(Fault):
-    """The power of more than half of the nodes fails at once."""
+    """A simultaneous power failure of a majority of the nodes."""
 
     down_s: float
 
@@ -211,7 +211,7 @@ class MajorityDown(Fault):
 
 @dataclass(frozen=True)
 class Blackout(Fault):
-    """The power of all nodes fails, and is back after a quarter of an hour by everybody's clock."""
+    """A power failure of all nodes, during which all wall clocks advance by about 15 minutes."""
 
     passes_ms: int
     down_s: ClassVar[float] = 0.6
@@ -221,14 +221,13 @@ class Blackout(Fault):
         return cls(at, random.randrange(700_000, 1_200_000))
 
     def happen(self, world: "World") -> None:
-        """The clocks go on while everybody is down."""
         for node in world.running:
             world.crash(node, self.down_s, power=True)
         world.after(self.down_s / 2, partial(self._time_passes, world))
 
     def _time_passes(self, world: "World") -> None:
         if world.running:
-            return  # it was no blackout
+            return  # a node is still running, so this is not a blackout
         world.coverage.saw("blackouts")
         for node in world.nodes.values():
             node.clock.jump_wall(self.passes_ms)
@@ -237,10 +236,10 @@ class Blackout(Fault):
 
 
 class EmptyDisk(LastingFault):
-    """The power fails, and a disk is empty when it is back; people start the node as new, and do what that says."""
+    """A power failure that wipes a node's disk. An operator then tries to start the node as a new one."""
 
     def strike(self, world: "World", node: "Node") -> None:
-        """One such disaster a cluster survives, if a majority is left."""
+        """Wipe the disk of an initial member, at most once per run and only if a majority remains."""
         is_possible = node.id in world.founders and node.id in world.cluster and world.emptied is None
         if not is_possible or len(world.cluster) <= FEWEST_MEMBERS:
             return
@@ -250,10 +249,10 @@ class EmptyDisk(LastingFault):
 
 
 class Pause(LastingFault):
-    """A process stands still, with its connections open."""
+    """A fault that suspends a node's process while its connections stay open."""
 
     def strike(self, world: "World", node: "Node") -> None:
-        """It goes on in the same life, or not at all."""
+        """Pause the node, and resume it later unless it has restarted in the meantime."""
         if not node.paused:
             world.coverage.saw("pauses")
             node.paused = True
@@ -264,7 +263,7 @@ class Pause(LastingFault):
             node.resume()
 
 
-# Links that are cut, and messages that are late
+# Network faults
 
 
 def _from(world: "World", node: "Node") -> "list[Link]":
@@ -281,11 +280,11 @@ def _cut_links(world: "World", links: "list[Link]", lasts_s: float) -> None:
 
 
 class Isolate(LastingFault):
-    """A node is cut off from all others, both ways."""
+    """A fault that disconnects a node from all other nodes in both directions."""
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
-        """Mostly the leader, or the one that is ahead."""
+        """Draw an isolation fault, usually for the leader or the node with the most up-to-date log."""
         return cls(at, random.choice(("leader", "ahead", _some_node(random))), _short(random, 2.5))
 
     def strike(self, world: "World", node: "Node") -> None:
@@ -297,7 +296,7 @@ class Isolate(LastingFault):
 
 
 class Deafen(LastingFault):
-    """A node hears nobody, and is heard."""
+    """A one-way network partition in which a node can send messages but not receive them."""
 
     def strike(self, world: "World", node: "Node") -> None:
         world.coverage.saw("one_way_cuts")
@@ -305,7 +304,7 @@ class Deafen(LastingFault):
 
 
 class Silence(LastingFault):
-    """A node is heard by nobody, and hears."""
+    """A one-way network partition in which a node can receive messages but not send them."""
 
     def strike(self, world: "World", node: "Node") -> None:
         world.coverage.saw("one_way_cuts")
@@ -314,7 +313,7 @@ class Silence(LastingFault):
 
 @dataclass(frozen=True)
 class Split(Fault):
-    """The cluster falls in two; the leader is in the smaller part as often as not."""
+    """A network partition into two random groups. If `with_leader` is set, the first contains the leader."""
 
     with_leader: bool
     lasts_s: float
@@ -325,7 +324,6 @@ class Split(Fault):
         return cls(at, random.choice((True, False)), _short(random, 2.5), random.randrange(1 << 16))
 
     def happen(self, world: "World") -> None:
-        """The number says who is where."""
         members = list(world.members)
         Random(self.number).shuffle(members)
         leader = node_meant(world, "leader") if self.with_leader else None
@@ -339,7 +337,7 @@ class Split(Fault):
 
 
 class Lag(LastingFault):
-    """Everything reaches a node late."""
+    """A fault that delays all messages to one node."""
 
     longest_s = 1.2
 
@@ -349,14 +347,14 @@ class Lag(LastingFault):
 
 @dataclass(frozen=True)
 class BadWeather(Fault):
-    """The whole network gets worse for a while."""
+    """A fault that temporarily loses, duplicates and delays messages throughout the network."""
 
     lasts_s: float
     weather: Weather
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
-        """Each kind of trouble is left out of some, so that one does not hide another."""
+        """Draw a fault profile. Each rate is sometimes zero, so that one effect does not mask another."""
 
         def up_to(most: float) -> float:
             return round(random.choice((0.0, most / 4, most)), 3)
@@ -377,7 +375,7 @@ class BadWeather(Fault):
 
 @dataclass(frozen=True)
 class UnheardRefusals(Fault):
-    """For a while no client hears that the queue refuses something, so each asks again when that has changed."""
+    """A fault that drops the queue's rejections, so clients retry after the cause may have disappeared."""
 
     lasts_s: float
 
@@ -394,7 +392,7 @@ class UnheardRefusals(Fault):
 
 @dataclass(frozen=True)
 class Jump(NodeFault):
-    """A wall clock is set."""
+    """A fault that sets a node's wall clock forwards or backwards by `by_ms` milliseconds."""
 
     by_ms: int
 
@@ -410,17 +408,17 @@ class Jump(NodeFault):
 
 @dataclass(frozen=True)
 class Drift(NodeFault):
-    """A machine's clocks run faster or slower."""
+    """A fault that makes a node's clocks run faster or slower."""
 
     rate: float
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
-        """Between clock.SLOWEST and clock.FASTEST."""
+        """Draw a clock drift whose rate is between the slowest and fastest rates in world/clock.py."""
         return cls(at, _some_node(random), round(random.uniform(0.9, 1.1), 3))
 
     def strike(self, world: "World", node: "Node") -> None:
-        """With leases the clocks are trusted, within rules.CLOCK_DRIFT."""
+        """Set the node's clock rate. With lease reads, keep it within the drift that leases tolerate."""
         share = LEASED_DRIFT if world.settings.raft.lease_reads else 1.0
         node.clock.set_rate(1.0 + (self.rate - 1.0) * share)
         node.changed_clock()
@@ -428,7 +426,7 @@ class Drift(NodeFault):
 
 @dataclass(frozen=True)
 class SlowDisk(LastingFault):
-    """A disk takes long for a save."""
+    """A fault that makes each save to a node's Raft disk take `save_s` seconds."""
 
     save_s: float
 
@@ -443,7 +441,7 @@ class SlowDisk(LastingFault):
 
 
 class DiskFills(LastingFault):
-    """A disk has less free than its node keeps, until somebody makes room."""
+    """A fault that temporarily takes a node's free disk space below the required minimum."""
 
     longest_s = 5.0
 
@@ -454,7 +452,7 @@ class DiskFills(LastingFault):
 
 
 class QueueStands(LastingFault):
-    """A disk gets nowhere with the queue's file: nothing of it is synced, and no snapshot made or checked."""
+    """A fault that stalls I/O on a node's queue database: syncs and snapshot creation and verification."""
 
     longest_s = 2.5
 
@@ -463,18 +461,18 @@ class QueueStands(LastingFault):
         world.until_calm(self.lasts_s, partial(setattr, node, "queue_stands", False))
 
 
-# People
+# Workers and operators
 
 
 class WorkerDies(NumberedFault):
-    """A worker dies with all that it holds; another one comes."""
+    """A fault that kills a worker without releasing its jobs, and starts a replacement."""
 
     def happen(self, world: "World") -> None:
         world.replace_worker(self.number)
 
 
 class AddServer(NumberedFault):
-    """An operator adds a server: no fault, but at a bad moment."""
+    """An operator's request to add a server, issued among the faults to test bad timing."""
 
     def happen(self, world: "World") -> None:
         outside = [id for id in world.members if id not in world.cluster]
@@ -483,33 +481,33 @@ class AddServer(NumberedFault):
 
 
 class RemoveServer(NodeFault):
-    """An operator removes a server, the leader as often as not."""
+    """An operator's request to remove a server, which is the leader at least half of the time."""
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
         return cls(at, "leader" if random.random() < 0.5 else _some_node(random))
 
     def strike(self, world: "World", node: "Node") -> None:
-        """Without pre-vote and check-quorum who was removed would disturb the others for ever (diss. §4.2.3)."""
+        """Remove the server, unless it could then disrupt the cluster indefinitely (diss. §4.2.3)."""
         raft = world.settings.raft
         if (raft.pre_vote or raft.check_quorum) and len(world.cluster) > FEWEST_MEMBERS:
             world.operator.change("remove", node.id)
 
 
 class Transfer(NumberedFault):
-    """An operator asks the leader to hand over (diss. §3.10)."""
+    """An operator's request for a leadership transfer (diss. §3.10)."""
 
     def happen(self, world: "World") -> None:
         members = [0, *world.cluster]
         world.operator.transfer(members[self.number % len(members)])
 
 
-# Faults of many steps
+# Targeted faults
 
 
 @dataclass(frozen=True)
 class BeginCoup(Fault):
-    """A fault of several steps, each at the worst moment: one of coups.STORIES."""
+    """A fault that starts a targeted fault. `story` is the name of a script in `FAULT_SCRIPTS`."""
 
     story: str
     number: int = 0
@@ -519,7 +517,7 @@ class BeginCoup(Fault):
         return cls(at, random.choice(tuple(STORIES)), random.randrange(1 << 16))
 
     def happen(self, world: "World") -> None:
-        """One is under way at a time, around the leader; the number says who plays which part."""
+        """Start the script at the current leader, unless one is already running. `number` assigns the roles."""
         node = node_meant(world, "leader")
         if node is not None and world.fault is None and TargetedFault.has_its_cast(world, node):
             world.fault = TargetedFault(world, node, self.number, STORIES[self.story])
@@ -527,9 +525,9 @@ class BeginCoup(Fault):
 
 
 DrawFault = Callable[[Random, float], Fault]
-"""Draws one that comes at this time."""
+"""A function that draws a fault with random parameters for a given time in a fault phase."""
 
 
 def aimed(story: Callable[[TargetedFault], FaultScript]) -> DrawFault:
-    """This coup."""
+    """Return a function that draws faults that run the given fault script."""
     return lambda random, at: BeginCoup(at, story.__name__, random.randrange(1 << 16))

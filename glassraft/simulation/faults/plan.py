@@ -1,7 +1,8 @@
-"""The faults of a run, drawn from the seed: storms with a calm after each, in which the cluster must get on again.
+"""Generation of a run's fault schedule from its seed.
 
-A schedule is data, so a run can be played again with some of its faults left out, until the shortest
-is found that still fails. Next: faults.py, what each fault is and does.
+A schedule is a sequence of fault phases. Each is followed by a recovery phase, in which the cluster must make
+progress again. Because a schedule is plain data, a failing run can be repeated with some faults removed until a
+minimal failing schedule remains.
 """
 
 from collections.abc import Sequence
@@ -44,7 +45,7 @@ from glassraft.simulation.faults.targeted import snapshots
 
 @dataclass(frozen=True, slots=True)
 class Storm:
-    """Faults over so many seconds; then everything heals, until the cluster serves again."""
+    """A period in which faults are injected. Afterwards all faults heal and the cluster must recover."""
 
     lasts_s: float
     faults: tuple[Fault, ...] = ()
@@ -85,23 +86,23 @@ KINDS: Final[tuple[DrawFault, ...]] = (
     BadWeather.draw,
     UnheardRefusals.draw,
 )
-"""What may be drawn; what stands here twice comes twice as often."""
+"""The kinds of faults that a seed draws from. A kind that is listed twice is twice as likely."""
 
 FAVOURITES: Final = 5
-"""Each seed draws half of its faults from so many kinds only, so that one does not hide another."""
+"""Number of fault kinds from which a seed draws half of its faults, so that kinds mask each other less."""
 
 COUPS_ALONE: Final = 0.1
-"""So many schedules have nothing but coups, and time for long ones: other faults would spoil most."""
+"""Fraction of schedules with only targeted faults, most of which other faults would disrupt."""
 
 BETWEEN_FAULTS_S: Final = (0.15, 0.3, 0.6)
-"""On average, by seed, from one fault to the next."""
+"""Possible values for the mean number of seconds between faults. Each seed picks one."""
 
 
 ORDINARY: Final = 2 * (3.5,)
-"""How long a run is: its storms, in seconds each."""
+"""Duration in seconds of each fault phase of a normal run."""
 
 LONG: Final = 20 * (3.5,)
-"""Ten times as long."""
+"""Duration in seconds of each fault phase of a long run, which has ten times as many phases."""
 
 
 def draw(
@@ -111,9 +112,10 @@ def draw(
     *,
     only: bool = False,
 ) -> Schedule:
-    """A schedule of storms that last so long; half of its faults, or with `only` all, are favourites.
+    """Draw a fault schedule with phases of the given durations.
 
-    They are drawn too unless they are given.
+    Half of the faults, or all of them if `exclusive` is true, are of the `preferred` kinds. These kinds are
+    chosen at random if none are given.
     """
     if not favourites and random.random() < COUPS_ALONE:
         storms_s, favourites, only = _in_one(storms_s), (BeginCoup.draw,), True
@@ -124,18 +126,18 @@ def draw(
 
 
 def with_blackout(schedule: Schedule, random: Random) -> Schedule:
-    """The schedule, and a blackout in its first storm."""
+    """Return the schedule with a blackout added to its first fault phase."""
     first, *others = schedule
     fault = Blackout.draw(random, round(random.uniform(1.0, first.lasts_s - 1.0), 3))
     return (_with(first, fault), *others)
 
 
 MEMBERSHIP: Final = (AddServer, RemoveServer, BeginCoup)
-"""Faults that change who belongs to the cluster: not while one of its machines is to be replaced."""
+"""The faults that can change the membership. They are left out of runs with a disk wipe."""
 
 
 def with_emptied_disk(schedule: Schedule, random: Random) -> Schedule:
-    """The schedule without changes of membership, and in its first storm a disk is emptied."""
+    """Return the schedule without membership changes and with a disk wipe in its first fault phase."""
     first, *others = (
         Storm(storm.lasts_s, tuple(fault for fault in storm.faults if not isinstance(fault, MEMBERSHIP)))
         for storm in schedule
@@ -145,7 +147,7 @@ def with_emptied_disk(schedule: Schedule, random: Random) -> Schedule:
 
 
 def with_full_disks(schedule: Schedule, random: Random) -> Schedule:
-    """The schedule, and in each storm one disk or more that is nearly full for a while."""
+    """Return the schedule with one to three low-disk-space faults added to each fault phase."""
     return tuple(_with_full_disks(storm, random) for storm in schedule)
 
 
@@ -155,12 +157,11 @@ def _with_full_disks(storm: Storm, random: Random) -> Storm:
 
 
 def _with(storm: Storm, *more: Fault) -> Storm:
-    """The storm, and these faults in it, each at its time."""
     return Storm(storm.lasts_s, tuple(sorted((*storm.faults, *more), key=lambda fault: fault.at)))
 
 
 def _in_one(storms_s: Sequence[float]) -> Sequence[float]:
-    """The first two storms and the calm between them become one storm."""
+    """Merge the durations of the first two fault phases and the recovery between them into one."""
     first_s, second_s, *others_s = storms_s
     return (first_s + 2.0 + second_s, *others_s)
 

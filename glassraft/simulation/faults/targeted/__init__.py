@@ -1,6 +1,7 @@
-"""Aimed faults of several steps, which chance alone seldom finds: coup.py says what one is.
+"""Targeted faults: scripted sequences of faults that random injection would rarely produce.
 
-Each is told in the file of its theme; faults.py begins them among everything else.
+Start with base.py, which runs the scripts. They are grouped by topic in elections.py, replication.py,
+membership.py, snapshots.py, reads.py and leases.py. Their function names appear in traces and coverage reports.
 """
 
 from collections.abc import Callable, Mapping
@@ -30,4 +31,4 @@ STORIES: Final[Mapping[str, Callable[[TargetedFault], FaultScript]]] = {
         leases.late_answers,
     )
 }
-"""By name, as faults.BeginCoup says it."""
+"""All fault scripts, by function name."""

@@ -1,8 +1,8 @@
-"""A coup: a fault of several steps that waits for the worst moment, and makes the next step then.
+"""Execution of targeted faults, whose steps each wait for the most damaging point in time.
 
-Its story is a generator that cuts links, holds messages back and ends processes, and yields what it
-waits for: a condition, or seconds. Everything that it does could happen by chance, in a legal network,
-but would not in a thousand years. Only one coup is under way at a time. Next: the stories, by theme.
+A fault script is a generator that cuts links, holds back messages and crashes nodes. It yields what it waits for:
+a condition or a number of seconds. Everything that it does is possible in a real network, but is too unlikely to
+occur at random. Only one script runs at a time.
 """
 
 from collections.abc import Callable, Generator, Iterable, Sequence
@@ -17,36 +17,35 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.world import World
 
 Awaited = Callable[[], bool] | float
-"""True once the story may go on; or after so many seconds."""
+"""A fault script's wait condition: a predicate that must become true, or a number of seconds."""
 
 FaultScript = Generator[Awaited, None, None]
 
 PATIENCE: Final = 8
-"""Longest election timeouts that a coup waits for one condition before it gives up."""
+"""How long a fault script waits for one condition, in multiples of the maximum election timeout."""
 
 SMALLEST_CAST: Final = 3
 
 
 def has_begun(leader: "Node") -> bool:
-    """Whether this leader has committed an entry of its term."""
+    """Return True if the node is a leader that has committed an entry from its current term."""
     server = leader.server
     return server.role == "leader" and server.log.term_at(server.commit_index) == server.current_term
 
 
 class TargetedFault:
-    """One coup under way: its cast, and the links and messages that it holds."""
+    """A running fault script, with the nodes that it uses and the links and messages that it blocks."""
 
     def __init__(
         self, world: "World", leader: "Node", which: int, story: Callable[["TargetedFault"], FaultScript]
     ) -> None:
-        """`which` decides who of the others plays which part."""
+        """Prepare the script. `seed` determines the roles of the voters other than the leader."""
         self.world = world
         self.leader = leader
         voters = leader.server.configuration.voters
         self.others = [world.nodes[id] for id in voters if id != leader.id]
-        """The other voters, by the leader's configuration."""
+        """The voters in the leader's configuration, except the leader, in random order."""
         self.random = Random(which)
-        """What else a story leaves to chance."""
         self.random.shuffle(self.others)
         self._lives = {node: node.life for node in (leader, *self.others)}
         self._cut: list[Link] = []
@@ -60,46 +59,44 @@ class TargetedFault:
 
     @staticmethod
     def has_its_cast(world: "World", leader: "Node") -> bool:
-        """Whether all voters run, the leader among them, and are enough to deceive one of them."""
+        """Return True if there are at least three voters, all are running, and the leader is one of them."""
         voters = leader.server.configuration.voters
         running = [node.id for node in world.running if node.id in voters]
         return len(running) == len(voters) >= SMALLEST_CAST and leader.id in voters
 
-    # What a story asks
+    # Queries for scripts
 
     @property
     def voters(self) -> int:
-        """How many there are."""
         return 1 + len(self.others)
 
     @property
     def majority(self) -> int:
-        """How many voters elect and commit."""
+        """Number of voters that form a majority."""
         return self.voters // 2 + 1
 
     @property
     def shortest_s(self) -> float:
-        """The shortest election timeout."""
         return self.world.settings.raft.election_shortest_s
 
     def successor(self, nodes: "Sequence[Node]", term: int) -> "Node | None":
-        """Who of these leads a later term than this."""
+        """Return a node among `nodes` that is the leader in a term later than `term`, or None."""
         return next(
             (node for node in nodes if node.server.role == "leader" and node.server.current_term > term), None
         )
 
     def next_leader(self, nodes: "Sequence[Node]", term: int) -> "Generator[Awaited, None, Node]":
-        """Wait until one of these leads a later term than this."""
+        """Wait until one of `nodes` is the leader in a term later than `term`, and return that node."""
         while True:
             successor = self.successor(nodes, term)
             if successor is not None:
                 return successor
             yield lambda: self.successor(nodes, term) is not None
 
-    # What a story does
+    # Actions for scripts
 
     def only(self, *groups: "Sequence[Node]") -> None:
-        """From now on nodes hear each other within these groups, and nobody else hears anybody."""
+        """Partition the network into the given groups. Nodes that are in no group are isolated."""
         whole = [{node.id for node in group} for group in groups]
         parts = [", ".join(f"n{id}" for id in sorted(group)) for group in whole]
         self.world.tell(f"from now on hear each other: {' | '.join(parts) or 'none'}")
@@ -108,44 +105,43 @@ class TargetedFault:
         self.cut(link for link in links if not any(group.issuperset(link) for group in whole))
 
     def cut(self, links: "Iterable[Link]") -> None:
-        """From now on these links are cut, and no others."""
+        """Cut the given links, and restore all links that this script cut earlier."""
         self.world.network.join(self._cut)
         self._cut = list(links)
         self.world.network.cut(self._cut)
 
     def hold(self, wanted: "Callable[[Message], bool]") -> "Hold":
-        """From now on such messages are under way until they are released, at the latest with the coup's end."""
+        """Hold back matching messages until they are released, at the latest when the script ends."""
         held = self.world.network.hold(wanted)
         self._holds.append(held)
         return held
 
     def crash(self, node: "Node", down_s: float) -> None:
-        """This process is killed, and is no part of the story any more."""
+        """Crash a node without aborting the script, as a crash of one of its nodes otherwise would."""
         del self._lives[node]
         self.world.crash(node, down_s, power=False)
 
     def restart(self, node: "Node") -> None:
-        """It starts again, and is part of the story again."""
+        """Restart a node, and abort the script if the node crashes again unexpectedly."""
         self.world.restart(node)
         self._lives[node] = node.life
 
     def let_queues_stand(self, nodes: "Sequence[Node]") -> None:
-        """From now on these nodes' disks get nowhere with the queue, until the coup ends or one is let go on."""
+        """Stall I/O on the nodes' queue databases until the script resumes it or ends."""
         self._stand = nodes
         for node in nodes:
             node.queue_stands = True
 
-    # How it goes on
+    # Running the script
 
     def begin(self) -> None:
-        """The first step."""
         self._go_on()
 
     def look(self) -> None:
-        """A node's turn is over: perhaps what is waited for has come."""
+        """Resume the script if its condition holds. This is called after every Ready loop iteration."""
         if self._awaited is not None and (not self._all_live or self._awaited()):
             self._awaited = None
-            self.world.after(0.0, self._go_on)  # the turn's node has to be left first
+            self.world.after(0.0, self._go_on)  # the node must finish its iteration first
 
     @property
     def _all_live(self) -> bool:
@@ -159,7 +155,7 @@ class TargetedFault:
         awaited = next(self._story, None)
         self._steps += 1
         if awaited is None:
-            if self._steps > 1:  # else the cluster is none for it
+            if self._steps > 1:  # otherwise the script does not apply to this cluster
                 self.world.coverage.saw(self.name)
             self.end()
         elif callable(awaited):
@@ -175,7 +171,7 @@ class TargetedFault:
             self.end()
 
     def end(self) -> None:
-        """Everything is as it was; what was held back arrives."""
+        """Stop the script, restore its links, release its held messages and resume stalled I/O."""
         if self._is_over:
             return
         self._is_over = True

@@ -1,4 +1,4 @@
-"""Coups against elections: votes that come late or twice, and a log that is long but old (§5.2, §5.4.1)."""
+"""Fault scripts for elections: delayed votes, duplicated votes and a long but outdated log (§5.2, §5.4.1)."""
 
 from glassraft.raft.messages import Message, RequestVoteReply
 from glassraft.simulation.faults.targeted.base import FaultScript, TargetedFault, has_begun
@@ -9,7 +9,7 @@ def _is_vote(message: Message) -> bool:
 
 
 def late_votes(fault: TargetedFault) -> FaultScript:
-    """A candidate is given the votes of its last term when it stands, unheard, in the next one."""
+    """Deliver votes from an earlier term to a candidate that is isolated and has started a new election."""
     fault.only(fault.others)
     votes = fault.hold(_is_vote)
     yield lambda: len(votes.messages) >= fault.majority - 1
@@ -21,7 +21,7 @@ def late_votes(fault: TargetedFault) -> FaultScript:
 
 
 def doubled_votes(fault: TargetedFault) -> FaultScript:
-    """Fewer than a majority hear each other, but each vote arrives twice."""
+    """Let only a minority of the voters communicate, and deliver each of their votes twice."""
     few = fault.others[: fault.voters // 2]
     if len(few) < 2:
         return
@@ -33,7 +33,7 @@ def doubled_votes(fault: TargetedFault) -> FaultScript:
 
 
 def longer_log(fault: TargetedFault) -> FaultScript:
-    """A leader that nobody hears has more and more entries; those of its successor are fewer, but newer (§5.4.1)."""
+    """Give an isolated leader a longer but older log than its successor, then let it campaign (§5.4.1)."""
     leader, others = fault.leader, fault.others
     fault.world.all_believe_in(leader)
     fault.only(others)

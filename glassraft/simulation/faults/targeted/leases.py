@@ -1,6 +1,6 @@
-"""Coups against leases: another leader is made while the old one may still believe in its lease.
+"""Fault scripts that get a new leader elected while the old one may still trust its read lease.
 
-Each cuts a leader off at the worst moment and asks it for reads until it knows (diss. §6.4.1).
+Each script disconnects the leader at a critical time and then keeps sending it reads (diss. §6.4.1).
 """
 
 from typing import Final
@@ -9,16 +9,16 @@ from glassraft.simulation.faults.targeted.base import FaultScript, TargetedFault
 from glassraft.simulation.faults.targeted.reads import read_on
 
 DOWN_S: Final = 0.001
-"""A process that is started again at once."""
+"""Downtime in seconds of a node that is restarted immediately."""
 
 CUT_S: Final = 1.5
-"""How long the old leader stays cut off."""
+"""Seconds for which the old leader stays disconnected."""
 
 
 def forgetful_voters(fault: TargetedFault) -> FaultScript:
-    """One follower hears nothing for so long that it wants to lead; then all other voters start anew.
+    """Cut one follower off from the leader until it is about to campaign, then restart the other followers.
 
-    It can win only if it has every entry, so clients cannot be heard meanwhile.
+    The follower can win only if it has every entry, so clients are disconnected in the meantime.
     """
     world, leader = fault.world, fault.leader
     rival, *voters = fault.others
@@ -39,7 +39,7 @@ def forgetful_voters(fault: TargetedFault) -> FaultScript:
 
 
 def hand_over_unheard(fault: TargetedFault) -> FaultScript:
-    """The leader tells another to stand, and then hears nothing of what came of it."""
+    """Start a leadership transfer, then cut the old leader's incoming links so that it misses the outcome."""
     world, leader = fault.world, fault.leader
     world.operator.transfer(0)
     yield world.client_delay_s() + 0.004
@@ -49,7 +49,7 @@ def hand_over_unheard(fault: TargetedFault) -> FaultScript:
 
 
 def late_answers(fault: TargetedFault) -> FaultScript:
-    """What followers answer takes long, and soon they hear no more of the leader."""
+    """Delay the followers' replies to the leader, then cut the leader's outgoing links."""
     world, leader = fault.world, fault.leader
     world.network.lagging[leader.id] = world.time.now + 2 * fault.shortest_s
     yield fault.shortest_s / 2

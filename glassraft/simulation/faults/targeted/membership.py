@@ -1,16 +1,16 @@
-"""Coups against changes of membership: two leaders decide by majorities that may share nobody (diss. §4.1)."""
+"""Fault scripts that try to give two leaders disjoint majorities through membership changes (diss. §4.1)."""
 
 from glassraft.simulation.faults.targeted.base import FaultScript, TargetedFault, has_begun
 
 
 def _disturbs_nobody(fault: TargetedFault) -> bool:
-    """Whether a server may be removed: elsewhere it disturbs the others for ever (diss. §4.2.3)."""
+    """Return True if pre-vote or check-quorum stops a removed server from disrupting others (diss. §4.2.3)."""
     raft = fault.world.settings.raft
     return raft.pre_vote or raft.check_quorum
 
 
 def several_removed_at_once(fault: TargetedFault) -> FaultScript:
-    """A leader with a minority removes so many others that the rest would be its majority."""
+    """Ask a leader in a minority partition to remove enough servers to turn that minority into a majority."""
     leader, others = fault.leader, fault.others
     if not _disturbs_nobody(fault):
         return
@@ -25,7 +25,7 @@ def several_removed_at_once(fault: TargetedFault) -> FaultScript:
 
 
 def lost_change(fault: TargetedFault) -> FaultScript:
-    """A change that only its leader has is overwritten by the next leader's entries (diss. §4.1)."""
+    """Let a new leader overwrite a membership change that only the old leader has stored (diss. §4.1)."""
     leader, others = fault.leader, fault.others
     if not _disturbs_nobody(fault):
         return
@@ -38,7 +38,11 @@ def lost_change(fault: TargetedFault) -> FaultScript:
 
 
 def change_before_the_first_commit(fault: TargetedFault) -> FaultScript:
-    """Of four, the first leader removes one, and the next one the first: 2 and 2 are majorities (the bug of 2015)."""
+    """Reproduce the 2015 Raft membership bug in a cluster of four.
+
+    The first leader removes a follower, and its successor removes the first leader. Each then has a majority of
+    two, and the two majorities are disjoint.
+    """
     leader, others, operator = fault.leader, fault.others, fault.world.operator
     if not _disturbs_nobody(fault) or fault.voters != 4:
         return

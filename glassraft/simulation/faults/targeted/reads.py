@@ -1,4 +1,4 @@
-"""Coups against reads: a leader is asked when it may no longer, or not yet, know what is committed (§8)."""
+"""Fault scripts that send reads to a deposed or newly elected leader, whose commit index may be stale (§8)."""
 
 from functools import partial
 from typing import TYPE_CHECKING, Final
@@ -15,7 +15,7 @@ READS: Final = 12
 
 
 class _Read:
-    """A read for whose answer nobody waits but the check."""
+    """The completion of a probe read, which has no client and only triggers the check for stale reads."""
 
     def __init__(self, world: "World", node: "Node") -> None:
         self._world = world
@@ -23,25 +23,24 @@ class _Read:
         self._committed_before = world.checks.commit_index
 
     def resolve(self, result: Result) -> None:
-        """Called from within the turn."""
+        """Check a confirmed read for staleness. This is called during the node's Ready loop iteration."""
         if isinstance(result, Confirmed):
             self._world.read_answered(self._node, self._committed_before)
 
 
 def read(world: "World", leader: "Node") -> None:
-    """Ask this leader what is committed now."""
     if leader.replica is not None:
         leader.arrive(ReadArrived(_Read(world, leader)))
 
 
 def read_on(world: "World", leader: "Node") -> None:
-    """Ask the old leader again and again, for as long as a lease could last."""
+    """Schedule reads to a leader at regular intervals, for as long as its read lease could last."""
     for number in range(READS):
         world.after(number * world.settings.raft.election_shortest_s / READS, partial(read, world, leader))
 
 
 def earlier_rounds_answered(fault: TargetedFault) -> FaultScript:
-    """A leader is answered what it sent before a read came in, when another has committed long since (diss. §6.4)."""
+    """Send a read to a deposed leader, then deliver replies to its earlier heartbeats (diss. §6.4)."""
     leader, checks = fault.leader, fault.world.checks
 
     def confirms(message: Message) -> bool:
@@ -58,7 +57,7 @@ def earlier_rounds_answered(fault: TargetedFault) -> FaultScript:
 
 
 def read_before_the_first_commit(fault: TargetedFault) -> FaultScript:
-    """Only the leader knows what it has committed; its successor is asked before it has found out (§8)."""
+    """Send a read to a new leader before it has learned what its predecessor committed (§8)."""
     leader, others = fault.leader, fault.others
 
     def grows(message: Message) -> bool:

@@ -1,4 +1,4 @@
-"""Coups against replication: entries and what is acknowledged of them, at the wrong time (§5.3, §5.4.2)."""
+"""Fault scripts that deliver entries and acknowledgements at the worst time (§5.3, §5.4.2)."""
 
 from typing import Final
 
@@ -7,7 +7,7 @@ from glassraft.simulation.faults.targeted.base import FaultScript, TargetedFault
 from glassraft.simulation.world.node import Node
 
 ENOUGH: Final = 5
-"""Voters of whom two may hold an entry that is not committed."""
+"""Minimum number of voters for which a leader and one follower are not a majority."""
 
 
 def _last_index(*nodes: Node) -> int:
@@ -19,31 +19,31 @@ def _ends_alike(one: Node, other: Node) -> bool:
 
 
 def figure_8(fault: TargetedFault) -> FaultScript:
-    """An entry of an older term gets onto a majority, and a leader comes that has never had it (§5.4.2, Figure 8)."""
+    """Replicate an old-term entry to a majority, then elect a leader that lacks it (§5.4.2, Figure 8)."""
     leader, others = fault.leader, fault.others
     if fault.voters < ENOUGH:
         return
     follower, *rest = others
-    # (a) Few have the entry.
+    # (a) The entry reaches only a minority.
     fault.world.all_believe_in(leader)
     fault.only([leader, follower])
     yield lambda: _last_index(leader) > _last_index(*rest) and _ends_alike(leader, follower)
     index, term = _last_index(*rest) + 1, leader.server.current_term
-    # (b) Another leads without it, and has an entry of its own there, which nobody hears of.
+    # (b) A rival is elected without it and appends its own entry at that index, but cannot replicate it.
     fault.only(rest)
     rival = yield from fault.next_leader(rest, term)
-    # (c) The entry gets onto a majority: it is of an older term than its leader's, and not committed.
+    # (c) The first entry reaches a majority. It is from an older term, so it is not committed.
     rival_term = rival.server.current_term
     helpers = [node for node in rest if node is not rival][: fault.majority - 2]
     fault.only([leader, follower, *helpers])
     yield lambda: _is_on(fault, rival_term, index, helpers)
-    # (d) The other comes back.
+    # (d) The rival is elected again.
     fault.only(rest)
     yield lambda: rival.server.role == "leader" and rival.server.current_term > rival_term
 
 
 def _is_on(fault: TargetedFault, term: int, index: int, helpers: list[Node]) -> bool:
-    """Whether the leader of a term later than this knows that the helpers have the entry at this index."""
+    """Return True if a leader of a term after `term` knows that all `followers` have reached `index`."""
     successor = fault.successor([fault.leader, *fault.others], term)
     if successor is None:
         return False
@@ -52,7 +52,7 @@ def _is_on(fault: TargetedFault, term: int, index: int, helpers: list[Node]) -> 
 
 
 def late_acknowledgements(fault: TargetedFault) -> FaultScript:
-    """What a follower acknowledged in an older term arrives when its leader leads again, with other entries there."""
+    """Deliver a follower's old acknowledgements after the leader is re-elected with different entries."""
     leader, others, world = fault.leader, fault.others, fault.world
     if fault.voters < ENOUGH:
         return
@@ -80,7 +80,7 @@ def late_acknowledgements(fault: TargetedFault) -> FaultScript:
 
 
 def late_append(fault: TargetedFault) -> FaultScript:
-    """Entries that a follower has long since, with later ones, arrive again as they were sent first (§5.3)."""
+    """Deliver an old AppendEntries request after the follower has committed later entries (§5.3)."""
     leader, follower = fault.leader, fault.others[0]
 
     def appends(message: Message) -> bool:

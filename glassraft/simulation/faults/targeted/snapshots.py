@@ -1,4 +1,4 @@
-"""Coups against snapshots: a server is away until it needs one, and gets it at a bad moment (§7)."""
+"""Fault scripts that keep a node down until it needs a snapshot, and then disturb the transfer (§7)."""
 
 from collections.abc import Sequence
 from random import Random
@@ -9,23 +9,23 @@ from glassraft.simulation.faults.targeted.base import FaultScript, TargetedFault
 from glassraft.simulation.world.node import ArmedCut, Node
 
 AWAY_S: Final = 3.5
-"""A storm's length: nobody is away for longer."""
+"""Maximum number of seconds for which the lagging node stays down: the length of one fault phase."""
 
 MOST_KEPT: Final = 100
-"""Entries: where a log keeps more, nobody ever needs a snapshot."""
+"""Largest `kept_entries` setting for which a node can fall far enough behind to need a snapshot."""
 
 DOWN_S: Final = 0.001
-"""A process that is started again at once."""
+"""Downtime in seconds of a node that is restarted immediately."""
 
 CUTS: Final = ("chunk", "chunk", "place", "install", "installed", "installed")
-"""Before which effects a server is cut that gets a snapshot."""
+"""The effects before which a snapshot's receiver can be crashed. Repeated ones are more likely."""
 
 LATE: Final = 0.6
-"""How likely the answers to a new leader come late, rather than the snapshot's check."""
+"""Probability that `overtaken_snapshot` delays replies to the new leader to keep it from committing."""
 
 
 def cut_at_a_snapshot(fault: TargetedFault) -> FaultScript:
-    """A server votes in the term in which it needs a snapshot, and is cut while it gets it."""
+    """Make a lagging node vote and receive a snapshot in the same term, and crash it during the transfer."""
     if fault.world.settings.raft.kept_entries > MOST_KEPT:
         return
     returning, *rest = fault.others
@@ -41,18 +41,19 @@ def cut_at_a_snapshot(fault: TargetedFault) -> FaultScript:
 
 
 def receiver_cut(random: Random) -> ArmedCut:
-    """Somewhere between a snapshot's first chunk and what follows its installation."""
+    """Draw a crash point between the first chunk of a snapshot and the step after its installation."""
     effect = random.choice(CUTS)
     left = random.choice((0, 0, 2)) if effect == "chunk" else 0
     return ArmedCut(effect, left, round(random.uniform(0.05, 0.5), 3), power=random.random() < 0.5)
 
 
 def overtaken_snapshot(fault: TargetedFault) -> FaultScript:
-    """A server has all of a snapshot, and while it is checked another leader sends what it stands for, and more.
+    """Let a new leader send the entries that a snapshot covers while the follower is still verifying it.
 
-    The other leader's log reaches back so far because its disk got nowhere with the queue. Either all of
-    that is applied before the snapshot is checked; or the new leader is answered late and calls nothing
-    committed, so that the snapshot is ahead of what was applied, and the log goes on behind it.
+    The new leader still has those entries because its queue I/O is stalled, which prevents compaction. In one
+    variant, the follower applies them all before the verification finishes. In the other, replies to the new
+    leader are delayed so that it commits nothing. The snapshot is then ahead of lastApplied, and the log extends
+    beyond it.
     """
     if fault.world.settings.raft.kept_entries > MOST_KEPT:
         return
@@ -78,12 +79,12 @@ def overtaken_snapshot(fault: TargetedFault) -> FaultScript:
 
 
 def _is_out_of_reach(node: Node, returning: Node) -> bool:
-    """Whether a server that is down needs a snapshot of this one."""
+    """Return True if `node` has compacted entries that the stopped node `returning` still needs."""
     return node.server.log.base.index > returning.disk.last_index
 
 
 def _know_less(followers: Sequence[Node], leader: Node) -> bool:
-    """Whether the leader has applied what no follower knows to be committed."""
+    """Return True if the leader has applied an entry that no follower knows to be committed."""
     return all(node.server.commit_index < leader.server.last_applied for node in followers)
 
 
@@ -93,7 +94,7 @@ def _has_all_of_a_snapshot(node: Node) -> bool:
 
 
 def _lets_commit(message: Message, leader: Node, returning: Node, last_index: int) -> bool:
-    """Whether the leader could commit more for this answer; of one that returns it learns how its log goes on."""
+    """Return True if a reply could advance the commit index and is not needed to catch `returning` up."""
     if not isinstance(message, AppendEntriesReply) or message.receiver != leader.id:
         return False
     return message.sender != returning.id or message.match_index > last_index
