@@ -1,8 +1,4 @@
-"""What a broken rule is: a name, what is misread, what comes of it, and in what weather it matters.
-
-Runs with one leave the servers' own assertions out, so that a property checked from outside must
-catch it. Next: broken.py, the rules themselves.
-"""
+"""The registry of mutants. They run with assertions disabled, so only external checks can catch them."""
 
 import re
 from collections.abc import Callable, Mapping, Sequence
@@ -22,46 +18,46 @@ from glassraft.simulation.world.tunables import Values
 
 @dataclass(frozen=True)
 class BrokenRule:
-    """One animal of the zoo: what is misread, and what comes of it."""
+    """A registered mutant: the rule that it breaks and the components of a cluster that runs it."""
 
     name: str
     section: str
-    """Of the paper or the dissertation, or the page that says otherwise."""
+    """Source of the rule: a section of the paper or the dissertation, or a documentation page."""
     misreading: str
     breaks: str
-    """The property that does not hold any longer."""
+    """Name of the property that the mutant violates."""
     parts: Components
-    """The cluster's parts, one of which is broken."""
+    """Components from which the cluster is built, one of which is the mutant."""
     where: "Where"
 
 
 @dataclass(frozen=True)
 class Where:
-    """In what clusters and weather a misreading matters, where that is not in every one: the rest is the seed's."""
+    """Cluster settings and faults that are needed to expose a mutant. The seed determines the rest."""
 
     nodes: int | None = None
     raft: Mapping[str, Any] = field(default_factory=dict)
-    """Settings of the servers."""
+    """Overrides of the Raft settings that the seed draws."""
     faults: Sequence[DrawFault] = ()
-    """What goes wrong oftener than other things."""
+    """Kinds of faults to draw more often than the others."""
     periodic: int = 0
-    """Schedules that somebody keeps."""
+    """Number of periodic job schedules in the workload."""
     mixed: bool = False
-    """Whether all of the queue's operations are played."""
+    """Whether the workload uses all queue operations instead of plain jobs only."""
     client_loss: float | None = None
-    """How often a message between a client and a node is lost."""
+    """Probability that a message between a client and a node is lost."""
     blackout: bool = False
-    """Whether the power of all nodes fails for long."""
+    """Whether the run includes a long power failure of all nodes."""
     bounds: Values = field(default_factory=dict)
-    """The bounds of production code that are not as usual."""
+    """Overridden values of tunables, by path."""
     only: bool = False
-    """Nothing else goes wrong: the rest would mostly spoil faults of many steps."""
+    """Whether to inject only the listed faults, because others tend to disrupt a fault script."""
 
 
 EVERYWHERE: Final = Where()
 
 ALL: Final[dict[str, BrokenRule]] = {}
-"""By name: broken.py fills it."""
+"""Mutants by name, in the order in which the `mutant` decorator registered them."""
 
 Override = TypeVar(
     "Override", bound=type[Rules] | type[Server] | type[QueueRules] | type[Store] | type[RaftDisk]
@@ -69,7 +65,10 @@ Override = TypeVar(
 
 
 def mutant(section: str, breaks: str, where: Where = EVERYWHERE) -> Callable[[Override], Override]:
-    """Puts a class with one override into the zoo; its docstring says what was misread."""
+    """Return a class decorator that registers a mutant.
+
+    The mutant's name is the class name in kebab case, and its description is the class docstring.
+    """
 
     def put(override: Override) -> Override:
         name = re.sub("(?<!^)(?=[A-Z])", "-", override.__name__).lower()
@@ -81,7 +80,7 @@ def mutant(section: str, breaks: str, where: Where = EVERYWHERE) -> Callable[[Ov
 
 
 def _parts_with(override: type) -> Components:
-    """The real parts but for this one, and without assertions."""
+    """Return the production components with one of them replaced and the assertions disabled."""
     if issubclass(override, Rules):
         return Components(assertions=NoAssertions(), rules=override())
     if issubclass(override, Server):

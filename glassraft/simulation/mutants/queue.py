@@ -1,7 +1,7 @@
-"""The part of the zoo that breaks a promise of the queue: one override each, of the machine's rules or its book.
+"""Mutants that each violate a guarantee of the job queue.
 
-What a queue may get wrong when somebody cancels, retries, purges, limits or waits. They show in runs of the
-rich mix. Next: broken.py, those that break Raft, and the whole zoo.
+Each overrides part of `QueueRules` or `Store`. They affect cancellation, retries, purges, limits and
+dependencies, so they run with the rich workload.
 """
 
 import json
@@ -21,7 +21,7 @@ from glassraft.simulation.faults.kinds import UnheardRefusals
 from glassraft.simulation.mutants.base import Where, mutant
 
 Rows = Sequence[tuple[Any, ...]]
-"""What a book writes at once, in the order of the statement in schema.WRITES."""
+"""The rows of one store write, with columns in the order of the statement in `schema.WRITES`."""
 
 PAGE: Final = "guarantees.md"
 MIXED: Final = Where(mixed=True)
@@ -37,7 +37,7 @@ DARK: Final = Where(mixed=True, blackout=True)
     Where(mixed=True, faults=(UnheardRefusals.draw,), only=True),
 )
 class RefusalsAreNotKept(Store):
-    """Only what was done is remembered: a refused command that is repeated is run again."""
+    """Mutant whose sessions do not store rejections, so a retry of a rejected command runs again."""
 
     def write(self, name: str, rows: Rows) -> None:
         if name == "answer":
@@ -47,7 +47,7 @@ class RefusalsAreNotKept(Store):
 
 @mutant(PAGE, "Numbers below the lowest never run", MIXED)
 class OldNumbersRun(QueueRules):
-    """A number without a stored answer is new, though its client has long gone on."""
+    """Mutant that runs a command whose sequence number is below the lowest one its client awaits."""
 
     def number_is_over(self, number: int, low: int) -> bool:
         return False
@@ -58,14 +58,14 @@ class OldNumbersRun(QueueRules):
 
 @mutant(PAGE, "A lease lasts", DARK)
 class LeasesAgeWithoutALeader(Store):
-    """Leases run on cluster time, so an outage costs every running job its lease."""
+    """Mutant in which job leases age during leaderless periods, so a long outage expires all of them."""
 
     def add_lease_gap(self, gap_ms: int) -> None: ...
 
 
 @mutant(PAGE, "Cancelled means cancelled", MIXED)
 class CancelForgottenWhenTheLeaseEnds(QueueRules):
-    """A job that was told to stop and whose worker is gone is tried again."""
+    """Mutant that ignores a cancellation request and retries the job when its lease expires."""
 
     def is_to_stop(self, cancel_requested_ms: int | None, event: str) -> bool:
         return cancel_requested_ms is not None and event != "lease_expired"
@@ -73,7 +73,7 @@ class CancelForgottenWhenTheLeaseEnds(QueueRules):
 
 @mutant(PAGE, "Cancelled means cancelled", MIXED)
 class FailedAfterCancelIsTriedAgain(QueueRules):
-    """A job that was told to stop, and says that it failed, is scheduled again."""
+    """Mutant that ignores a cancellation request and retries the job when its worker reports failure."""
 
     def is_to_stop(self, cancel_requested_ms: int | None, event: str) -> bool:
         return cancel_requested_ms is not None and event != "failed"
@@ -81,7 +81,7 @@ class FailedAfterCancelIsTriedAgain(QueueRules):
 
 @mutant(PAGE, "Cancelled means cancelled", MIXED)
 class ReleasedAfterCancelIsReady(QueueRules):
-    """A job that was told to stop, and is given back, is ready for the next worker."""
+    """Mutant that ignores a cancellation request and requeues the job when its worker releases it."""
 
     def is_to_stop(self, cancel_requested_ms: int | None, event: str) -> bool:
         return cancel_requested_ms is not None and event != "released"
@@ -89,7 +89,7 @@ class ReleasedAfterCancelIsReady(QueueRules):
 
 @mutant(PAGE, "A lease ends in time", MIXED)
 class GraceWithoutEnd(Store):
-    """A job that was told to stop goes on for as long as its worker extends."""
+    """Mutant without a grace period limit: a worker can extend a cancelled job's lease indefinitely."""
 
     def write(self, name: str, rows: Rows) -> None:
         if name == "job told to stop":
@@ -101,7 +101,7 @@ class GraceWithoutEnd(Store):
 
 @mutant(PAGE, "No start after the deadline", MIXED)
 class DeadlineLookedAtBySubmittersAlone(QueueRules):
-    """A deadline that lay ahead when the job was submitted is not looked at again."""
+    """Mutant that does not enforce a job's start deadline once the job has been submitted."""
 
     def deadline_has_passed(self, deadline_ms: int | None, now_ms: int) -> bool:
         return False
@@ -112,7 +112,7 @@ class DeadlineLookedAtBySubmittersAlone(QueueRules):
 
 @mutant(PAGE, "One unfinished job a key", MIXED)
 class KeyFreedAtTheStart(Store):
-    """A key is for jobs that wait: once its job runs it is free."""
+    """Mutant that frees a job's uniqueness key when the job starts instead of when it finishes."""
 
     def move(self, jobs: Sequence[Job], event: str, after: str, **attempt: Any) -> list[int]:
         if event == "taken":
@@ -122,7 +122,7 @@ class KeyFreedAtTheStart(Store):
 
 @mutant(PAGE, "One unfinished job a key", MIXED)
 class RetryForgetsTheKey(Store):
-    """A job that is tried again by hand runs without its key, which the next submission gets."""
+    """Mutant in which a manually retried job loses its uniqueness key, so a duplicate can be submitted."""
 
     def move(self, jobs: Sequence[Job], event: str, after: str, **attempt: Any) -> list[int]:
         if event == "retried":
@@ -130,12 +130,12 @@ class RetryForgetsTheKey(Store):
         return super().move(jobs, event, after, **attempt)
 
 
-# Dependencies, and what is kept
+# Dependencies and retention
 
 
 @mutant(PAGE, "A job waits for those before it", MIXED)
 class FirstEndIsEnough(QueueRules):
-    """A job begins when the first of those that it comes after is done: dependents run early."""
+    """Mutant that starts a job as soon as the first of its dependencies has finished."""
 
     def waits_on(self, waits_for: int) -> bool:
         return False
@@ -143,7 +143,7 @@ class FirstEndIsEnough(QueueRules):
 
 @mutant(PAGE, "A job waits for those before it", MIXED)
 class AnyEndWillDo(QueueRules):
-    """A job begins when what it comes after has ended, though it ended badly."""
+    """Mutant that starts a job even though one of its dependencies is dead or was cancelled."""
 
     def bad_end_cancels(self, is_bad: bool, runs_anyway: bool) -> bool:
         return False
@@ -151,7 +151,7 @@ class AnyEndWillDo(QueueRules):
 
 @mutant(PAGE, "What others come after is kept", MIXED)
 class RemovesWhatOthersNeed(QueueRules):
-    """A finished job is purged, whoever still comes after it."""
+    """Mutant that purges a finished job even though unfinished jobs still depend on it."""
 
     def may_be_removed(self, *, is_needed: bool) -> bool:
         return True
@@ -159,14 +159,14 @@ class RemovesWhatOthersNeed(QueueRules):
 
 @mutant(PAGE, "A job is kept for its retention", MIXED)
 class PrunedAtOnce(Store):
-    """What is finished is in the way: the next command removes it."""
+    """Mutant that ignores the retention period and prunes finished jobs immediately."""
 
     def expect_pruning(self, prune_ms: int) -> None:
         super().expect_pruning(self.now_ms)
 
     def write(self, name: str, rows: Rows) -> None:
         if name in ("job ended", "job will not run"):
-            rows = [(*row[:-3], row[-4], *row[-2:]) for row in rows]  # prune_ms is as finished_ms
+            rows = [(*row[:-3], row[-4], *row[-2:]) for row in rows]  # set prune_ms to finished_ms
         super().write(name, rows)
 
 
@@ -175,7 +175,7 @@ class PrunedAtOnce(Store):
 
 @mutant(PAGE, "All nodes hold the same queue", MIXED)
 class SettingsKeptInMemory(Store):
-    """A node that starts anew, or from a snapshot, knows of no pause and no limit."""
+    """Mutant that loses queue pauses and limits when a node restarts or installs a snapshot."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         super().__init__(connection)
@@ -186,7 +186,7 @@ class SettingsKeptInMemory(Store):
 
 @mutant(PAGE, "Limits hold", MIXED)
 class LimitOfEachTake(Store):
-    """`max_running` is how many jobs one Take may lease, whatever runs already."""
+    """Mutant that applies a queue's `max_running` to each Take request, ignoring jobs already running."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         super().__init__(connection)
@@ -194,16 +194,15 @@ class LimitOfEachTake(Store):
 
 
 class NothingRuns(Counts):
-    """What LimitOfEachTake goes by."""
+    """Job counts that omit running jobs, for the mutant `LimitOfEachTake`."""
 
     def of(self, queue: str, state: str) -> int:
-        """As if no job were leased."""
         return 0 if state == RUNNING else super().of(queue, state)
 
 
 @mutant(PAGE, "Limits hold", MIXED)
 class RateOfTakes(Store):
-    """A Take costs one token of the rate, however many jobs it starts."""
+    """Mutant that charges one rate-limit token per Take request instead of one per job."""
 
     def set_settings(self, queue: str, settings: QueueSettings) -> None:
         was = self.settings.get(queue)
@@ -214,7 +213,7 @@ class RateOfTakes(Store):
 
 @mutant(PAGE, "Limits of partitions hold", MIXED)
 class LimitOfAPartitionsTake(Store):
-    """A partition's `max_running` is how many of its jobs one Take may lease, whatever runs already."""
+    """Mutant that applies a partition's `max_running` to each Take request, ignoring running jobs."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         super().__init__(connection)
@@ -222,16 +221,15 @@ class LimitOfAPartitionsTake(Store):
 
 
 class NothingRunsThere(PartitionMarks):
-    """What LimitOfAPartitionsTake goes by."""
+    """A cache of queue partitions that omits running jobs, for the mutant `LimitOfAPartitionsTake`."""
 
     def moved(self, queue: str, partition: str | None, before: str, after: str) -> None:
-        """As if a job that is leased were nowhere."""
         super().moved(queue, partition, before.replace(RUNNING, ""), after.replace(RUNNING, ""))
 
 
 @mutant(PAGE, "Partitions take turns", MIXED)
 class TurnsForgotten(Store):
-    """Within a Take partitions take turns; the next one begins with the same partition again."""
+    """Mutant that restarts the round-robin order of queue partitions with every Take request."""
 
     def write(self, name: str, rows: Rows) -> None:
         if name == "partition":

@@ -1,9 +1,8 @@
-"""The zoo: clusters that break one rule each, to prove that the checks can see.
+"""Mutants that each break one rule of Raft, and `MUTANTS`, the table of all mutants.
 
-Each is a classic misreading of the paper, or a bug that somebody really shipped, as one small
-override: of a rule that production code asks by name (raft/rules.py, jobqueue/machine/rules.py), or of what a
-server, a disk or the queue's book does. Next: broken_queue.py, those of the queue alone; misreading.py, what
-is kept of each; hunt.py, which looks for the seeds that catch it.
+Each is a common misreading of the paper or a bug that a real implementation has shipped. It is written as one
+small override, either of a named rule in `Rules` or `QueueRules`, or of a method of the server, the disk or the
+queue's store.
 """
 
 from collections import deque
@@ -44,25 +43,25 @@ from glassraft.simulation.mutants.queue import Rows
 from glassraft.simulation.world.raft_disk import RaftDisk
 
 DISTURBED: Final = {"pre_vote": False, "check_quorum": False, "lease_reads": False}
-"""Elections as in the paper, which depose leaders oftener."""
+"""Raft settings for elections as in the paper, without extensions. Leaders are deposed more often."""
 
 QUICK: Final = {"election_shortest_s": 0.15, "election_longest_s": 0.3, "heartbeat_s": 0.06}
-"""Elections of which several find room in a storm."""
+"""Raft settings with short timeouts, so that several elections fit into one fault phase."""
 
 MANNERLY: Final = {"pre_vote": True}
-"""Where servers may be removed."""
+"""Raft settings with pre-vote, which keeps removed servers from disrupting the cluster."""
 
 SHORT_LOG: Final = {"kept_entries": 4, "kept_for_snapshot": 30, "compact_entries": 3}
-"""Whoever was away for a second needs a snapshot."""
+"""Raft settings that keep so few entries that a node needs a snapshot after a second of downtime."""
 
 LEASED: Final = {"check_quorum": True, "lease_reads": True}
-"""Reads wait for nobody's answer."""
+"""Raft settings that enable lease reads, which need no confirmation from followers."""
 
 ONE_BY_ONE: Final = {"raft.server.APPLY_BATCH_ENTRIES": 1}
-"""Committed entries are applied one at a time."""
+"""Tunable overrides that make a node apply committed entries one at a time."""
 
 CHANGES: Final = (AddServer.draw, RemoveServer.draw, Split.draw, Isolate.draw)
-"""Members come and go while links are cut."""
+"""Faults that combine membership changes with network partitions."""
 
 
 # Terms (§5.1)
@@ -70,7 +69,7 @@ CHANGES: Final = (AddServer.draw, RemoveServer.draw, Split.draw, Isolate.draw)
 
 @mutant("§5.1", "Election Safety")
 class StaleTermsAccepted(Rules):
-    """Requests of older terms are served: a leader that was deposed is obeyed."""
+    """Mutant that accepts requests from older terms, so followers obey a deposed leader."""
 
     def term_is_stale(self, term: int, current_term: int) -> bool:
         return False
@@ -78,7 +77,7 @@ class StaleTermsAccepted(Rules):
 
 @mutant("§5.1", "Terms")
 class NewerTermsIgnored(Rules):
-    """Nobody steps down for a larger term, nor takes it over."""
+    """Mutant that neither updates its term nor steps down when it sees a higher term."""
 
     def term_is_newer(self, term: int, current_term: int) -> bool:
         return False
@@ -86,7 +85,7 @@ class NewerTermsIgnored(Rules):
 
 @mutant("Figure 2", "Terms")
 class TermForgottenAtACrash(RaftDisk):
-    """The current term is kept in memory alone."""
+    """Mutant that does not persist the current term, so a crash resets it to 0."""
 
     def stop(self, random: Random, *, power: bool) -> None:
         super().stop(random, power=power)
@@ -98,7 +97,7 @@ class TermForgottenAtACrash(RaftDisk):
 
 @mutant("§5.2", "One vote a term")
 class VotesTwice(Rules):
-    """A vote for whoever asks, several in a term."""
+    """Mutant that grants votes to several candidates in the same term."""
 
     def may_grant_vote(self, voted_for: int | None, candidate: int) -> bool:
         return True
@@ -106,7 +105,7 @@ class VotesTwice(Rules):
 
 @mutant("Figure 2", "Votes are durable")
 class VoteForgottenAtACrash(RaftDisk):
-    """The vote is kept in memory alone: after a restart another one is given in the same term."""
+    """Mutant that does not persist its vote, so it can vote again in the same term after a restart."""
 
     def stop(self, random: Random, *, power: bool) -> None:
         super().stop(random, power=power)
@@ -115,7 +114,7 @@ class VoteForgottenAtACrash(RaftDisk):
 
 @mutant("Figure 2", "Votes are durable")
 class OwnVoteNotSaved(Server):
-    """Only votes for others are saved: a candidate surely knows for whom it has voted."""
+    """Mutant that persists votes for other candidates but not its vote for itself."""
 
     @property
     def hard_state(self) -> HardState:
@@ -125,7 +124,7 @@ class OwnVoteNotSaved(Server):
 
 @mutant("§5.2", "One vote a term")
 class VoteClearedInTheSameTerm(Server):
-    """Stepping down within a term forgets the vote."""
+    """Mutant that clears its vote whenever it becomes a follower, even if the term is unchanged."""
 
     def become_follower(self, term: int, leader_id: int | None, why: str) -> None:
         super().become_follower(term, leader_id, why)
@@ -136,7 +135,7 @@ class VoteClearedInTheSameTerm(Server):
     "§5.2", "Elected by a majority", Where(raft=DISTURBED, faults=(aimed(elections.late_votes),), only=True)
 )
 class OldVotesCount(Rules):
-    """A vote that was given in an older term counts in this one."""
+    """Mutant whose candidates count votes that were granted in an older term."""
 
     def vote_counts(self, term: int, current_term: int) -> bool:
         return True
@@ -144,7 +143,7 @@ class OldVotesCount(Rules):
 
 @mutant("§5.2", "Elected by a majority", Where(5, DISTURBED, (aimed(elections.doubled_votes),), only=True))
 class VotesCountedTwice(Server):
-    """Votes are counted, not voters: a reply that arrives twice counts twice."""
+    """Mutant that counts vote replies instead of voters, so a duplicated reply counts twice."""
 
     def step(self, event: RaftInput, now: float) -> None:
         if isinstance(event, RequestVoteReply) and event.sender in self.votes:
@@ -155,7 +154,7 @@ class VotesCountedTwice(Server):
 
 @mutant("§5.2", "Election Safety")
 class CampaignsInTheSameTerm(Rules):
-    """A candidate does not begin a new term once there is one."""
+    """Mutant whose candidates do not increment the term, except in the very first election."""
 
     def next_term(self, current_term: int) -> int:
         return max(1, current_term)
@@ -163,7 +162,7 @@ class CampaignsInTheSameTerm(Rules):
 
 @mutant("§5.2", "Election Safety", Where(nodes=4))
 class HalfIsAMajority(Rules):
-    """Half of the members elect: two of four."""
+    """Mutant that treats exactly half of the members, such as two of four, as a majority."""
 
     def is_majority(self, servers: Collection[int], members: Collection[int]) -> bool:
         return 2 * len(set(servers) & set(members)) >= len(members)
@@ -171,7 +170,7 @@ class HalfIsAMajority(Rules):
 
 @mutant("§5.4.1", "Leader Completeness")
 class NoLogCheckOnVotes(Rules):
-    """Any candidate's log will do."""
+    """Mutant that grants a vote without checking that the candidate's log is up to date."""
 
     def candidate_log_is_up_to_date(self, last: LogPosition, candidate: LogPosition) -> bool:
         return True
@@ -183,18 +182,18 @@ class NoLogCheckOnVotes(Rules):
     Where(raft={**DISTURBED, **QUICK}, faults=(aimed(elections.longer_log),), only=True),
 )
 class LongerLogWins(Rules):
-    """The candidate's log is judged by its length, not by its last term first."""
+    """Mutant whose voters compare logs by length alone and ignore the term of the last entry."""
 
     def candidate_log_is_up_to_date(self, last: LogPosition, candidate: LogPosition) -> bool:
         return candidate.index >= last.index
 
 
-# Elections that disturb nobody (diss. §4.2.3, §9.6)
+# Preventing disruptive elections (diss. §4.2.3, §9.6)
 
 
 @mutant("diss. §9.6", "Somebody stands in each term", Where(raft={"pre_vote": True}))
 class PreVoteTakesOverTheTerm(Rules):
-    """A pre-vote's term counts like any other, so asking disturbs as much as standing."""
+    """Mutant that adopts the term of a pre-vote, which makes it as disruptive as a real election."""
 
     def says_its_term(self, message: Message) -> bool:
         return True
@@ -202,7 +201,7 @@ class PreVoteTakesOverTheTerm(Rules):
 
 @mutant("diss. §4.2.3", "Voters stand by their leader", Where(raft={"check_quorum": True}))
 class VotesAgainstALeaderThatItHears(Rules):
-    """Whoever asks is considered, though a leader is heard."""
+    """Mutant that considers vote requests even though it has recently heard from a leader."""
 
     def leader_is_alive(self, heard_at: float, now: float, shortest_s: float) -> bool:
         return False
@@ -213,7 +212,7 @@ class VotesAgainstALeaderThatItHears(Rules):
 
 @mutant("§5.3", "Log Matching")
 class PreviousEntryNotChecked(Rules):
-    """Entries are taken wherever they fit by their index: the previous entry's term is not asked for."""
+    """Mutant whose consistency check tests prevLogIndex but ignores prevLogTerm."""
 
     def log_holds_previous_entry(self, log: Log, prev_log: LogPosition) -> bool:
         return prev_log.index <= log.last_index
@@ -221,7 +220,7 @@ class PreviousEntryNotChecked(Rules):
 
 @mutant("§5.3", "Log Matching")
 class ConflictsKept(Rules):
-    """A follower keeps what it has, conflicting or not."""
+    """Mutant whose followers keep entries that conflict with the leader's log."""
 
     def entry_conflicts(self, log: Log, entry: Entry) -> bool:
         return False
@@ -229,7 +228,7 @@ class ConflictsKept(Rules):
 
 @mutant("§5.3", "Committed entries stay", Where(faults=(aimed(replication.late_append),), only=True))
 class EveryAppendTruncates(Rules):
-    """A follower deletes everything after the previous entry, even if it agrees."""
+    """Mutant whose followers truncate their log on every append, even if the entries match."""
 
     def entry_conflicts(self, log: Log, entry: Entry) -> bool:
         return entry.index <= log.last_index
@@ -237,7 +236,7 @@ class EveryAppendTruncates(Rules):
 
 @mutant("§5.3", "Leader Append-Only")
 class LeaderGivesWay(Server):
-    """Where a follower's log differs, it is the leader who deletes."""
+    """Mutant whose leader truncates its own log when a follower reports a conflict."""
 
     def step(self, event: RaftInput, now: float) -> None:
         super().step(event, now)
@@ -253,7 +252,7 @@ class LeaderGivesWay(Server):
     Where(5, {**DISTURBED, **QUICK}, (aimed(replication.late_acknowledgements),), only=True),
 )
 class OldAcknowledgementsCount(Rules):
-    """What a follower held in an older term, it is taken to hold still."""
+    """Mutant whose leader counts AppendEntries acknowledgements from an older term."""
 
     def acknowledgement_counts(self, term: int, current_term: int) -> bool:
         return True
@@ -261,7 +260,7 @@ class OldAcknowledgementsCount(Rules):
 
 @mutant("§5.3", "Committed entries are on a majority of disks")
 class CommittedByOneMore(Rules):
-    """The leader and any one follower commit."""
+    """Mutant that commits an entry once two servers store it, whatever the size of the cluster."""
 
     def commit_index_by_majority(
         self, log: Log, match_indexes: Iterable[int], commit_index: int, current_term: int
@@ -276,7 +275,7 @@ class CommittedByOneMore(Rules):
     Where(5, {**DISTURBED, **QUICK, "batch_entries": 1}, (aimed(replication.figure_8),), only=True),
 )
 class OlderTermsCommittedByCounting(Rules):
-    """An entry of an older term on a majority is called committed (Figure 8)."""
+    """Mutant that commits an entry from an older term by counting its replicas (Figure 8)."""
 
     def commit_index_by_majority(
         self, log: Log, match_indexes: Iterable[int], commit_index: int, current_term: int
@@ -287,7 +286,7 @@ class OlderTermsCommittedByCounting(Rules):
 
 @mutant("Figure 2", "Only what is committed is applied")
 class CommitsBeyondWhatWasChecked(Rules):
-    """A follower takes leaderCommit over for whatever its own log holds there."""
+    """Mutant whose followers adopt leaderCommit without limiting it to the last new entry."""
 
     def follower_commit_index(self, commit_index: int, request: AppendEntries) -> int:
         return max(commit_index, request.leader_commit)
@@ -295,18 +294,18 @@ class CommitsBeyondWhatWasChecked(Rules):
 
 @mutant("§5.3", "Only what is committed is applied")
 class AppliesBeforeCommit(Rules):
-    """What is on the own disk is applied."""
+    """Mutant that applies entries as soon as they are on its own disk, before they are committed."""
 
     def may_apply_up_to(self, commit_index: int, durable_index: int) -> int:
         return durable_index
 
 
-# What must be on disk (Figure 2, diss. §10.2.1)
+# Persistence (Figure 2, diss. §10.2.1)
 
 
 @mutant("Figure 2", "Votes are durable")
 class AnswersBeforeSaving(Server):
-    """What depends on the disk is said before the disk has it."""
+    """Mutant that sends messages before the state on which they depend has been persisted."""
 
     def ready(self) -> Ready:
         ready = super().ready()
@@ -317,7 +316,7 @@ class AnswersBeforeSaving(Server):
 
 @mutant("diss. §10.2.1", "Committed entries are on a majority of disks", Where(nodes=1))
 class CountsItselfBeforeSaving(Server):
-    """A server's own vote and entries count at once: with others beside it that hardly ever shows."""
+    """Mutant that counts its own vote and entries before saving them. It mainly shows with one node."""
 
     def ready(self) -> Ready:
         ready = super().ready()
@@ -328,7 +327,7 @@ class CountsItselfBeforeSaving(Server):
 
 @mutant("Figure 2", "Acknowledged entries are durable")
 class TailLostAtACrash(RaftDisk):
-    """Writes are not synced: a crash takes the last entry with it."""
+    """Mutant that does not sync its log, so a crash loses the last entry."""
 
     def stop(self, random: Random, *, power: bool) -> None:
         super().stop(random, power=power)
@@ -344,7 +343,7 @@ class TailLostAtACrash(RaftDisk):
     Where(raft=MANNERLY, faults=(aimed(membership.several_removed_at_once),), only=True),
 )
 class TwoChangesAtOnce(Rules):
-    """The next change of membership does not wait for the one before it."""
+    """Mutant that starts a membership change while the previous one is still uncommitted."""
 
     def no_change_is_under_way(self, newest_index: int, commit_index: int) -> bool:
         return True
@@ -356,7 +355,7 @@ class TwoChangesAtOnce(Rules):
     Where(4, {**QUICK, **MANNERLY}, (aimed(membership.change_before_the_first_commit),), only=True),
 )
 class ChangesBeforeItsFirstCommit(Rules):
-    """A new leader changes the membership before it has committed an entry of its own (the bug of 2015)."""
+    """Mutant whose leader changes the membership before its term's first commit (the 2015 Raft bug)."""
 
     def term_allows_change(self, log: Log, commit_index: int, current_term: int) -> bool:
         return True
@@ -368,7 +367,7 @@ class ChangesBeforeItsFirstCommit(Rules):
     Where(raft=MANNERLY, faults=(aimed(membership.lost_change),), only=True),
 )
 class OverwrittenConfigurationKept(Server):
-    """A configuration counts on when its entry has been overwritten."""
+    """Mutant that keeps using a configuration after its log entry has been truncated."""
 
     def truncate(self, first: int, why: str) -> None:
         kept, self.configurations = self.configurations, ConfigurationHistory([(0, self.configuration)])
@@ -378,7 +377,7 @@ class OverwrittenConfigurationKept(Server):
 
 @mutant("diss. §4.2.1", "Elected by a majority", Where(faults=CHANGES))
 class LearnersVote(Rules):
-    """A server that is still catching up counts for majorities."""
+    """Mutant that counts learners, which are still catching up, towards majorities."""
 
     def electorate(self, configuration: Configuration) -> tuple[int, ...]:
         return configuration.members
@@ -390,7 +389,7 @@ class LearnersVote(Rules):
     Where(3, SHORT_LOG, (aimed(snapshots.overtaken_snapshot),), only=True),
 )
 class SnapshotThrowsTheLogAway(Rules):
-    """A follower deletes its whole log for a snapshot, though what follows it there agrees."""
+    """Mutant that discards its whole log when it installs a snapshot, including valid later entries."""
 
     def log_goes_on_after_snapshot(self, log: Log, last: LogPosition) -> bool:
         return False
@@ -398,7 +397,7 @@ class SnapshotThrowsTheLogAway(Rules):
 
 @mutant("§7", "Only what is durable is compacted", Where(raft=SHORT_LOG))
 class CompactsWhatCouldBeLost(Server):
-    """Entries go from the log once they are applied, though the queue's file may still lose what came of them."""
+    """Mutant that compacts applied entries before their effects are synced to the queue's database."""
 
     def ready(self) -> Ready:
         self.synced_index = self.last_applied
@@ -409,7 +408,7 @@ class CompactsWhatCouldBeLost(Server):
     "§7", "Applied never goes back", Where(3, SHORT_LOG, (aimed(snapshots.overtaken_snapshot),), only=True)
 )
 class OldSnapshotInstalled(Rules):
-    """A snapshot is installed though the server has applied more than it holds."""
+    """Mutant that installs a snapshot that is older than its last applied entry."""
 
     def snapshot_is_ahead(self, last: LogPosition, applied_index: int) -> bool:
         return True
@@ -421,7 +420,7 @@ class OldSnapshotInstalled(Rules):
     Where(3, {**DISTURBED, **SHORT_LOG}, (aimed(snapshots.cut_at_a_snapshot),), only=True),
 )
 class SnapshotForgetsTheVote(Server):
-    """What is installed replaces all that a server had, its vote too."""
+    """Mutant that clears its vote when it installs a snapshot."""
 
     def install(self, meta: SnapshotMeta) -> None:
         super().install(meta)
@@ -430,7 +429,7 @@ class SnapshotForgetsTheVote(Server):
 
 @mutant("decisions.md", "Terms", Where(3, faults=(EmptyDisk.draw,), only=True))
 class EmptiedNodeVotes(Rules):
-    """A node that is started as new is new: it founds the cluster with the others, though they have begun."""
+    """Mutant that lets a node with a wiped disk rejoin a running cluster as an initial member."""
 
     def newcomer_is_refused(
         self, members: Collection[str], met: Mapping[str, str], newcomer: str, seed: str
@@ -443,7 +442,7 @@ class EmptiedNodeVotes(Rules):
 
 @mutant("§8", "Reads are not stale")
 class ReadsWithoutAQuorum(Rules):
-    """A leader answers reads by itself, since it leads."""
+    """Mutant whose leader serves reads without confirming its leadership with a majority."""
 
     def read_is_confirmed(self, confirmed_by: Collection[int], members: Collection[int]) -> bool:
         return True
@@ -455,7 +454,7 @@ class ReadsWithoutAQuorum(Rules):
     Where(3, DISTURBED, (aimed(reads.earlier_rounds_answered),), only=True),
 )
 class ReadsConfirmedByEarlierRounds(Rules):
-    """Replies to requests that were sent before a read came in count for it."""
+    """Mutant that confirms a read with replies to heartbeats that were sent before the read arrived."""
 
     def reply_confirms_read(self, reply_round: int, read_round: int) -> bool:
         return True
@@ -463,7 +462,7 @@ class ReadsConfirmedByEarlierRounds(Rules):
 
 @mutant("§8", "Reads are not stale", Where(faults=(aimed(reads.read_before_the_first_commit),), only=True))
 class ReadsBeforeTheFirstCommit(Rules):
-    """A new leader answers reads before it has committed an entry of its own."""
+    """Mutant whose leader serves reads before it has committed an entry from its own term."""
 
     def read_may_start(self, log: Log, commit_index: int, current_term: int) -> bool:
         return True
@@ -471,7 +470,7 @@ class ReadsBeforeTheFirstCommit(Rules):
 
 @mutant("diss. §6.4", "Reads are not stale", Where(3, LEASED, bounds=ONE_BY_ONE))
 class ReadsBeforeTheirIndexIsApplied(Rules):
-    """A read is answered once it is confirmed, from whatever has been applied by then."""
+    """Mutant that serves a confirmed read without waiting for the read index to be applied."""
 
     def read_is_applied(self, last_applied: int, read_index: int) -> bool:
         return True
@@ -482,7 +481,7 @@ class ReadsBeforeTheirIndexIsApplied(Rules):
 
 @mutant("diss. §6.3", "Nothing acknowledged is doubled")
 class SubmittedTwiceAfterALostAnswer(Store):
-    """A command that is repeated is run again."""
+    """Mutant whose sessions store no responses, so a retried command runs a second time."""
 
     def write(self, name: str, rows: Rows) -> None:
         if name != "answer":
@@ -491,7 +490,7 @@ class SubmittedTwiceAfterALostAnswer(Store):
 
 @mutant("guarantees.md", "A stale token changes nothing")
 class LeaseHonouredAfterItRanOut(QueueRules):
-    """A worker that held the job once may end it, though another one has it now."""
+    """Mutant that accepts a stale fencing token, so a worker can finish a job that another now holds."""
 
     def token_is_valid(self, state: str, current_token: int, token: int) -> bool:
         return state == "running" and token <= current_token
@@ -499,18 +498,18 @@ class LeaseHonouredAfterItRanOut(QueueRules):
 
 @mutant("guarantees.md", "Each due time fires once", Where(periodic=3))
 class FiresWhatIsNotDueAnyMore(QueueRules):
-    """A leader that finds a schedule due fires it, though the one before did so already."""
+    """Mutant that fires a schedule for a due time that the previous leader has already handled."""
 
     def firing_is_due(self, kept: tuple[int, int | None], meant: tuple[int, int]) -> bool:
         return kept[0] == meant[0]
 
 
-# Leases (diss. §6.4.1)
+# Read leases (diss. §6.4.1)
 
 
 @mutant("diss. §6.4.1", "Reads are not stale", Where(3, LEASED, (aimed(leases.late_answers),), only=True))
 class LeaseCountsFromTheAnswer(Server):
-    """A lease is counted from when the answer came, though its sender may have stood by for long by then."""
+    """Mutant that starts its read lease when a reply arrives instead of when the request was sent."""
 
     def step(self, event: RaftInput, now: float) -> None:
         progress = self.progress.get(event.sender) if isinstance(event, AppendEntriesReply) else None
@@ -525,7 +524,7 @@ class LeaseCountsFromTheAnswer(Server):
     "diss. §6.4.1", "Reads are not stale", Where(3, LEASED, (aimed(leases.hand_over_unheard),), only=True)
 )
 class LeaseKeptInATransfer(Server):
-    """A leader reads under its lease though it has told another to stand."""
+    """Mutant whose leader keeps using its read lease after it has started a leadership transfer."""
 
     def ready(self) -> Ready:
         ready = super().ready()
@@ -535,7 +534,7 @@ class LeaseKeptInATransfer(Server):
 
 @mutant("diss. §6.4.1", "Reads are not stale", Where(3, LEASED, (aimed(leases.forgetful_voters),), only=True))
 class ForgetsWhomItHeard(Server):
-    """With leases on, a server that starts anew votes at once."""
+    """Mutant that votes immediately after a restart, although a leader's read lease may still be valid."""
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
@@ -544,7 +543,7 @@ class ForgetsWhomItHeard(Server):
 
 @mutant("diss. §6.4.1", "Reads are not stale", Where(3, LEASED, (Silence.draw, Isolate.draw, Split.draw)))
 class LeaseLastsTooLong(Rules):
-    """A leader reads by its lease for longer than its followers stand by it."""
+    """Mutant whose read lease outlasts the period in which followers deny votes to other candidates."""
 
     def lease_lasts_s(self, shortest_s: float) -> float:
         return 4 * shortest_s
@@ -554,4 +553,4 @@ ZOO: Final[Mapping[str, BrokenRule]] = {
     **{name: rule for name, rule in ALL.items() if rule.section != queue.PAGE},
     **ALL,
 }
-"""By name, in the order of the paper; then those that break what docs/guarantees.md says."""
+"""All mutants by name: this module's in the order of the paper, followed by those of queue.py."""

@@ -1,7 +1,7 @@
-"""In how many seeds each broken rule is caught: the test of the tests.
+"""Measurement of how many seeds the simulator needs to catch each mutant.
 
-A catch counts only when a property checked from outside reports it; a node that stops by itself
-proves nothing. Next: broken.py, the rules; __main__.py, the command.
+A mutant counts as caught only if an external check reports a violation. A node that stops with an exception
+proves nothing about the checks.
 """
 
 from collections.abc import Callable, Iterator, Sequence
@@ -21,18 +21,18 @@ from glassraft.simulation.seed_runner import processes
 from glassraft.simulation.settings import Settings
 
 WITHIN: Final = 2_000
-"""Seeds that a broken rule may survive, at most."""
+"""Maximum number of seeds that a trial runs before the mutant counts as having survived."""
 
 TRIES: Final = 5
-"""Each try begins at seeds of its own: one lucky seed proves little."""
+"""Number of trials per mutant. Each uses different seeds, because one lucky seed proves little."""
 
 APART: Final = 100_000
-"""From the first seed of one try to that of the next."""
+"""Difference between the first seeds of consecutive trials."""
 
 
 @dataclass(frozen=True, slots=True)
 class Catch:
-    """A seed that showed a broken rule, how many were played until then, and what was seen."""
+    """The seed that exposed a mutant, the number of seeds run to find it, and the reported failure."""
 
     seed: int
     seeds: int
@@ -40,7 +40,7 @@ class Catch:
 
 
 def settings_for(rule: BrokenRule, seed: int) -> Settings:
-    """What the seed draws, in a cluster in which the rule matters."""
+    """Return the settings that the seed draws, adjusted to the conditions that the mutant needs."""
     drawn = all_settings.draw(Random(f"{seed} settings"), rule.where.nodes)
     raft = replace(drawn.raft, **rule.where.raft)
     where = rule.where
@@ -51,17 +51,17 @@ def settings_for(rule: BrokenRule, seed: int) -> Settings:
 
 
 def schedule_for(rule: BrokenRule, seed: int) -> Schedule:
-    """What the seed draws, in weather in which the rule matters."""
+    """Return the fault schedule that the seed draws, biased towards faults that expose the mutant."""
     random = Random(f"{seed} schedule")
     schedule = schedules.draw(random, favourites=rule.where.faults, only=rule.where.only)
     return schedules.with_blackout(schedule, random) if rule.where.blackout else schedule
 
 
 def play(rule: BrokenRule, seed: int) -> Failure | None:
-    """What a property from outside sees of the rule in this seed; None if nothing.
+    """Run one seed with the mutant and return the failure that an external check reports, or None.
 
-    What fails with all rules kept, too, proves nothing: without pre-vote a server that was removed may
-    disturb for ever (diss. §4.2.3).
+    A failure does not count if the seed also fails without the mutant. For example, without pre-vote a removed
+    server can disrupt the cluster indefinitely (diss. §4.2.3).
     """
     settings, schedule = settings_for(rule, seed), schedule_for(rule, seed)
     failure = simulate(seed, settings, schedule=schedule, parts=rule.parts).failure
@@ -71,7 +71,7 @@ def play(rule: BrokenRule, seed: int) -> Failure | None:
 
 
 def hunt(name: str, first: int, within: int) -> Catch | None:
-    """Play seeds from `first` on until the rule is caught; None if it survives so many."""
+    """Run consecutive seeds until the mutant is caught. Return None if it survives `max_seeds` seeds."""
     rule = ZOO[name]
     for seed in range(first, first + within):
         failure = play(rule, seed)
@@ -82,7 +82,7 @@ def hunt(name: str, first: int, within: int) -> Catch | None:
 
 @dataclass(frozen=True)
 class Row:
-    """What became of one broken rule over all tries."""
+    """The results of all trials of one mutant."""
 
     rule: BrokenRule
     catches: Sequence[Catch | None]
@@ -90,17 +90,17 @@ class Row:
 
     @property
     def seeds(self) -> float:
-        """The median of the tries; one that caught nothing counts as more than it may take."""
+        """Median number of seeds needed to catch the mutant. A failed trial counts as `max_seeds + 1`."""
         return median(catch.seeds if catch else self.within + 1 for catch in self.catches)
 
     @property
     def is_caught(self) -> bool:
-        """Whether it is caught in time, mostly."""
+        """Whether the median trial caught the mutant within the seed limit."""
         return self.seeds <= self.within
 
     @property
     def seen_by(self) -> str:
-        """The properties that saw it, the most frequent first."""
+        """Comma-separated names of the properties that caught the mutant, most frequent first."""
         seen = [catch.failure.property for catch in self.catches if catch]
         return ", ".join(sorted(set(seen), key=seen.count, reverse=True)) or "nothing"
 
@@ -108,7 +108,7 @@ class Row:
 def hunt_all(
     names: Sequence[str], tries: int, within: int, jobs: int, advance: Callable[[int], None]
 ) -> list[Row]:
-    """Hunt each of these rules so many times."""
+    """Run `trials` trials for each of the named mutants, in `jobs` processes."""
     found: dict[str, list[Catch | None]] = {name: [] for name in names}
     for name, catch in _hunts([(name, number) for name in names for number in range(tries)], within, jobs):
         found[name].append(catch)
@@ -127,7 +127,7 @@ def _hunts(todo: Sequence[tuple[str, int]], within: int, jobs: int) -> Iterator[
 
 
 def table(rows: Sequence[Row]) -> str:
-    """One line a rule: where it is from, in how many seeds it was caught, and what saw it."""
+    """Format a table with each mutant's section, median seed count and violated properties."""
     lines = [f"{'rule':38} {'section':15} {'seeds':>7}  seen by"]
     for row in rows:
         seeds = f"{row.seeds:g}" if row.is_caught else f">{row.within}"
