@@ -1,6 +1,8 @@
-"""The queue in plain dicts: what the machine must make of the same entries, written down a second time.
+"""A reference model of the queue: a second, simple implementation that the state machine must agree with.
 
-It knows nothing of SQLite, indexes or messages, and takes the straightest way to each answer: sort everything, look
-at everything. Of the machine it shares the bounds, which a run may have small. Begin with model.py, which applies an
-entry; below it are sweeping.py (time), attempts.py and submitting.py, job.py, and limits.py beside them.
+The model uses plain dictionaries instead of SQLite, and sorts and scans everything instead of using indexes. It
+reads the state machine's tunables, because a run may override them.
+
+Start with model.py, which applies an entry. Its base classes are in timers.py, attempts.py and submit.py. They
+use job.py, limits.py and sessions.py.
 """

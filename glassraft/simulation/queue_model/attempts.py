@@ -1,8 +1,4 @@
-"""What becomes of a job of the model: its attempts and their leases, its end, and what people do to it by hand.
-
-Each of these is answered with the state that the job goes to, or with the name of a refusal. Next: sweeping.py, what
-time brings.
-"""
+"""Attempts, job leases and administrative operations in the reference model."""
 
 import hashlib
 import json
@@ -32,23 +28,23 @@ from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.submit import DONE, PENDING, PENDING_TO_RUN, Item, Submitting
 
 LEASE_OVER: Final = "lease over"
-"""In a job's history, where it was time that ended the attempt."""
+"""The event in a job's history for an attempt that ended because its lease expired."""
 
 
 class Attempts(Submitting):
-    """Jobs that are taken and end, or are changed by hand."""
+    """The model layer that runs and finishes jobs. Operations return a new state or a rejection code."""
 
     def __init__(self) -> None:
         super().__init__()
         self.behind = ids.POSITIONS
-        """The last position whose id a death of this command has taken."""
+        """ID position of this command's latest `on_dead` job. These positions are allocated downwards."""
         self.relinked = 0
-        """Links that this command has brought back."""
+        """Number of dependency links that the current command has restored or removed."""
 
-    # Taking and keeping
+    # Claiming jobs and extending leases
 
     def take(self, arguments: Mapping[str, Any], told: Sequence[Job]) -> list[Job]:
-        """The jobs that a Take leases. `told` are those that it did: see Limits.next_jobs."""
+        """Claim and return the jobs for a Take request. See `Limits.select_jobs` for `actual_jobs`."""
         jobs: list[Job] = []
         for queue in arguments["queues"]:
             ours = [job for job in told if job.queue == queue]
@@ -67,7 +63,11 @@ class Attempts(Submitting):
     def _next_jobs(
         self, queue: str, most: int, names: Sequence[str] | None, told: Sequence[Job]
     ) -> Sequence[Job]:
-        """Of one queue. Where a leader has named jobs that the worker knows, only these, or others of their tasks."""
+        """Select up to `limit` jobs to claim from one queue.
+
+        If the leader has preselected jobs that the worker supports, only those are eligible. In a queue with
+        partition rules, so are other jobs of the same tasks.
+        """
         line = [job for job in self.jobs.values() if (job.queue, job.state) == (queue, READY)]
         line.sort(key=lambda job: (-job.priority, job.number))
         runs = self.running(queue)
@@ -89,13 +89,13 @@ class Attempts(Submitting):
         return self.limits.next_jobs(queue, line, runs, most, self.now_ms, told)
 
     def running(self, queue: str) -> Counter[str]:
-        """How many jobs run, by partition."""
+        """Return the number of running jobs in each partition of a queue."""
         jobs = self.jobs.values()
         return Counter(job.partition for job in jobs if (job.queue, job.state) == (queue, RUNNING))
 
     @property
     def lease_now_ms(self) -> int:
-        """Cluster time, less what passed without a leader, or in sleep."""
+        """The current lease time: cluster time minus the time without a leader or with the hosts suspended."""
         return self.now_ms - self.gap_ms
 
     def _lease_end(self, job: Job, lease_ms: int) -> int:
@@ -103,7 +103,6 @@ class Attempts(Submitting):
         return until_ms if job.lease_cap_ms is None else min(until_ms, job.lease_cap_ms)
 
     def holds(self, job: Job | None, token: int) -> bool:
-        """Whether the token is valid."""
         return job is not None and job.state == RUNNING and job.token == token
 
     def _why_not(self, job: Job | None, token: int) -> str:
@@ -112,7 +111,7 @@ class Attempts(Submitting):
         return "stale_token" if token <= job.token else "wrong_state"
 
     def extend(self, text: str, token: int, lease_ms: int) -> dict[str, Any] | str:
-        """Until when it is leased, and whether its worker is to stop."""
+        """Extend a job's lease. Return its expiry and whether cancellation is requested, or a rejection code."""
         job = self.jobs.get(ids.from_text(text))
         if job is None or not self.holds(job, token):
             return self._why_not(job, token)
@@ -123,10 +122,10 @@ class Attempts(Submitting):
             "cancel_requested": job.told_to_stop or None,
         }
 
-    # Ends that the worker tells
+    # Attempts that the worker ends
 
     def complete(self, text: str, token: int, items: Sequence[Item], position: int) -> str:
-        """It succeeded, and submits these, the first of them with the id of this position."""
+        """Mark a job as succeeded and submit its follow-up jobs, whose IDs start at `position`."""
         job = self.jobs.get(ids.from_text(text))
         self.saw["stale_completions_that_submit"] += bool(items) and not self.holds(job, token)
         if job is None or not self.holds(job, token):
@@ -147,7 +146,7 @@ class Attempts(Submitting):
         return SUCCEEDED
 
     def fail(self, text: str, token: int, retry: bool) -> str:
-        """It failed, for good unless `retry`."""
+        """Record a failure that a worker reports. The failure is permanent unless `retry` is true."""
         job = self.jobs.get(ids.from_text(text))
         if job is None or not self.holds(job, token):
             return self._again("failed", job, token)
@@ -157,7 +156,7 @@ class Attempts(Submitting):
     def release(
         self, text: str, token: int, delay_ms: int, is_unknown: bool = False, cancels: bool = False
     ) -> str:
-        """Its worker gives it back: it does not know the task, or cancels the job, or cannot go on."""
+        """Release a job whose worker does not know the task, cancels the job, or cannot continue."""
         job = self.jobs.get(ids.from_text(text))
         if job is None or not self.holds(job, token):
             return self._again("released", job, token)
@@ -181,15 +180,14 @@ class Attempts(Submitting):
         return job.state
 
     def _again(self, event: str, job: Job | None, token: int) -> str:
-        """The first answer, while the job's history tells it; else why it is refused."""
+        """Return the original result of a repeated request from the job's history, or a rejection code."""
         history = job.history if job is not None else ()
         ends = [state for what, of, state in history if (what, of) == (event, token)]
         return ends[0] if ends else self._why_not(job, token)
 
-    # Ends that time brings
+    # Lease expiry, failures and deadlines
 
     def lease_over(self, job: Job) -> None:
-        """Nobody has extended it in time."""
         self.saw["leases_expired"] += 1
         is_at_cap = job.lease_until_ms == job.lease_cap_ms
         self.saw["graces_over" if job.told_to_stop else "timed_out"] += is_at_cap
@@ -205,8 +203,8 @@ class Attempts(Submitting):
         return self.leave(job, state, LEASE_OVER)
 
     def failed(self, job: Job, event: str, *, retry: bool = True) -> None:
-        """An attempt has failed: it is tried again after a while, or ends."""
-        self.limits.known.add(job.queue)  # for good: failures are counted
+        """Count a failed attempt, and either schedule a retry with backoff or finish the job."""
+        self.limits.known.add(job.queue)  # permanently, because the queue now has a failure count
         job.failures += 1
         job.never_started = job.releases = 0
         if job.told_to_stop:
@@ -222,7 +220,7 @@ class Attempts(Submitting):
         return self.leave(job, SCHEDULED if delay_ms else READY, event)
 
     def is_too_late(self, job: Job, delay_ms: int = 0) -> bool:
-        """Whether its next attempt would start, in so long, when its deadline has passed."""
+        """Return True if an attempt that starts after `delay_ms` would miss the job's deadline."""
         return job.deadline_ms is not None and self.now_ms + delay_ms >= job.deadline_ms
 
     def _ends_late(self, job: Job) -> str:
@@ -230,13 +228,13 @@ class Attempts(Submitting):
         return DEAD if job.failures else CANCELLED
 
     def deadline_comes(self, job: Job) -> None:
-        """No attempt starts from now on."""
+        """Handle a job's deadline by finishing the job, unless it is running."""
         if job.state in (WAITING, SCHEDULED, READY):
             self.leave(job, self._ends_late(job))
         job.is_late = True
 
     def leave(self, job: Job, state: str, event: str = "") -> None:
-        """It goes on as it may, or ends, which others learn of."""
+        """Move a job to a new state. If that is final, handle its retention, dependents, key and `on_dead`."""
         job.goes_to(state, event)
         job.unknown_since_ms = None
         if state == READY:
@@ -258,10 +256,10 @@ class Attempts(Submitting):
             args = canonical([job.name, *json.loads(item.get("args", "[]"))])
             self.submit([{**item, "args": args}], self.behind)
 
-    # By hand
+    # Administrative operations
 
     def cancel(self, job: Job) -> str:
-        """One that runs is told to stop, and goes on for a while."""
+        """Cancel a job. A running job gets a cancellation request and a grace period instead."""
         if job.state in (SUCCEEDED, DEAD):
             return "wrong_state"
         if job.state == RUNNING and not job.told_to_stop:
@@ -277,7 +275,7 @@ class Attempts(Submitting):
         return job.state
 
     def retry(self, job: Job, attempts: int | None = None, dependents: bool = True) -> str:
-        """It begins anew; with `dependents`, so do those that were cancelled because of it."""
+        """Retry a dead or cancelled job. With `dependents`, also retry the jobs cancelled because of it."""
         where = (job.queue, job.key or "")
         if job.state not in (DEAD, CANCELLED):
             return "wrong_state"
@@ -308,11 +306,11 @@ class Attempts(Submitting):
 
     @property
     def must_wait(self) -> bool:
-        """Whether this command has brought back or removed as many links as one may."""
+        """Whether the current command has restored or removed the maximum number of dependency links."""
         return self.relinked >= dependencies.RELINKED_AT_ONCE
 
     def _link_again(self, job: Job, earlier: int) -> int:
-        """Bad ends that there are already were known when it was retried, so they do not cancel it again."""
+        """Return a dependency's status for a retried job. Failures before the retry do not cancel it again."""
         if earlier in self.jobs:
             return DONE if self.jobs[earlier].is_finished else PENDING
         self.resolve()
@@ -322,7 +320,7 @@ class Attempts(Submitting):
         return PENDING_TO_RUN if runs_anyway else PENDING
 
     def update(self, changes: Mapping[str, Any], job: Job) -> str:
-        """Before it runs, it is as these say."""
+        """Change a job that is waiting, scheduled or ready."""
         if job.state not in (WAITING, SCHEDULED, READY):
             return "wrong_state"
         queue = changes.get("queue", job.queue)
@@ -338,7 +336,7 @@ class Attempts(Submitting):
         return job.state
 
     def purge(self, job: Job) -> str:
-        """It is there no more, unless somebody needs it."""
+        """Remove a finished job, unless an unfinished job depends on it."""
         if not job.is_finished or self.is_needed(job.number):
             self.saw["purges_refused_for_dependents"] += job.is_finished
             return "wrong_state"
@@ -349,7 +347,7 @@ class Attempts(Submitting):
         return NOWHERE
 
     def forget(self, job: Job) -> None:
-        """It is there no more, and its key is free unless it did its work."""
+        """Delete a job, and free its uniqueness key unless the job succeeded."""
         self.relinked += len(job.after)
         where = (job.queue, job.key or "")
         if job.state != SUCCEEDED and self.keys.get(where, (0, 0))[0] == job.number:
@@ -361,7 +359,7 @@ class Attempts(Submitting):
 
 
 def _backoff_ms(job: Job) -> int:
-    """How long a job waits after its last failure."""
+    """Return the delay before a job's next attempt after a failure, including deterministic jitter."""
     backoff = {"base_ms": 2_000, "factor": 3_000, "cap_ms": HOUR_MS, **job.options.get("backoff", {})}
     if "delays_ms" in backoff:
         return int([0, *backoff["delays_ms"], *backoff["delays_ms"][-1:] * job.failures][job.failures])

@@ -1,4 +1,4 @@
-"""One job of the model: what it was submitted with, and what has become of it."""
+"""The options and state of a job in the reference model."""
 
 import json
 from collections.abc import Mapping
@@ -12,11 +12,11 @@ from glassraft.jobqueue.states import FINISHED, NOWHERE, RUNNING
 
 @dataclass(slots=True, eq=False)
 class Job:
-    """Times are in cluster time; those of leases in lease time, which stands still between two leaders."""
+    """A job in the reference model. Times are in cluster time, except that leases use lease time."""
 
     number: int
     options: Mapping[str, Any]
-    """As it was submitted."""
+    """The job's options as they were submitted."""
     queue: str
     priority: int
     args: str
@@ -24,15 +24,15 @@ class Job:
     deadline_ms: int | None
     batch: int | None = None
     state: str = NOWHERE
-    """NOWHERE again, once it was purged or pruned."""
+    """The job's state, which returns to `NOWHERE` when the job is purged or pruned."""
     at_ms: int = 0
-    """When it is ready, or since when."""
+    """Cluster time at which the job became ready or will become ready."""
     delay_ms: int | None = None
-    """From when the last of those is done that it comes after."""
+    """Delay between the end of the job's last dependency and the time at which the job becomes ready."""
     after: dict[int, int] = field(default_factory=dict)
-    """What it comes after, each with what is known of its end: submitting.PENDING and so on."""
+    """The status of each dependency by job or batch ID, as a `DEPENDENCY_*` constant of submit.py."""
     allowed: int = 0
-    """Attempts that may fail, since it was submitted or last tried again by hand."""
+    """Number of failures, since the submission or the last manual retry, at which the job is dead."""
     attempt: int = 0
     token: int = 0
     failures: int = 0
@@ -44,16 +44,16 @@ class Job:
     told_to_stop: bool = False
     unknown_since_ms: int | None = None
     brings_back: bool = False
-    """It was tried again, and those that were cancelled because of it follow."""
+    """Whether the job's last manual retry also revives the dependents that were cancelled because of it."""
     is_late: bool = False
-    """Its deadline was looked at."""
+    """Whether the job's deadline timer has already fired."""
     submitted_ms: int = 0
     finished_ms: int = 0
     finished_term: int = 0
     prune_ms: int | None = None
-    """None where others need it still."""
+    """Cluster time at which the finished job may be pruned, or None while other jobs depend on it."""
     history: list[tuple[str, int, str]] = field(default_factory=list)
-    """What happened, the token then, and the state that it went to."""
+    """The job's recent transitions, each as (event, fencing token, new state)."""
 
     def __str__(self) -> str:
         under = f" under token {self.token}" if self.state == RUNNING else ""
@@ -61,70 +61,65 @@ class Job:
 
     @property
     def name(self) -> str:
-        """Its id, for people."""
+        """The job's ID in the string form that clients see."""
         return ids.to_text(self.number)
 
     @property
     def submission(self) -> Any:
-        """Its first arguments, which tell it from every other in a simulation; where it has none, its number."""
+        """The job's original arguments, which are unique in a simulation, or its ID if it had none."""
         return tuple(json.loads(self.options.get("args", "[]"))) or self.number
 
     @property
     def size(self) -> int:
-        """Bytes of its arguments, as they are now."""
+        """Size in bytes of the job's current arguments."""
         return len(self.args) + len(self.kwargs)
 
     @property
     def is_gone(self) -> bool:
-        """Whether it was purged or pruned."""
         return self.state == NOWHERE
 
     @property
     def is_finished(self) -> bool:
-        """Whether it has ended."""
         return self.state in FINISHED
 
     @property
     def watched_ms(self) -> int | None:
-        """Its deadline, while that is still to be looked at."""
+        """The job's deadline, or None if it has none, the timer has fired or the job is finished."""
         return None if self.is_late or self.is_finished else self.deadline_ms
 
     @property
     def task(self) -> str:
-        """What is run."""
         return str(self.options["task"])
 
     @property
     def partition(self) -> str:
-        """Whose it is; "" is nobody's."""
+        """Name of the job's queue partition, or "" if it has none."""
         return self.options.get("partition") or ""
 
     @property
     def tags(self) -> tuple[str, ...]:
-        """By which filters find it."""
         return tuple(self.options.get("tags", ()))
 
     @property
     def key(self) -> str | None:
-        """What makes it unique in its queue."""
+        """The job's uniqueness key within its queue, if it has one."""
         return self.options.get("key")
 
     @property
     def max_attempts(self) -> int:
-        """As it was submitted."""
         return int(self.options.get("max_attempts", 10))
 
     @property
     def lease_ms(self) -> int | None:
-        """Its own, in place of its worker's."""
+        """The job's own lease duration, which overrides the one that the worker requests."""
         return self.options.get("lease_ms")
 
     @property
     def timeout_ms(self) -> int | None:
-        """How long an attempt may run."""
+        """Maximum duration of one attempt, or None if unlimited."""
         return self.options.get("timeout_ms")
 
     def goes_to(self, state: str, event: str = "") -> None:
-        """It moves, which its history tells for a while."""
+        """Change the job's state and append the transition to its bounded history."""
         self.state = state
         self.history = [*self.history, (event, self.token, state)][-history.HISTORY_KEPT :]

@@ -1,7 +1,4 @@
-"""What queues allow in the model: pauses, limits and rates, those of partitions, and whose turn it is.
-
-Rates are buckets of thousandths of a token. Next: attempts.py, where a Take asks.
-"""
+"""Pauses, concurrency limits, rate limits and round-robin fairness in the reference model."""
 
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
@@ -16,15 +13,15 @@ TOKEN: Final = 1_000
 UNLIMITED: Final = 10**9
 
 Where: TypeAlias = tuple[str, str]
-"""A queue, and a partition of it."""
+"""A queue partition, as (queue name, partition name)."""
 
 Turn: TypeAlias = tuple[int, int]
-"""When a partition was served last: the index of the Take, and the place in it. (0, 0) is never."""
+"""When a partition was last served, as (log index, position in the Take request), or (0, 0) if never."""
 
 
 @dataclass
 class Bucket:
-    """Starts that a rate allows."""
+    """A token bucket that allows `starts` job starts per `per_ms` milliseconds."""
 
     starts: int
     per_ms: int
@@ -32,40 +29,40 @@ class Bucket:
     at_ms: int
 
     def holds(self, now_ms: int) -> int:
-        """Thousandths."""
+        """Return the bucket's level at the given time, in thousandths of a token."""
         came = (now_ms - self.at_ms) * self.starts * TOKEN // self.per_ms
         return min(self.starts * TOKEN, self.tokens + came)
 
 
 @dataclass
 class Limits:
-    """Of all queues. Nothing is ever forgotten here."""
+    """The limits and fairness state of all queues. Unlike the state machine, this evicts nothing."""
 
     known: set[str] = field(default_factory=set)
-    """Queues that were ever used, or have settings."""
+    """The queues that have ever been used or that have settings."""
     queues: set[str] = field(default_factory=set)
-    """Those that were ever set to something."""
+    """The queues whose settings have ever been changed."""
     paused: set[str] = field(default_factory=set)
     max_running: dict[str, int] = field(default_factory=dict)
     rates: dict[str, Bucket] = field(default_factory=dict)
     fair: set[str] = field(default_factory=set)
     defaults: dict[str, dict[str, Any]] = field(default_factory=dict)
-    """Of the partitions of a queue: max_running and rate."""
+    """Each queue's default `max_running` and `rate` for its partitions."""
     exceptions: dict[Where, dict[str, Any]] = field(default_factory=dict)
-    """Of those that are set; None is no limit, an absent one the default."""
+    """Limits of individual partitions. None means unlimited, and a missing key means the default."""
     since: dict[Any, int] = field(default_factory=dict)
-    """When a rate was set, of a queue's partitions or of one: the index of the command."""
+    """Log index at which a partition rate was last set, by queue (the default) or by partition."""
     served: dict[Where, Turn] = field(default_factory=dict)
     unsure: set[Where] = field(default_factory=set)
-    """Partitions that were there when their queue became fair: what is remembered of their turns is open."""
+    """Partitions that predate their queue's fairness, so their round-robin position is unspecified."""
     buckets: dict[Where, tuple[int, int, int]] = field(default_factory=dict)
-    """Tokens, when, and the index of the last start."""
+    """Each partition's token bucket, as (level, time of that level, log index of the last start)."""
     saw: Counter[str] = field(default_factory=Counter)
 
     def change(
         self, queue: str, settings: Mapping[str, Any], jobs: Iterable[Job], index: int, now_ms: int
     ) -> str:
-        """Changes what is given; "" or why not."""
+        """Change the given settings of a queue. Return a rejection code, or "" on success."""
         named: Mapping[str, Any] = settings.get("partitions", {})
         own = {name for where, name in self.exceptions if where == queue} | named.keys()
         dropped = {name for name, limits in named.items() if limits is None}
@@ -112,7 +109,6 @@ class Limits:
             known.update(limits)
 
     def drop(self, queue: str) -> None:
-        """The queue is there no more."""
         for names in (self.known, self.paused, self.fair):
             names.discard(queue)
         self.max_running.pop(queue, None)
@@ -124,14 +120,14 @@ class Limits:
                 del kept[where]
 
     def may_start(self, queue: str, running: int, now_ms: int) -> int:
-        """How many more jobs, while so many run."""
+        """Return the number of additional jobs that a queue may start while `running` jobs are running."""
         if queue in self.paused:
             return 0
         free = max(0, self.max_running.get(queue, UNLIMITED) - running)
         return min(free, self.rates[queue].holds(now_ms) // TOKEN) if queue in self.rates else free
 
     def held_by(self, queue: str, running: int) -> str:
-        """What lets no job start, by its name in coverage.py."""
+        """Return the name of the coverage probe for the limit that stops a queue from starting jobs."""
         if queue in self.paused:
             return "held_by_a_pause"
         is_full = running >= self.max_running.get(queue, UNLIMITED)
@@ -140,23 +136,22 @@ class Limits:
     # Partitions
 
     def tells_apart(self, queue: str) -> bool:
-        """Whether its partitions are limited, or take turns."""
+        """Return True if the queue is fair or limits any of its partitions."""
         has_exceptions = any(name == queue for name, _ in self.exceptions)
         limits = self.defaults.get(queue, {}).values()
         return queue in self.fair or has_exceptions or any(limit is not None for limit in limits)
 
     def limit(self, where: Where, name: str) -> Any:
-        """What holds for the partition."""
+        """Return a partition's value of the named limit: its own, or else the queue's default."""
         exception = self.exceptions.get(where, {})
         return exception[name] if name in exception else self.defaults.get(where[0], {}).get(name)
 
     def is_full(self, where: Where, running: int) -> bool:
-        """Whether as many jobs of the partition run as may."""
         most = self.limit(where, "max_running")
         return most is not None and running >= most
 
     def bucket(self, where: Where, now_ms: int) -> Bucket | None:
-        """Of its rate; full where nothing has started since that was set."""
+        """Return a partition's token bucket, or None. It is full if no job has started since the rate was set."""
         rate = self.limit(where, "rate")
         if rate is None:
             return None
@@ -167,7 +162,7 @@ class Limits:
         return Bucket(starts, per_ms, starts * TOKEN if is_full else tokens, now_ms if is_full else at_ms)
 
     def room(self, where: Where, running: int, now_ms: int) -> int:
-        """How many more jobs of the partition may start, while so many run."""
+        """Return the number of additional jobs that a partition may start while `running` jobs are running."""
         most, bucket = self.limit(where, "max_running"), self.bucket(where, now_ms)
         free = UNLIMITED if most is None else max(0, most - running)
         return free if bucket is None else min(free, bucket.holds(now_ms) // TOKEN)
@@ -181,9 +176,10 @@ class Limits:
         now_ms: int,
         told: Sequence[Job],
     ) -> list[Job]:
-        """The jobs of one queue that a Take gets: `line` is by priority, then id.
+        """Select the jobs that a Take request claims from a queue with partition rules.
 
-        `told` are those that it got: they count where the model leaves open whose turn it is.
+        `candidates` are sorted by priority and then by ID. `actual_jobs` are the jobs that the real state machine
+        claimed. The model accepts that choice wherever the order is unspecified.
         """
         names = {job.partition for job in line}
         room = {name: self.room((queue, name), running[name], now_ms) for name in names}
@@ -212,7 +208,7 @@ class Limits:
         return taken
 
     def _is_sure(self, job: Job) -> bool:
-        """Whether its partition's place is known: a fair queue remembers the turns of so many that have no jobs."""
+        """Return True if the state machine must still remember the partition's round-robin position."""
         remembered = sum(queue == job.queue for queue, _ in self.served) <= partitions.IDLE_REMEMBERED
         return job.queue not in self.fair or (remembered and (job.queue, job.partition) not in self.unsure)
 
@@ -221,7 +217,7 @@ class Limits:
         return (turn if job.queue in self.fair else -job.priority, job.number)
 
     def started(self, jobs: Sequence[Job], index: int, now_ms: int) -> None:
-        """A Take leased these, in this order."""
+        """Charge the rate limits and update the round-robin order for the jobs that a Take request claimed."""
         for queue, count in Counter(job.queue for job in jobs).items():
             if queue in self.rates:
                 bucket = self.rates[queue]
@@ -238,7 +234,7 @@ class Limits:
 
 
 def _lags() -> bool:
-    """Whether bounds are so small that a partition or a job which may start is found out some commands later."""
+    """Return True if tunables are so small that the state machine may notice an eligible job only later."""
     at_once = (
         partitions.OPENED_AT_ONCE,
         partitions.SWEPT_AT_ONCE,

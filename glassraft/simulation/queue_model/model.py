@@ -1,6 +1,7 @@
-"""The model applies an entry: time first, then the command, unless its session has the answer.
+"""The top layer of the reference model, which applies log entries and dispatches commands.
 
-What it expects of the machine's answer are the parts that say what became of the queue, and of a refusal the name.
+Each entry first advances time. Its command then runs, unless the session has already stored a response. The model
+predicts only the parts of a response that describe the queue's state, and only the code of a rejection.
 """
 
 import json
@@ -26,27 +27,27 @@ Arguments = Mapping[str, Any]
 
 @dataclass
 class Schedule:
-    """What submits a job again and again."""
+    """A periodic job schedule in the reference model."""
 
     version: int
     due_ms: int
     options: Arguments
     last: int | None = None
     history: list[tuple[int, int | None, str]] = field(default_factory=list)
-    """When, for which due time, and what came of it."""
+    """The schedule's recent firings, each as (cluster time, due time, event)."""
 
     def is_due(self, firing: Arguments) -> bool:
-        """Whether this is still what its leader saw."""
+        """Return True if a FireSchedule command matches the schedule's current version and due time."""
         return (self.version, self.due_ms) == (firing["version"], firing["due_ms"])
 
     @property
     def times(self) -> list[Any]:
-        """What its due times follow from."""
+        """The options that determine the schedule's due times: interval, cron expression and time zone."""
         return [self.options.get(part) for part in ("every_ms", "cron", "zone")]
 
 
 class QueueModel(Sweeping):
-    """The whole queue."""
+    """The complete reference model of the queue's state machine."""
 
     def __init__(self) -> None:
         super().__init__()
@@ -55,11 +56,15 @@ class QueueModel(Sweeping):
         self.version = VERSION
 
     def apply(self, index: int, term: int, kind: str, text: str, told: Sequence[Job] = ()) -> Answer | None:
-        """What the next entry is answered; None where nobody has asked. `told`: what a Take got (Attempts.take)."""
+        """Apply the next log entry and return the expected response, or None if it is not a command.
+
+        For a Take command, `actual_jobs` are the jobs that the real state machine claimed. They settle the
+        choices that the model leaves open.
+        """
         self.index, self.term = index, term
         self.behind, self.relinked = ids.POSITIONS, 0
         passed_ms = max(0, commands.stamp_of(text) - self.now_ms)
-        if kind == "noop":  # without a leader no lease grows old
+        if kind == "noop":  # job leases do not age between leaders
             self.gap_ms += passed_ms if self.now_ms else 0
         self.now_ms += passed_ms
         if kind != "command":
@@ -84,7 +89,7 @@ class QueueModel(Sweeping):
         return answer
 
     def _notice(self, queue: str) -> None:
-        """What holds ready jobs back."""
+        """Update the coverage probes for the limits that hold back a queue's ready jobs."""
         ready = {job.partition for job in self.jobs.values() if (job.queue, job.state) == (queue, READY)}
         runs = self.running(queue)
         if ready and not self.limits.may_start(queue, runs.total(), self.now_ms):
@@ -95,15 +100,13 @@ class QueueModel(Sweeping):
     def _taken(self, arguments: Arguments, told: Sequence[Job]) -> Answer:
         return {"jobs": [[job.name, job.token] for job in self.take(arguments, told)]}
 
-    # Operations on jobs that are named
+    # Commands on jobs
 
     def extend_all(self, arguments: Arguments) -> Answer:
-        """Extend."""
         lease_ms = arguments["lease_ms"]
         return {"jobs": [_item(self.extend(text, token, lease_ms)) for text, token, *_ in arguments["items"]]}
 
     def complete_all(self, arguments: Arguments) -> Answer:
-        """Complete."""
         position = 0
         answers = []
         for text, token, _, *submit in arguments["items"]:
@@ -114,17 +117,14 @@ class QueueModel(Sweeping):
         return {"jobs": answers}
 
     def fail_all(self, arguments: Arguments) -> Answer:
-        """Fail."""
         items = arguments["items"]
         return {"jobs": [_item(self.fail(text, token, retry)) for text, token, _, _, retry in items]}
 
     def release_all(self, arguments: Arguments) -> Answer:
-        """Release."""
         items = arguments["items"]
         return {"jobs": [_item(self.release(job, token, ms, *more[1:])) for job, token, ms, *more in items]}
 
     def update_all(self, arguments: Arguments) -> Answer:
-        """Update."""
         items = arguments["items"]
         return {"jobs": [self._each(item["job"], partial(self.update, item)) for item in items]}
 
@@ -133,7 +133,7 @@ class QueueModel(Sweeping):
         return _item("not_found" if job is None else act(job))
 
     def do_by_hand(self, op: str, arguments: Arguments) -> Answer:
-        """Cancel, Retry or Purge, of jobs or of all that a filter means."""
+        """Apply a Cancel, Retry or Purge command to the listed jobs, or start a bulk operation for a filter."""
         if "filter" not in arguments:
             act = partial(self.by_hand, op, arguments)
             return {"jobs": [self._each(text, act) for text in arguments["jobs"]]}
@@ -148,14 +148,12 @@ class QueueModel(Sweeping):
     # Batches, queues and the cluster
 
     def open_batch(self, arguments: Arguments) -> Answer:
-        """OpenBatch."""
         number = ids.number(self.index, 0)
         name = arguments.get("name") or ids.to_text(number)
         batch = self.named_batch(name) or self.batches.setdefault(number, Batch(number, name))
         return {"batch": ids.to_text(batch.number), "name": name} if batch.is_open else "batch_closed"
 
     def close_batch(self, arguments: Arguments) -> Answer:
-        """CloseBatch."""
         self.resolve()
         batch = self.named_batch(arguments["name"])
         if batch is None:
@@ -167,12 +165,10 @@ class QueueModel(Sweeping):
         return {"batch": ids.to_text(batch.number), "counts": counts}
 
     def set_queue(self, arguments: Arguments) -> Answer:
-        """SetQueue."""
         queue, jobs = arguments["queue"], self.jobs.values()
         return self.limits.change(queue, arguments["set"], jobs, self.index, self.now_ms) or {}
 
     def drop_queue(self, arguments: Arguments) -> Answer:
-        """DropQueue."""
         queue = arguments["queue"]
         if any(job.queue == queue for job in self.jobs.values()):
             return "not_empty"
@@ -182,21 +178,20 @@ class QueueModel(Sweeping):
         return {}
 
     def set_cluster(self, arguments: Arguments) -> Answer:
-        """SetCluster."""
         defaults, changes = asdict(cluster_settings.DEFAULTS), arguments["set"]
         now = {name: defaults[name] if value is None else value for name, value in changes.items()}
         self.cluster = replace(self.cluster, **now)
         return {"settings": asdict(self.cluster)}
 
     def set_machine_version(self, arguments: Arguments) -> Answer:
-        """SetMachineVersion: it never falls."""
+        """Apply a SetMachineVersion command. The version never decreases."""
         self.version = max(self.version, arguments["version"])
         return {"version": self.version}
 
     # Schedules
 
     def set_schedule(self, arguments: Arguments) -> Answer:
-        """SetSchedule: where its times stay the same, it is due when it was."""
+        """Apply a SetSchedule command. If the timing options are unchanged, so is the next due time."""
         name = arguments["name"]
         known = self.schedules.get(name)
         if known is None and len(self.schedules) >= schedules.MAX_SCHEDULES:
@@ -209,16 +204,15 @@ class QueueModel(Sweeping):
         return {"version": new.version, "due_ms": new.due_ms}
 
     def drop_schedule(self, arguments: Arguments) -> Answer:
-        """DropSchedule."""
         return "not_found" if self.schedules.pop(arguments["name"], None) is None else {}
 
     def run_schedule(self, arguments: Arguments) -> Answer:
-        """RunSchedule: it fires now, and is due when it was."""
+        """Apply a RunSchedule command, which fires the schedule now without changing its next due time."""
         schedule = self.schedules.get(arguments["name"])
         return "not_found" if schedule is None else self._fire(schedule, None)
 
     def fire_schedule(self, arguments: Arguments) -> Answer:
-        """FireSchedule: only what is still due as the leader saw it."""
+        """Apply a FireSchedule command, unless the schedule has changed or fired since it was proposed."""
         schedule = self.schedules.get(arguments["name"])
         due_ms = arguments["due_ms"]
         if schedule is None or not schedule.is_due(arguments):
@@ -275,11 +269,11 @@ OPERATIONS: Final[Mapping[str, Callable[[QueueModel, Arguments], Answer]]] = {
     "FireSchedule": QueueModel.fire_schedule,
     "Tick": lambda model, arguments: {},
 }
-"""But for Take, which is told what the machine did."""
+"""The handler of each command, except for Take, which also needs the state machine's actual choice."""
 
 
 def _item(result: dict[str, Any] | str) -> dict[str, Any]:
-    """What an answer says of one job."""
+    """Convert the result for one job into an item of a response."""
     if isinstance(result, str):
         is_done = not result or result in STATES
         return {"ok": is_done, "state" if is_done else "why": result}
@@ -287,7 +281,7 @@ def _item(result: dict[str, Any] | str) -> dict[str, Any]:
 
 
 def says(answer: Any, expected: Any) -> bool:
-    """Whether an answer has all that is expected; there may be more to it, for people."""
+    """Return True if a response contains all expected values, recursively. Extra fields are ignored."""
     if isinstance(answer, Mapping) and isinstance(expected, Mapping):
         return all(says(answer.get(name), value) for name, value in expected.items())
     if isinstance(answer, list) and isinstance(expected, list) and len(answer) == len(expected):
@@ -296,7 +290,7 @@ def says(answer: Any, expected: Any) -> bool:
 
 
 def is_answered(outcome: Outcome, expected: Answer | None) -> bool:
-    """Whether the machine came to what the model did."""
+    """Return True if the state machine's outcome matches the response or rejection that the model expects."""
     if isinstance(expected, str):
         return outcome.refusal is not None and outcome.refusal.code_name == expected
     return outcome.refusal is None and says(outcome.answer, expected)

@@ -1,4 +1,4 @@
-"""Sessions of the model: a number is run once, answered alike ever after, and none below the lowest (diss. §6.3)."""
+"""Client sessions in the reference model, which run each sequence number at most once (diss. §6.3)."""
 
 from collections import Counter
 from collections.abc import Mapping
@@ -12,25 +12,25 @@ from glassraft.simulation.queue_model.submit import Answer
 
 @dataclass
 class Session:
-    """One client's."""
+    """One client's session in the reference model."""
 
     used_ms: int
     check_ms: int
-    """When it is looked at whether it is over."""
+    """Cluster time at which the session is next checked for expiry."""
     low: int
     answers: dict[int, tuple[str, Any, Answer]] = field(default_factory=dict)
-    """By number: the operation, its arguments, and what came of it."""
+    """The operation, arguments and response of each executed command, by sequence number."""
 
 
 class Sessions:
-    """All of them, by name."""
+    """The reference model's table of client sessions."""
 
     def __init__(self, saw: Counter[str]) -> None:
         self._saw = saw
         self._known: dict[str, Session] = {}
 
     def expire(self, now_ms: int) -> None:
-        """Those that were unused for long are there no more."""
+        """Remove sessions that have been idle for their time to live, checking a bounded number per call."""
         known = self._known
         to_check = sorted((each.check_ms, name) for name, each in known.items() if each.check_ms <= now_ms)
         for _, name in to_check[: sessions.EXPIRY_BUDGET]:
@@ -39,7 +39,7 @@ class Sessions:
                 del known[name]
 
     def recall(self, command: Mapping[str, Any], now_ms: int) -> Answer | None:
-        """What this number was answered, or why it is refused; None where it is to be run."""
+        """Return the stored response or a rejection code for a command, or None if the command must run."""
         name, number, low = command["s"], command["n"], command["low"]
         if not name:
             return None
@@ -64,7 +64,7 @@ class Sessions:
         return answer
 
     def remember(self, command: Mapping[str, Any], answer: Answer) -> None:
-        """A Take that found nothing has not used its number."""
+        """Store a command's response. A Take request that claimed no jobs does not use up its number."""
         if command["s"] and (command["op"] != "Take" or isinstance(answer, str) or answer["jobs"]):
             self._known[command["s"]].answers[command["n"]] = (command["op"], command["a"], answer)
 

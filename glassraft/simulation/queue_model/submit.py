@@ -1,7 +1,4 @@
-"""How jobs of the model come to be: their keys, what they come after, and the batches that they are in.
-
-Next: attempts.py, what becomes of them.
-"""
+"""The base layer of the reference model: job submission, uniqueness keys, dependencies and batches."""
 
 from collections import Counter
 from collections.abc import Mapping, Sequence
@@ -18,53 +15,53 @@ PENDING: Final = 0
 DONE: Final = 1
 CANCELLED_IT: Final = 2
 PENDING_TO_RUN: Final = 3
-"""What is known of what a job comes after. The last is of a batch, no bad end of which cancels the job."""
+"""Status of a dependency on an unfinished batch whose failures do not cancel the dependent job."""
 
 Item: TypeAlias = Mapping[str, Any]
-"""A job's options, as a command has them."""
+"""The options of one job in a Submit command."""
 
 Answer: TypeAlias = dict[str, Any] | str
-"""The parts of an answer that the model knows, or the name of a refusal."""
+"""The fields of a response that the model predicts, or the code of a rejection."""
 
 
 @dataclass
 class Batch:
-    """A named set of jobs."""
+    """A named group of jobs in the reference model."""
 
     number: int
     name: str
     is_open: bool = True
     gone: list[str] = field(default_factory=list)
-    """The states of its jobs that were purged or pruned."""
+    """The final states of the batch's jobs that have been purged or pruned."""
     brings_back: bool = False
     finished_ms: int | None = None
     was: tuple[bool, bool, bool] = (False, False, False)
-    """When it was looked at last: whether it was over, had a bad end, and had no jobs any more."""
+    """The batch's status at its last update, as (finished, has a failed job, finished and empty)."""
 
 
 class Submitting:
-    """All that there is, and submissions."""
+    """The base layer of the reference model, which holds the shared state and submits jobs."""
 
     def __init__(self) -> None:
         self.index = self.term = 0
         self.now_ms = self.gap_ms = 0
         self.cluster = cluster_settings.DEFAULTS
         self.saw: Counter[str] = Counter()
-        """How often each situation came about, by the names of coverage.py."""
+        """Number of hits of each coverage probe, by its name in coverage.py."""
         self.limits = Limits(saw=self.saw)
         self.jobs: dict[int, Job] = {}
         self.batches: dict[int, Batch] = {}
         self.keys: dict[tuple[str, str], tuple[int, int | None]] = {}
-        """By queue and key the job that holds it, and when it is free; None while the job is not finished."""
+        """For each (queue, key): the job that holds the key, and the key's expiry once that job finishes."""
         self.held: set[tuple[int, int]] = set()
-        """(earlier, later): the later job is not finished, as far as is known."""
+        """The (dependency, dependent) pairs whose dependent has not yet been processed as finished."""
         self.linked: set[int] = set()
-        """What was ever before or after a job."""
+        """IDs of all jobs and batches that have ever been a dependency or a dependent."""
         self.cascades: set[tuple[int, int]] = set()
-        """When the links of a job or batch are looked at, or an operation on many jobs goes on."""
+        """Timers, as (due time, ID), that process a job's or batch's links or continue a bulk operation."""
 
     def submit(self, items: Sequence[Item], position: int = 0) -> Answer:
-        """All of them, or a refusal; the first gets the id of this position in the command."""
+        """Submit all jobs, with IDs from `position` in the command, or return a rejection code for all."""
         first = ids.number(self.index, position)
         own = list(range(first, first + len(items)))
         holders = self._holders(own, items)
@@ -88,7 +85,7 @@ class Submitting:
         return {"jobs": [ids.to_text(number) for number in holders], "how": how if holders != own else None}
 
     def _holders(self, own: Sequence[int], items: Sequence[Item]) -> list[int] | None:
-        """The new job of each item, or who holds its key; None where that is refused."""
+        """Return each item's new job ID or the ID of its key's holder, or None if a conflict is rejected."""
         keys = {where: holder for where, (holder, _) in self.keys.items()}
         holders = list(own)
         for place, item in enumerate(items):
@@ -125,7 +122,7 @@ class Submitting:
         return self.now_ms + item["start_within_ms"] if "start_within_ms" in item else item.get("deadline_ms")
 
     def change(self, job: Job, changes: Mapping[str, Any]) -> None:
-        """One that waits, is scheduled or ready is different from now on."""
+        """Change the start time and priority of a job that is waiting, scheduled or ready."""
         at_ms, delay_ms = changes.get("at_ms"), changes.get("delay_ms")
         if job.state == WAITING and (at_ms, delay_ms) != (None, None):
             job.delay_ms = delay_ms
@@ -155,7 +152,7 @@ class Submitting:
             self.keys[queue, item["key"]] = (number, None)
         self.saw["chains"] += any(isinstance(each, int) for each in item.get("after", ()))
 
-    # What comes after what
+    # Dependencies
 
     def _come_after(self, job: Job, named: Sequence[int]) -> None:
         if not self.batches.keys().isdisjoint(named):
@@ -176,21 +173,20 @@ class Submitting:
                 self.cascades.add((self.now_ms, number))
 
     def waits(self, job: Job) -> bool:
-        """Whether something that it comes after is not done."""
+        """Return True if the job has a dependency that is still pending."""
         return not {PENDING, PENDING_TO_RUN}.isdisjoint(job.after.values())
 
     def is_needed(self, number: int) -> bool:
-        """Whether an unfinished job comes after it."""
+        """Return True if an unfinished job depends on the given job or batch."""
         return any(earlier == number for earlier, _ in self.held)
 
     # Batches
 
     def named_batch(self, name: str) -> Batch | None:
-        """The one of this name."""
         return next((batch for batch in self.batches.values() if batch.name == name), None)
 
     def _is_barred(self, new: Mapping[int, Item], named: Mapping[int, Sequence[int]]) -> str:
-        """Why the new jobs cannot come into the batches that they name; "" if they can."""
+        """Return the rejection code if a new job cannot join its batch, or "" if all can."""
         into = {one: self.named_batch(item["batch"]) for one, item in new.items() if "batch" in item}
         for batch in into.values():
             if batch is None or not batch.is_open:
@@ -201,7 +197,7 @@ class Submitting:
     def _waits_for(
         self, number: int, batch: Batch, new: Mapping[int, Item], named: Mapping[int, Sequence[int]]
     ) -> bool:
-        """Whether a new job comes after the batch that it would be in, over however many others."""
+        """Return True if a new job depends, directly or transitively, on the batch that it would join."""
         seen: set[int] = set()
         ahead = [number]
         while ahead:
@@ -215,28 +211,28 @@ class Submitting:
                 ahead += [job.number for job in self.jobs.values() if job.batch == one]
                 ahead += [other for other, item in new.items() if item.get("batch") == self.batches[one].name]
             elif one in self.jobs and self.jobs[one].state in (WAITING, DEAD, CANCELLED):
-                # One that ended badly may be tried again, and waits again then.
+                # A dead or cancelled job may be retried, and then waits for its dependencies again.
                 ahead += self.jobs[one].after
         return batch.number in seen
 
     def kept(self, number: int) -> list[str]:
-        """The states of the batch's jobs that there are."""
+        """Return the states of the batch's jobs that have not been purged or pruned."""
         return [job.state for job in self.jobs.values() if job.batch == number]
 
     def states(self, number: int) -> list[str]:
-        """Of all its jobs, also of those that are gone."""
+        """Return the states of all jobs of the batch, including purged and pruned ones."""
         return [*self.kept(number), *self.batches[number].gone]
 
     def is_over(self, number: int) -> bool:
-        """Whether it is closed, and all its jobs have finished."""
+        """Return True if the batch is closed and all of its jobs have finished."""
         return not self.batches[number].is_open and all(state in FINISHED for state in self.states(number))
 
     def is_bad(self, number: int) -> bool:
-        """Whether one of its jobs is dead or cancelled."""
+        """Return True if any job of the batch is dead or cancelled."""
         return not {DEAD, CANCELLED}.isdisjoint(self.states(number))
 
     def resolve(self) -> None:
-        """What has become of batches since the last time, as far as others have to know."""
+        """Update the status of each batch, and schedule a cascade for changes that need processing."""
         for number, batch in self.batches.items():
             is_over, is_bad = self.is_over(number), self.is_bad(number)
             is_empty = is_over and not self.kept(number)
@@ -249,6 +245,6 @@ class Submitting:
 
 
 def _named(item: Item, holders: Sequence[int]) -> list[int]:
-    """What a job comes after."""
+    """Return the sorted IDs of the jobs and batches on which a submitted item depends."""
     after = item.get("after", ())
     return sorted({holders[each] if isinstance(each, int) else ids.from_text(each) for each in after})

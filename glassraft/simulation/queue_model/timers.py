@@ -1,7 +1,7 @@
-"""What time does to the model: what comes due before each command, in bounded steps, and what is removed.
+"""The layer of the reference model that handles timers and pruning.
 
-The end of a job reaches those that come after it so, and an operation on all jobs of a filter goes on.
-Next: model.py, the commands.
+Before each command, a bounded number of due timers is processed. Timers also propagate the end of a job to its
+dependents (a cascade) and advance bulk operations.
 """
 
 from collections.abc import Mapping, Sequence
@@ -34,12 +34,12 @@ DEADLINE: Final = 1
 TIME: Final = 2
 CASCADE: Final = 3
 KEY: Final = 4
-"""What can come due, in the order in which what is due at once is handled."""
+"""Timer for the expiry of a uniqueness key. Timers that are due together run in order of kind."""
 
 
 @dataclass
 class Bulk:
-    """Cancel, Retry or Purge of all jobs that a filter means."""
+    """The progress of a Cancel, Retry or Purge command that applies to all jobs matching a filter."""
 
     op: str
     arguments: Mapping[str, Any]
@@ -50,14 +50,14 @@ class Bulk:
 
 
 class Sweeping(Attempts):
-    """Time, and what goes on by itself."""
+    """The layer of the reference model that processes timers, cascades, bulk operations and pruning."""
 
     def __init__(self) -> None:
         super().__init__()
         self.bulk: dict[int, Bulk] = {}
 
     def advance(self) -> None:
-        """Handles what is due, each once."""
+        """Process the due timers in order, each at most once, until the command's budget is used up."""
         budget = timers.DUE_BUDGET
         handled: set[tuple[int, int]] = set()
         while budget > 0:
@@ -70,7 +70,7 @@ class Sweeping(Attempts):
                     budget = self._handle(at_ms, kind, number, budget - 1)
 
     def due(self) -> list[tuple[int, int, int]]:
-        """What has a time, whenever that is."""
+        """Return all timers, whether due or not, as (time, kind, ID)."""
         jobs = self.jobs.values()
         steps = [
             (job.lease_until_ms + self.gap_ms, LEASE, job.number) for job in jobs if job.state == RUNNING
@@ -81,13 +81,13 @@ class Sweeping(Attempts):
         return steps + [(at_ms, CASCADE, number) for at_ms, number in self.cascades]
 
     def _handle(self, at_ms: int, kind: int, number: int, budget: int) -> int:
-        """Returns what is left of the budget."""
+        """Process one timer and return the remaining budget."""
         job = self.jobs.get(number)
         if kind == CASCADE:
             self.cascades.discard((at_ms, number))
             used = self._cascade(number, budget + 1)
             if used > budget:
-                self.cascades.add((self.now_ms, number))  # behind what came due meanwhile
+                self.cascades.add((self.now_ms, number))  # continue after the timers that are already due
             return budget - max(used - 1, 0)
         if kind == KEY:
             self.keys = {where: held for where, held in self.keys.items() if held != (number, at_ms)}
@@ -99,10 +99,10 @@ class Sweeping(Attempts):
             job.goes_to(READY)
         return budget
 
-    # What comes after a job or a batch
+    # Cascades: propagating the end of a job or batch to its dependents
 
     def _cascade(self, number: int, budget: int) -> int:
-        """Handles so many links; returns how many there were. Fewer than the budget: it is done."""
+        """Process up to `budget` dependency links and return their number, which is lower once all are done."""
         job = self.jobs.get(number)
         let_go = sorted(earlier for earlier, later in self.held if later == number)
         if job is None and not let_go:
@@ -124,7 +124,7 @@ class Sweeping(Attempts):
         return used
 
     def _is_let_go(self, earlier: int) -> None:
-        """One that came after it has finished."""
+        """Allow a job or batch to be pruned, if possible, after one of its dependents has finished."""
         other = self.jobs.get(earlier)
         if other is None:
             self.resolve()
@@ -137,7 +137,7 @@ class Sweeping(Attempts):
         return [job for _, job in sorted(self.jobs.items()) if job.after.get(number) == status]
 
     def _count(self, number: int, later: Job, is_bad: bool) -> int:
-        """What a job comes after is done, or has ended badly."""
+        """Cancel or unblock a job whose dependency has finished, and return the dependency's new status."""
         if later.state != WAITING:
             return DONE
         if is_bad and later.options.get("on_dependency") != "run":
@@ -157,7 +157,7 @@ class Sweeping(Attempts):
         return DONE
 
     def _bring_all_back(self, number: int, budget: int) -> int:
-        """Those that were cancelled because of it run again."""
+        """Retry up to `budget` dependents that a job or batch had cancelled, and return the budget used."""
         cancelled = self._links(number, CANCELLED_IT)[:budget]
         for later in cancelled:
             if self.must_wait:
@@ -169,7 +169,7 @@ class Sweeping(Attempts):
         return len(cancelled)
 
     def _batch_step(self, batch: Batch, budget: int) -> int:
-        """The first bad end cancels those that do not run anyway; its own end lets the others begin."""
+        """Cancel a batch's dependents at its first failure, or unblock them at its end. Return the cost."""
         number = batch.number
         is_bad, is_over = self.is_bad(number), self.is_over(number)
         finished_ms, is_empty = batch.finished_ms, not self.kept(number)
@@ -187,10 +187,10 @@ class Sweeping(Attempts):
                 del self.batches[number]
         return used
 
-    # All jobs of a filter
+    # Bulk operations
 
     def _bulk_step(self, number: int, budget: int) -> int:
-        """Changes few jobs, and looks at few; returns how much of the budget that was."""
+        """Advance a bulk operation by a bounded number of jobs, and return the budget used."""
         one = self.bulk.get(number)
         if one is None or one.is_done:
             self.bulk.pop(number, None)
@@ -226,17 +226,17 @@ class Sweeping(Attempts):
         return min(budget, one.changed - before + looked_at // bulk.ROWS_PER_CHANGE)
 
     def by_hand(self, op: str, arguments: Mapping[str, Any], job: Job) -> str:
-        """Cancel, Retry or Purge of one job."""
+        """Apply Cancel, Retry or Purge to one job, and return its new state or a rejection code."""
         if op == "Retry":
             answer = self.retry(job, arguments.get("attempts"), arguments.get("dependents", True))
             self.saw["tried_again_by_hand"] += answer in UNFINISHED
             return answer
         return self.cancel(job) if op == "Cancel" else self.purge(job)
 
-    # Removing what is finished
+    # Pruning
 
     def prune(self, adding: int, *, is_tick: bool) -> None:
-        """What was kept for its retention goes, and what is more than a queue keeps."""
+        """Remove finished jobs whose retention period is over, and those in excess of a queue's limit."""
         if self.index % pruning.PRUNE_EVERY and adding < pruning.PRUNE_EVERY and not is_tick:
             return
         budget = max(pruning.PRUNE_BUDGET, 2 * adding)
@@ -254,7 +254,7 @@ class Sweeping(Attempts):
                     budget -= self._remove(old[: max(0, min(budget, len(same) - self.cluster.kept[state]))])
 
     def _remove(self, jobs: Sequence[Job]) -> int:
-        """Those that are still needed are kept, and not looked at again; what is too much stays for the next."""
+        """Prune jobs within the link budget and return their number. Jobs with dependents are set aside."""
         needed = [job for job in jobs if self.is_needed(job.number)]
         removed = 0
         for job in jobs:
@@ -268,7 +268,7 @@ class Sweeping(Attempts):
 
 
 def _is_looked_at(job: Job, wanted: Mapping[str, Any], states: Sequence[str]) -> bool:
-    """Without a batch: by the tag, else by the partition, else by queue and state, else by the task, else all."""
+    """Return True if a bulk scan visits the job. It scans by tag, else partition, else queue, else task."""
     if "tag" in wanted:
         return wanted["tag"] in job.tags
     if "partition" in wanted:
