@@ -1,6 +1,6 @@
-"""Other queues and replicated logs, measured by the same work as Glassraft: `python -m glassraft.evaluation peers`.
+"""A benchmark of Glassraft against other queues and replicated logs: `python -m glassraft.evaluation peers`.
 
-peer.py says what each of them offers, work.py what is measured; each has a file of its own with its settings. They run
-on this machine's loopback, with their files in a temporary folder, and only where they are installed. command.py
-takes them by turns and prints the table.
+base.py defines the interface that each competitor's module implements, and workload.py the measurements. cli.py
+runs the installed competitors in turn and prints the table. They listen on the loopback interface, and keep their
+files in a temporary directory.
 """

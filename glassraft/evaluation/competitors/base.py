@@ -1,4 +1,4 @@
-"""What a peer offers to be measured. Next: work.py, which does it; own.py, the shortest of them."""
+"""The interface through which the benchmark starts a competitor, submits jobs and processes them."""
 
 import importlib.util
 import shutil
@@ -15,40 +15,40 @@ from glassraft.errors import GlassraftError
 START_TIMEOUT_S: Final = 90.0
 LOOK_S: Final = 0.05
 CALL_S: Final = 0.5
-"""How long a client waits for a node before it asks another, where the peer's own client has no way for that."""
+"""Seconds that a client waits for a node before it tries another, if the competitor's library has no failover."""
 
 
 class Client(Protocol):
-    """One client, with a connection of its own; for one thread."""
+    """A client of a competitor, with its own connection, for use by one thread."""
 
     def submit(self, payload: bytes) -> None:
-        """Returns once the job is safe. Raises anything where that is not known."""
+        """Submit a job and wait for its acknowledgement. Raise any exception if the outcome is unknown."""
 
     def close(self) -> None:
-        """End the connection."""
+        """Close the connection."""
 
 
 class Worker(Protocol):
-    """One that takes jobs, for one thread."""
+    """A worker that processes a competitor's jobs, for use by one thread."""
 
     def work(self) -> bool:
-        """Take a job and complete it; False where there was none."""
+        """Claim and complete one job. Return False if none was available."""
 
     def close(self) -> None:
-        """End the connection."""
+        """Close the connection."""
 
 
 class Peer(ABC):
-    """A peer that runs once entered, and is gone with its files after the block. A context manager."""
+    """A system under benchmark. As a context manager, it starts on entry, and stops and deletes its files on exit."""
 
     name: ClassVar[str]
     settings: ClassVar[str]
-    """What it is set to, and what of that is not its default."""
+    """A description of the competitor's settings for the report, including those that differ from its defaults."""
     programs: ClassVar[Collection[str]] = ()
     packages: ClassVar[Collection[str]] = ()
-    """What must be here: programs, and Python packages by the names that are imported."""
+    """Import names of the Python packages that the competitor needs."""
     install: ClassVar[str] = ""
-    """The command that brings them."""
+    """The shell command that installs the competitor."""
     nodes: ClassVar[int] = 1
 
     def __init__(self) -> None:
@@ -56,7 +56,7 @@ class Peer(ABC):
 
     @classmethod
     def missing(cls) -> Sequence[str]:
-        """What is not installed."""
+        """Return the names of the required executables and packages that are not installed."""
         programs = [name for name in cls.programs if shutil.which(name) is None]
         return programs + [name for name in cls.packages if importlib.util.find_spec(name) is None]
 
@@ -74,45 +74,45 @@ class Peer(ABC):
 
     @abstractmethod
     def start(self, stack: ExitStack) -> None:
-        """Start it, with its files in `folder`, and wait until it serves. What ends it goes on the stack."""
+        """Start the competitor in `directory`, wait until it serves requests, and push its cleanup onto `stack`."""
 
     @abstractmethod
     def client(self, node: int = 0) -> Client:
-        """A new client of this node: the leader is 0, the others follow."""
+        """Return a new client that is connected to the given node. Node 0 is the leader."""
 
     def worker(self) -> Worker | None:
-        """A new worker; None where the peer has no jobs to take."""
+        """Return a new worker, or None if the competitor is not a job queue."""
         return None
 
     def pids(self) -> Sequence[int]:
-        """The nodes' processes. None where it runs in its clients."""
+        """Return the process IDs of the nodes. The result is empty if the competitor runs inside its clients."""
         return ()
 
     @property
     def version(self) -> str:
-        """Of what runs."""
+        """The installed version of the competitor."""
         return ""
 
 
 class Replicated(Peer):
-    """A peer of several nodes, one of which leads."""
+    """A competitor that replicates its data across several nodes, one of which is the leader."""
 
     nodes: ClassVar = 3
 
     @abstractmethod
     def kill_leader(self) -> None:
-        """With -9, and once."""
+        """Kill the leader's process with SIGKILL. Call this at most once."""
 
 
 def wait_until(condition: Callable[[], object], what: str, timeout_s: float = START_TIMEOUT_S) -> None:
-    """Errors count as not yet. GlassraftError where it takes longer."""
+    """Poll until `condition` is true, treating exceptions as false. Raise `GlassraftError` after `timeout_s`."""
     deadline = time.monotonic() + timeout_s
     while True:
         error: Exception | None = None
         try:
             if condition():
                 return
-        except Exception as failed:  # whatever a client raises whose server starts
+        except Exception as failed:  # Each client library raises its own errors while its server starts.
             error = failed
         if time.monotonic() > deadline:
             raise GlassraftError(f"{what}: not within {timeout_s:g} s" + (f" ({error!r})" if error else ""))

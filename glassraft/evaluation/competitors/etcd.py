@@ -1,4 +1,4 @@
-"""etcd: a replicated log and map, no job queue. Submitting is a put of a new key, by its gRPC."""
+"""Benchmark adapter for etcd. It is a key-value store, not a job queue, so a submission is a gRPC put of a new key."""
 
 import http.client
 import itertools
@@ -13,7 +13,7 @@ from glassraft.supervisor.local_cluster import free_ports
 
 PUT: Final = "/etcdserverpb.KV/Put"
 KEY, VALUE = b"\x0a", b"\x12"
-"""The first fields of a PutRequest, as protobuf writes them."""
+"""The protobuf tags of the `key` and `value` fields of a PutRequest."""
 
 
 class _Client:
@@ -22,9 +22,10 @@ class _Client:
     def __init__(self, port: int) -> None:
         import grpc
 
-        own = [("grpc.use_local_subchannel_pool", 1)]  # else all clients of a process share a connection
+        # Otherwise all clients in a process share one connection.
+        own = [("grpc.use_local_subchannel_pool", 1)]
         self._channel: Any = grpc.insecure_channel(f"127.0.0.1:{port}", own)
-        self._put: Any = self._channel.unary_unary(PUT)  # bytes in, bytes out
+        self._put: Any = self._channel.unary_unary(PUT)  # Sends and receives raw bytes.
 
     def submit(self, payload: bytes) -> None:
         key = b"job%d" % next(self._numbers)
@@ -36,7 +37,7 @@ class _Client:
 
 
 def _length(number: int) -> bytes:
-    """As protobuf writes it: seven bits a byte, the lowest first."""
+    """Encode a number as a protobuf varint: seven bits per byte, least significant first."""
     out = bytearray()
     while number > 127:
         out.append(number & 127 | 128)
@@ -45,7 +46,7 @@ def _length(number: int) -> bytes:
 
 
 class Etcd(Replicated):
-    """Three nodes."""
+    """A three-node etcd cluster."""
 
     name: ClassVar = "etcd"
     settings: ClassVar = (
@@ -72,7 +73,7 @@ class Etcd(Replicated):
         wait_until(self._find_leader, "etcd elects a leader")
 
     def _find_leader(self) -> bool:
-        """Put the leader first."""
+        """Move the leader to the front of the node list, and return whether a leader was found."""
         self._nodes.sort(key=lambda node: not _leads(node[1]))
         return _leads(self._nodes[0][1])
 
@@ -92,7 +93,7 @@ class Etcd(Replicated):
 
 
 def _leads(port: int) -> bool:
-    """Whether the node of this port leads, as it tells by its JSON."""
+    """Return whether the node on this port reports, through etcd's JSON API, that it is the leader."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=5.0)
     try:
         connection.request("POST", "/v3/maintenance/status", "{}")

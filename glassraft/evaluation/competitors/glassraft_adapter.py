@@ -1,4 +1,4 @@
-"""Glassraft itself: as its peers are measured, and as its own library does the work."""
+"""Benchmark adapters for Glassraft: one with a client per thread like the competitors, and one with a shared client."""
 
 import threading
 from collections.abc import Iterable, Sequence
@@ -16,14 +16,14 @@ from glassraft.worker.worker import THREADS, Worker
 
 QUEUE: Final = "peers"
 WAIT_S: Final = 0.2
-"""How long a Take waits for a job."""
+"""Seconds that a worker waits for a job in one Take request."""
 SLOTS: Final = 16
-"""So many jobs the library's Worker runs at a time."""
+"""Number of jobs that the library's `Worker` runs concurrently."""
 
 
 @task(name="peers.nothing")
 def nothing(payload: str) -> None:
-    """Whatever it is given."""
+    """Do nothing. This is the benchmark's task."""
 
 
 class _Client:
@@ -52,7 +52,7 @@ class _Worker:
 
 
 class _CountingQueue(JobQueue):
-    """Knows how many jobs were completed by it."""
+    """A `JobQueue` that releases the semaphore `completed` once for each job that it completes."""
 
     def __init__(self, cluster: Path) -> None:
         super().__init__(cluster)
@@ -64,11 +64,11 @@ class _CountingQueue(JobQueue):
         return answers
 
     def close(self) -> None:
-        """Not for the others: whose it is ends it."""
+        """Do nothing, because the queue is shared. Its owner closes it with `JobQueue.close`."""
 
 
 class _LibraryWorker:
-    """The Worker that users run, which takes for all of its threads together."""
+    """An adapter for Glassraft's own `Worker`, which claims jobs for all of its threads together."""
 
     def __init__(self, queue: _CountingQueue) -> None:
         self._completed = queue.completed
@@ -85,7 +85,7 @@ class _LibraryWorker:
 
 
 class Glassraft(Replicated):
-    """Three nodes with the default settings."""
+    """A three-node Glassraft cluster with the default settings, and a separate client for each thread."""
 
     name: ClassVar = "Glassraft"
     settings: ClassVar = (
@@ -117,7 +117,7 @@ class Glassraft(Replicated):
 
 
 class OneQueue(Glassraft):
-    """The same cluster, used as a program would."""
+    """A three-node Glassraft cluster used as an application would: all threads share one `JobQueue` and `Worker`."""
 
     name: ClassVar = "Glassraft, one queue"
     settings: ClassVar = (

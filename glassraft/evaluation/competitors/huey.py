@@ -1,4 +1,4 @@
-"""Huey with its SQLite storage: one file, which its clients and workers open themselves. Not replicated."""
+"""Benchmark adapter for Huey with SQLite storage. Clients and workers open one unreplicated file directly."""
 
 from contextlib import ExitStack
 from importlib.metadata import version
@@ -8,7 +8,7 @@ from glassraft.evaluation.competitors.base import Client, Peer, Worker
 
 
 class _User:
-    """Both a client and a worker; each thread has a connection to the file."""
+    """A Huey client that is also a worker. Each thread has its own connection to the database file."""
 
     def __init__(self, huey: Any, no_op: Any) -> None:
         self._huey, self._no_op = huey, no_op
@@ -24,11 +24,11 @@ class _User:
         return True
 
     def close(self) -> None:
-        """Its thread's end does it."""
+        """Do nothing, because the connection is closed when its thread exits."""
 
 
 class Huey(Peer):
-    """One file."""
+    """A Huey queue in one SQLite file."""
 
     name: ClassVar = "Huey"
     settings: ClassVar = (
@@ -44,7 +44,7 @@ class Huey(Peer):
         self._huey: Any = huey.SqliteHuey(filename=str(self.folder / "huey.db"), fsync=True, results=False)
 
         def no_op(payload: bytes) -> None:
-            """The job."""
+            """Do nothing. This is the benchmark's task."""
 
         self._no_op: Any = self._huey.task()(no_op)
 

@@ -1,4 +1,4 @@
-"""Processes of a peer: started with their output in a file, and ended for sure."""
+"""Management of a competitor's server processes."""
 
 import contextlib
 import os
@@ -12,7 +12,7 @@ STOP_S: Final = 20.0
 
 
 class Process:
-    """One process and what it starts, in a process group of their own."""
+    """A subprocess and its descendants, in their own process group, with their output written to a log file."""
 
     def __init__(
         self, command: Sequence[str], log: Path, environment: Mapping[str, str] | None = None
@@ -29,16 +29,16 @@ class Process:
 
     @property
     def pid(self) -> int:
-        """Of the first."""
+        """The ID of the group's first process."""
         return self._popen.pid
 
     def kill(self) -> None:
-        """All of them at once, with -9; they are gone afterwards."""
+        """Send SIGKILL to the whole group, and wait for the first process to exit."""
         self._signal(signal.SIGKILL)
         self._popen.wait()
 
     def stop(self) -> None:
-        """Ask them to end, and kill those that do not."""
+        """Send SIGTERM to the group, and kill whatever remains after at most `STOP_TIMEOUT_S`."""
         self._signal(signal.SIGTERM)
         with contextlib.suppress(subprocess.TimeoutExpired):
             self._popen.wait(STOP_S)

@@ -1,4 +1,4 @@
-"""PySyncObj: Raft for a program's own objects. Its nodes are programs (pysyncobj_node.py) with a queue among them."""
+"""Benchmark adapter for PySyncObj, a Raft library for Python objects. Each node runs pysyncobj_node.py."""
 
 import sys
 import xmlrpc.client
@@ -12,7 +12,7 @@ from glassraft.supervisor.local_cluster import free_ports
 
 
 class _Caller:
-    """Both a client and a worker, by the XML-RPC of a node's program."""
+    """A client that is also a worker, and calls one node's XML-RPC server."""
 
     def __init__(self, port: int) -> None:
         self._node: Any = _connect(port)
@@ -33,7 +33,7 @@ def _connect(port: int) -> Any:
 
 
 class PySyncObj(Replicated):
-    """Three nodes."""
+    """A three-node PySyncObj cluster that replicates a simple job queue."""
 
     name: ClassVar = "PySyncObj"
     settings: ClassVar = (

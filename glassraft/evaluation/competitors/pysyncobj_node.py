@@ -1,8 +1,6 @@
-"""A node of PySyncObj with a replicated queue, and an XML-RPC server in front of it.
+"""A PySyncObj node that serves a replicated job queue over XML-RPC.
 
-`python -m glassraft.evaluation.competitors.pysyncobj_node PORT FOLDER OWN OTHER...`: the server's port, where the
-journal is,
-and the ports by which the nodes reach each other. Next: pysyncobj.py, which starts them.
+python -m glassraft.evaluation.competitors.pysyncobj_node RPC_PORT JOURNAL_DIRECTORY RAFT_PORT PEER_PORT...
 """
 
 import collections
@@ -19,7 +17,7 @@ CALL_S: Final = 30.0
 
 
 class Queue(pysyncobj.SyncObj):
-    """Jobs that wait, and those that were taken."""
+    """A replicated queue of waiting and claimed jobs."""
 
     def __init__(self, own: str, others: Sequence[str], settings: Any) -> None:
         super().__init__(own, others, settings)
@@ -29,14 +27,14 @@ class Queue(pysyncobj.SyncObj):
 
     @pysyncobj.replicated
     def put(self, payload: bytes) -> int:
-        """Its number."""
+        """Add a job, and return its number."""
         self.last += 1
         self.waiting.append((self.last, payload))
         return self.last
 
     @pysyncobj.replicated
     def take(self) -> int | None:
-        """The number of the first that waits."""
+        """Claim the oldest waiting job and return its number, or return None if the queue is empty."""
         if not self.waiting:
             return None
         number, self.taken[number] = self.waiting.popleft()
@@ -44,36 +42,36 @@ class Queue(pysyncobj.SyncObj):
 
     @pysyncobj.replicated
     def complete(self, number: int) -> bool:
-        """Whether it was taken."""
+        """Remove a claimed job, and return whether it had been claimed."""
         return self.taken.pop(number, None) is not None
 
 
 class Calls:
-    """What clients may call."""
+    """The XML-RPC methods of a PySyncObj node."""
 
     def __init__(self, queue: Queue) -> None:
         self._queue = queue
 
     def is_ready(self) -> bool:
-        """Whether the node has a leader and all that was committed."""
+        """Return whether the node knows a leader and has all committed entries."""
         return bool(self._queue.isReady() and self._queue.getStatus()["leader"])
 
     def leads(self) -> bool:
-        """Whether this node does."""
+        """Return whether this node is the leader."""
         status = self._queue.getStatus()
         return bool(status["leader"] == status["self"])
 
     def put(self, payload: Binary, timeout_s: float) -> int:
-        """Submit a job."""
+        """Submit a job, and return its number."""
         return int(self._queue.put(payload.data, sync=True, timeout=timeout_s))
 
     def take(self) -> int | None:
-        """Take one, if there is any."""
+        """Claim a job and return its number, or return None if the queue is empty."""
         number: int | None = self._queue.take(sync=True, timeout=CALL_S)
         return number
 
     def complete(self, number: int) -> bool:
-        """It is done."""
+        """Complete a job, and return whether it had been claimed."""
         return bool(self._queue.complete(number, sync=True, timeout=CALL_S))
 
 
@@ -87,7 +85,7 @@ class _Server(ThreadingMixIn, SimpleXMLRPCServer):
 
 
 def main(port: str, folder: str, *ports: str) -> None:
-    """Serve until killed."""
+    """Run the node and its XML-RPC server until the process is killed."""
     own, *others = (f"127.0.0.1:{each}" for each in ports)
     files = f"{folder}/{ports[0]}"
     settings = pysyncobj.SyncObjConf(

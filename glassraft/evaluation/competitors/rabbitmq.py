@@ -1,4 +1,4 @@
-"""RabbitMQ: a quorum queue, which Raft replicates."""
+"""Benchmark adapter for RabbitMQ with a quorum queue, which is replicated by Raft."""
 
 import json
 import os
@@ -14,7 +14,7 @@ from glassraft.evaluation.competitors.processes import Process
 from glassraft.supervisor.local_cluster import free_ports
 
 PROGRAMS: Final = Path("/usr/lib/rabbitmq/bin")
-"""Where packages put what needs no user of its own."""
+"""The directory of the RabbitMQ scripts that can run without a dedicated system user."""
 
 QUEUE: Final = "jobs"
 SOCKET_S: Final = 2.0
@@ -70,7 +70,7 @@ def _serves(port: int) -> bool:
 
 
 class RabbitMq(Replicated):
-    """Three nodes, and a port mapper of their own."""
+    """A three-node RabbitMQ cluster with its own Erlang port mapper (epmd)."""
 
     name: ClassVar = "RabbitMQ"
     settings: ClassVar = (
@@ -136,7 +136,7 @@ class RabbitMq(Replicated):
         }
 
     def _control(self, *arguments: str) -> str:
-        """What the first node answers."""
+        """Run `rabbitmqctl` against the first node, and return its output."""
         return subprocess.run(
             [str(PROGRAMS / "rabbitmqctl"), "-n", "r0@localhost", "-q", *arguments],
             env={**os.environ, **self._mapper, "HOME": str(self.folder), "LANG": "C.UTF-8"},

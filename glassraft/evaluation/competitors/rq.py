@@ -1,4 +1,4 @@
-"""RQ, on one Redis that syncs each write. Not replicated."""
+"""Benchmark adapter for RQ, on one unreplicated Redis server that syncs every write."""
 
 import subprocess
 from contextlib import ExitStack
@@ -11,7 +11,7 @@ from glassraft.supervisor.local_cluster import free_ports
 
 
 def no_op(payload: bytes) -> None:
-    """The job."""
+    """Do nothing. This is the benchmark's task."""
 
 
 class _Client:
@@ -29,7 +29,7 @@ class _Client:
 
 
 class _Worker:
-    """RQ's own worker without a process for each job, a step at a time."""
+    """An adapter that runs RQ's `SimpleWorker` one job at a time, without forking a process per job."""
 
     def __init__(self, port: int) -> None:
         import rq
@@ -37,7 +37,8 @@ class _Worker:
 
         self._redis = _connect(port)
         self._worker: Any = rq.SimpleWorker([rq.Queue(connection=self._redis)], connection=self._redis)
-        self._worker.death_penalty_class = TimerDeathPenalty  # the other one needs the main thread
+        # The default class works only on the main thread.
+        self._worker.death_penalty_class = TimerDeathPenalty
         self._worker.register_birth()
 
     def work(self) -> bool:
@@ -59,7 +60,7 @@ def _connect(port: int) -> Any:
 
 
 class Rq(Peer):
-    """One Redis."""
+    """An RQ queue on one Redis server."""
 
     name: ClassVar = "RQ"
     settings: ClassVar = (

@@ -1,4 +1,4 @@
-"""The work that each peer is measured by, and what came of it. Next: peer.py, command.py."""
+"""The measurements that the benchmark makes on each competitor."""
 
 import contextlib
 import threading
@@ -17,7 +17,7 @@ from glassraft.evaluation.harness.clients import Clients
 SMALL, LARGE = b"x" * 100, b"x" * 10 * 1024
 THREADS: Final = 16
 HALF: Final = 4
-"""So many submit in the full cycle, and as many take."""
+"""Number of submitting threads, and also of worker threads, in the end-to-end measurement."""
 
 WARM_UP: Final = 20
 LOOK_S: Final = 0.001
@@ -27,7 +27,7 @@ GIVEN_UP_S: Final = 60.0
 
 
 class Amount(NamedTuple):
-    """How much of it is done in a round."""
+    """The size of a round: jobs for the latency test, seconds per throughput test, and jobs for the end-to-end test."""
 
     single: int
     seconds: float
@@ -39,11 +39,11 @@ QUICK: Final = Amount(50, 0.5, 100)
 
 
 class Figures(NamedTuple):
-    """One round's. None where the peer has no such thing."""
+    """The results of one round. A field is None if its measurement does not apply to the competitor."""
 
     single_ms: float
     processor_ms: float
-    """What such a job takes of all processors, the client's and the nodes'."""
+    """CPU time per job in the single-client test, in milliseconds, summed over the client and all nodes."""
     small_per_s: float
     large_per_s: float
     cycle_per_s: float | None
@@ -52,8 +52,8 @@ class Figures(NamedTuple):
 
 
 def measure(peer: Peer, amount: Amount) -> Figures:
-    """One round on a peer that has just begun; its leader is dead afterwards."""
-    cycled_per_s = _cycle_per_s(peer, amount.cycle)  # first, as it needs an empty queue
+    """Run one round of measurements on a newly started competitor. The last measurement kills its leader."""
+    cycled_per_s = _cycle_per_s(peer, amount.cycle)  # First, because it needs an empty queue.
     single_ms, processor_ms = _single_ms(peer, amount.single)
     small_per_s = _submitted_per_s(peer, SMALL, amount.seconds)
     large_per_s = _submitted_per_s(peer, LARGE, amount.seconds)
@@ -70,7 +70,7 @@ def measure(peer: Peer, amount: Amount) -> Figures:
 
 
 def _single_ms(peer: Peer, count: int) -> tuple[float, float]:
-    """One client, one job after another: the median, and the processor time of each."""
+    """Submit jobs sequentially from one client. Return the median latency and the CPU time per job, in milliseconds."""
     with contextlib.closing(peer.client()) as client:
         times_ms(lambda _: client.submit(SMALL), WARM_UP)
         before_s = _processors_s(peer)
@@ -83,7 +83,7 @@ def _processors_s(peer: Peer) -> float:
 
 
 def _submitted_per_s(peer: Peer, payload: bytes, seconds: float) -> float:
-    """Threads of this process, each with a client of its own, for so long."""
+    """Return the jobs submitted per second by `SUBMIT_THREADS` threads, each with its own client."""
     with contextlib.ExitStack() as stack:
         clients = [stack.enter_context(contextlib.closing(peer.client())) for _ in range(THREADS)]
         for client in clients:
@@ -102,7 +102,7 @@ def _submitted_per_s(peer: Peer, payload: bytes, seconds: float) -> float:
 
 
 def _cycle_per_s(peer: Peer, jobs: int) -> float | None:
-    """From the first submission to the last completion, one by one."""
+    """Return the jobs per second from the first submission to the last completion, or None without workers."""
     with contextlib.ExitStack() as stack:
         workers: list[Worker] = []
         for _ in range(HALF):
@@ -141,7 +141,7 @@ def _cycle_per_s(peer: Peer, jobs: int) -> float | None:
 
 
 def _gap_s(peer: Replicated) -> float:
-    """The longest time between two answers to one client when the leader is killed; it asks the others in turn."""
+    """Kill the leader, and return the longest time in seconds between two responses to a client that fails over."""
     answered_at: list[float] = []
     with contextlib.closing(_Roaming(peer)) as client:
 
@@ -166,18 +166,18 @@ def _gap_s(peer: Replicated) -> float:
 
 
 class _Roaming:
-    """A client that goes on to the next node when one fails."""
+    """A client that switches to the next node whenever a request fails."""
 
     def __init__(self, peer: Peer) -> None:
         self._peer, self._node = peer, 0
         self._client: Client | None = None
 
     def submit(self) -> bool:
-        """Whether a job was submitted."""
+        """Try to submit one job, and return whether that succeeded."""
         try:
             self._client = self._client or self._peer.client(self._node)
             self._client.submit(SMALL)
-        except Exception:  # each peer's client has errors of its own
+        except Exception:  # Each client library raises its own errors.
             self.close()
             self._node = (self._node + 1) % self._peer.nodes
             time.sleep(PAUSE_S)

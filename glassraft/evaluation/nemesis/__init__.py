@@ -1,6 +1,6 @@
-"""A nemesis: real nodes under clients, readers and workers, while it does to them what befalls servers in years.
+"""Fault injection into a real cluster under load, in the style of Jepsen: `python -m glassraft.evaluation faults`.
 
-`python -m glassraft.evaluation faults` is command.py. plan.py says what happens when, from a seed; faults.py does it
-and heals it, on arena.py's cluster; load.py calls the cluster meanwhile; verdict.py looks for a broken promise, and
-report.py and timeline.py show the run. The nodes are node_program.py's: node.py with clocks and disks that go wrong.
+Start with cli.py. plan.py draws a fault schedule from a seed, and faults.py applies it to the cluster of
+cluster.py, while workload.py runs clients. checker.py looks for violated guarantees, and report.py summarises the
+run. Each node runs faulty_node.py, whose clock and disk are controlled through fault_control.py.
 """

@@ -1,7 +1,4 @@
-"""Whether a promise was broken: by what clients saw, by the jobs and their effects, and by the nodes' event files.
-
-Each finding is a sentence, with the time at which it shows where there is one. Next: register.py, effects.py.
-"""
+"""Checks of a run's guarantees, using the clients' history, the jobs' side effects and the nodes' event logs."""
 
 import time
 from collections.abc import Hashable, Iterable, Iterator
@@ -25,7 +22,7 @@ LOOK_S: Final = 0.5
 
 
 class Finding(NamedTuple):
-    """A broken promise. `at_s`: seconds since the run began, or None where only the end shows it."""
+    """A violated guarantee. `at_s` is in seconds since the run started, or None if it shows only at the end."""
 
     at_s: float | None
     text: str
@@ -35,14 +32,14 @@ class Finding(NamedTuple):
 
 
 def of_registers(history: Iterable[Operation], but: Iterable[Hashable] = ()) -> Iterator[Finding]:
-    """Registers whose calls no order explains; those in `but` are not looked at."""
+    """Yield a finding for each register whose history is not linearizable, except for the keys in `skip`."""
     for key, operations in by_key(history).items():
         if key not in but and (violation := check_key(key, operations, Register())) is not None:
             yield Finding(violation.culprit.return_at, f"not linearizable: {violation}")
 
 
 def of_effects(effects: Iterable[tuple[str, int]], at_s: float) -> Iterator[Finding]:
-    """Effects, each a job's id and its mark, that are there twice already: one submission made two jobs."""
+    """Yield a finding for each submission that took effect as two jobs. Each effect is (job ID, submission number)."""
     jobs: dict[int, str] = {}
     for job, mark in effects:
         if jobs.setdefault(mark, job) != job:
@@ -50,7 +47,7 @@ def of_effects(effects: Iterable[tuple[str, int]], at_s: float) -> Iterator[Find
 
 
 def of_jobs(promises: Promises, queue: JobQueue, sink: Path) -> Iterator[Finding]:
-    """Once all has been healed: jobs that were lost, doubled or not finished in time, and their effects."""
+    """Wait for the healed cluster to finish its jobs, then yield findings for lost, duplicated or unfinished ones."""
     try:
         _wait_until_finished(queue)
         with Sink(sink) as store:
@@ -72,7 +69,7 @@ def _wait_until_finished(queue: JobQueue) -> None:
 
 
 def of_events(logs: Path, began: float) -> Iterator[Finding]:
-    """Raft's invariants, as `python -m glassraft.events` checks them. `began`: seconds since the epoch."""
+    """Yield the violations of Raft's invariants in the event logs. `started_at` is the run's start in Unix time."""
     fold, invariants = Fold(), Invariants()
     for event in read_all(logs):
         fold.apply(event)

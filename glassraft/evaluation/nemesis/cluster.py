@@ -1,7 +1,4 @@
-"""The cluster that the nemesis plays with: who its members are, what befalls its links, and who may be harmed now.
-
-Any thread may ask for anything here. Next: faults.py, what is done with it.
-"""
+"""The cluster under test, with thread-safe operations on its processes, membership and links."""
 
 import contextlib
 import sys
@@ -26,32 +23,32 @@ from glassraft.supervisor.admin_client import make_leader, members_of, remove_se
 from glassraft.supervisor.local_cluster import PORT_IN_USE, LocalCluster, free_ports
 
 BACK_S: Final = 180.0
-"""A node that was healed serves again within so long, and a new one votes: a majority is there.
+"""Seconds allowed for a healed node to serve again, or for a new node to become a voter.
 
-On a busy machine a process alone may take most of a minute to start.
+On a busy host, starting a process alone can take most of a minute.
 """
 
 CALL_S: Final = 10.0
 LOOK_S: Final = 0.2
 DISK_FAILED: Final = 4
-"""node.py's exit status where its disk did."""
+"""Exit status of node.py after a disk failure."""
 WORKERS: Final = 2
 
 SETTINGS: Final = {"allow_faults": True, "disk": {}}
 
 Pair = tuple[int, int]
-"""From one node to another."""
+"""One direction of a link, as (sender, receiver)."""
 
 
 class Trouble(GlassraftError):
-    """A node or the cluster did not come back, though everything that it needs is there."""
+    """A node or the cluster did not recover in time, although nothing should have prevented it."""
 
 
 class Arena:
-    """`nodes` members, whose files are in `folder` and stay there. A context manager."""
+    """A context manager that runs a cluster and its workers for fault injection. Their files are kept on exit."""
 
     def __init__(self, nodes: int, folder: Path, rule: str = "", tell: Callable[[str], None] = print) -> None:
-        """`rule` is one that all nodes break; `tell` is told of nodes that end by themselves."""
+        """`rule` names a mutant that all nodes run. `on_crash` receives a message if a node exits unexpectedly."""
         self.cluster = LocalCluster(
             nodes,
             folder=folder,
@@ -76,17 +73,17 @@ class Arena:
     def __exit__(self, *_: object) -> None:
         self._open.close()
 
-    # Who there is
+    # Current members
 
     @property
     def config(self) -> Config:
-        """Of those who are members now."""
+        """The cluster's configuration, restricted to the current members."""
         addresses = self.cluster.supervisor.config.addresses()
         return self.cluster.config.with_members({id: addresses[id] for id in sorted(self.members)})
 
     @contextlib.contextmanager
     def victim(self, aim: float) -> Iterator[int]:
-        """A member that nobody else harms meanwhile: for an `aim` below a half the leader, if it is free."""
+        """Reserve a member for one exclusive fault. If `target` is below 0.5, prefer the leader."""
         leader = find_leader(self.config)
         with self._lock:
             free = sorted(self.members - self._harmed)
@@ -103,11 +100,11 @@ class Arena:
     # Processes
 
     def kill(self, node: int) -> None:
-        """As a power failure would."""
+        """Kill the node's process without a clean shutdown."""
         self.cluster.supervisor.kill(node)
 
     def bring_back(self, node: int) -> None:
-        """Start the node where it does not run, and wait until it serves. Trouble where it does not."""
+        """Start the node if it is down, and wait until it serves requests. Raise `RecoveryTimeout` if it does not."""
         supervisor, deadline = self.cluster.supervisor, time.monotonic() + BACK_S
         while not (supervisor.node(node).alive and supervisor.wait_ready(node, LOOK_S)):
             if time.monotonic() > deadline:
@@ -116,12 +113,12 @@ class Arena:
                 supervisor.start(node)
 
     def see_it_end(self, node: int) -> None:
-        """A node whose disk fails ends as soon as it has something to write."""
+        """Wait for the node to exit, which a node with a failed disk does at its next write."""
         self.cluster.supervisor.node(node).wait_gone(BACK_S)
 
     @contextlib.contextmanager
     def machine(self, node: int, **conditions: Any) -> Iterator[None]:
-        """The node's machine is like this meanwhile; `conditions` are control.Conditions' fields."""
+        """Override fields of the node's `HostConditions` for the duration of the block."""
         self._change_machine(node, conditions)
         yield
         self._change_machine(node, {name: getattr(WELL, name) for name in conditions})
@@ -149,15 +146,15 @@ class Arena:
         return leader.id if leader else min(self.members)
 
     def _ended(self, end: Exit) -> None:
-        """A new server may find that its contact is gone, and is started again."""
+        """Report a member's unexpected exit. A joining node may exit if its contact is down, and is restarted."""
         is_member = end.name in {f"n{id}" for id in self.members}
         if is_member and end.ending is None and end.returncode not in (PORT_IN_USE, DISK_FAILED):
             self._tell(f"{end.name} ended by itself: {end.reason}")
 
-    # Members
+    # Membership changes
 
     def add(self) -> None:
-        """Start a new server, and wait until it votes."""
+        """Start a new server, and wait until it is a voter."""
         contact, [port] = self._contact(), free_ports(1)
         with self._lock:
             id = max(self.cluster.supervisor.config.members()) + 1
@@ -178,7 +175,7 @@ class Arena:
         return False
 
     def remove(self, node: int) -> None:
-        """Let it be no member any more, and stop it."""
+        """Remove the node from the cluster and stop its process."""
         with self._calls() as calls:
             remove_server(calls, node, BACK_S)
         with self._lock:
@@ -186,7 +183,7 @@ class Arena:
         self.cluster.supervisor.stop(node)
 
     def hand_over(self) -> None:
-        """Let another lead. What refuses that has its reasons."""
+        """Request a leadership transfer. Errors are ignored, because other faults can legitimately prevent it."""
         with self._calls() as calls, contextlib.suppress(GlassraftError):
             make_leader(calls)
 
@@ -198,17 +195,17 @@ class Arena:
     # Links
 
     def all_links(self) -> list[Pair]:
-        """Between all members, both ways."""
+        """Return both directions of the link between every two members."""
         return list(permutations(sorted(self.members), 2))
 
     def links_of(self, node: int) -> tuple[list[Pair], list[Pair]]:
-        """To all other members, and back."""
+        """Return the node's outbound and inbound links to all other members."""
         others = sorted(self.members - {node})
         return [(node, other) for other in others], [(other, node) for other in others]
 
     @contextlib.contextmanager
     def disturbed(self, pairs: Iterable[Pair], way: LinkFault) -> Iterator[None]:
-        """Messages that go these ways are lost, or late and lossy; beside what else befalls them."""
+        """Add `fault` to these link directions for the duration of the block, on top of their other faults."""
         pairs = list(pairs)
         self._disturb(pairs, lambda ways: ways.append(way))
         yield
@@ -224,7 +221,7 @@ class Arena:
                 self._set_links(alike, way)
 
     def _set_links(self, pairs: Sequence[Pair], way: LinkFault) -> None:
-        """Nodes that stand still are told once they go on."""
+        """Apply `fault` to these link directions. Retry on errors, so that a paused node gets it when it resumes."""
         ask = partial(set_links, cut=way.is_cut, one_way=True)
         if not way.is_cut:
             ask = partial(ask, delay_ms=way.delay_ms, loss=way.loss)
@@ -239,7 +236,7 @@ class Arena:
 
 
 def in_force(ways: Sequence[LinkFault]) -> LinkFault:
-    """What becomes of a message that several things befall. Pure."""
+    """Combine the faults on one link direction: a cut prevails, delays add up, and the highest loss applies."""
     if CUT in ways:
         return CUT
     return (

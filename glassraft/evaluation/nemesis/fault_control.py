@@ -1,4 +1,4 @@
-"""What a test node is told of its clock and its disk: a small file, which it reads again all the time."""
+"""Control of a test node's clock and disk faults through a small file that the node polls."""
 
 import json
 import os
@@ -13,29 +13,29 @@ Failure = Literal["", "full", "fsync"]
 
 
 class Conditions(NamedTuple):
-    """How a node's machine is. As it begins, all is well."""
+    """The simulated state of a node's clock and disk. The defaults describe a healthy host."""
 
     ahead_ms: int = 0
-    """Its wall clock is so much ahead of the right time."""
+    """Milliseconds by which the node's wall clock is ahead of the real time."""
     rate: float = 1.0
-    """Its clocks show so many seconds in one."""
+    """Speed of the node's clocks, in seconds per real second."""
     free_bytes: int = 100 * GIB
     failure: Failure = ""
-    """Writes find the disk full, or cannot be synced."""
+    """How writes fail: "full" for a full disk, "fsync" for a failed sync, or "" if they succeed."""
 
 
 WELL: Final = Conditions()
 
 
 def tell(path: Path, conditions: Conditions) -> None:
-    """From now on the node is under these: it reads them whole, or the ones before."""
+    """Atomically replace a node's control file, so that the node never reads a partial update."""
     new = path.with_suffix(".new")
     new.write_text(json.dumps(conditions), encoding="utf-8")
     os.replace(new, path)
 
 
 class Control:
-    """The node's side of the file. Any thread may ask."""
+    """A node's reader of its fault control file. Any thread may use it."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
@@ -44,7 +44,7 @@ class Control:
 
     @property
     def conditions(self) -> Conditions:
-        """As they are now; where there is no file, all is well."""
+        """The conditions in the control file as last polled, or `HEALTHY_HOST` if the file does not exist."""
         now = time.monotonic()
         if now >= self._look_at:
             self._look_at = now + LOOK_EVERY_S
@@ -54,21 +54,21 @@ class Control:
 
 
 class SkewedClock:
-    """A node's clocks, as its conditions have them. They never jump but by `ahead_ms`."""
+    """A node clock with injected drift and offset. It jumps only when `ahead_ms` changes."""
 
     def __init__(self, control: Control) -> None:
         self._control = control
         self._rate = 1.0
         self._gained_s = 0.0
-        """By how much it has gone too fast until `_since`."""
+        """Seconds of drift accumulated up to the time `_since`."""
         self._since = time.monotonic()
 
     def monotonic(self) -> float:
-        """Seconds, at the rate that this clock has."""
+        """Return the monotonic time in seconds, including the drift."""
         return time.monotonic() + self._gained()
 
     def wall_ms(self) -> int:
-        """What it takes for UTC, in whole milliseconds."""
+        """Return the UTC time in milliseconds, including the drift and the offset."""
         return int((time.time() + self._gained()) * 1000) + self._control.conditions.ahead_ms
 
     def _gained(self) -> float:

@@ -1,7 +1,4 @@
-"""Each thing that goes wrong: done when its block is entered, healed when it is left.
-
-plan.py has their names and says when. Next: arena.py, which does it.
-"""
+"""The faults that the nemesis injects. Each is a context manager that injects on entry and heals on exit."""
 
 from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
@@ -13,7 +10,7 @@ from glassraft.evaluation.nemesis.plan import Stroke
 from glassraft.events.link_faults import CUT, LinkFault
 
 LITTLE_FREE: Final = GIB // 2
-"""Less than a node wants to keep free."""
+"""Free disk space in bytes on a nearly full disk. It is below a node's threshold for low disk space."""
 
 MOST_DELAY_MS: Final = 300
 MOST_LOSS: Final = 60
@@ -93,7 +90,7 @@ def _lossy_links(arena: Arena, node: int, stroke: Stroke) -> Iterator[None]:
 
 @contextmanager
 def _clock_wrong(arena: Arena, node: int, stroke: Stroke) -> Iterator[None]:
-    much = 2 * stroke.force - 1  # fast and ahead, or slow and behind
+    much = 2 * stroke.force - 1  # Positive is fast and ahead, negative is slow and behind.
     with arena.machine(node, ahead_ms=int(MOST_AHEAD_MS * much), rate=1 + MOST_DRIFT * much):
         yield
 
@@ -135,14 +132,14 @@ TO_A_NODE: Final[Mapping[str, ToANode]] = {
     "fsync fails": _fsync_fails,
     "members change": _members_change,
 }
-"""Nobody else harms that node meanwhile."""
+"""The faults that reserve their node, so that no other such fault affects it at the same time."""
 
 TO_A_NODE_BESIDE: Final[Mapping[str, ToANode]] = {
     "slow links": _slow_links,
     "lossy links": _lossy_links,
     "clock wrong": _clock_wrong,
 }
-"""Whatever else befalls it."""
+"""The faults that may affect a node at the same time as any other fault."""
 
 TO_THE_CLUSTER: Final[Mapping[str, ToTheCluster]] = {
     "slow network": _slow_network,
@@ -153,7 +150,7 @@ TO_THE_CLUSTER: Final[Mapping[str, ToTheCluster]] = {
 
 @contextmanager
 def fault(arena: Arena, stroke: Stroke) -> Iterator[str]:
-    """Do it, and heal it at the end of the block, so that its node serves again. Gives to whom: "n2", or ""."""
+    """Inject a fault for the duration of the block, then heal it. Yield the victim's name, such as "n2", or ""."""
     if stroke.kind in TO_THE_CLUSTER:
         with TO_THE_CLUSTER[stroke.kind](arena, stroke):
             yield ""

@@ -1,9 +1,9 @@
-"""node.py on a machine whose clock and disk go wrong, and perhaps with a broken rule.
+"""A wrapper that runs node.py with injectable clock and disk faults, and optionally with a mutant.
 
     python -m glassraft.evaluation.nemesis.faulty_node CONTROL RULE --id 1 ...
 
-CONTROL is control.py's file, RULE one of the simulator's broken rules, or "" for none; the rest is node.py's. What
-is replaced here is what node.py is put together from, so production code has no branch for it.
+CONTROL is the control file (fault_control.py), and RULE is the name of a simulator mutant or "". The other
+arguments are passed to node.py. Its components are patched from here, so production code needs no test hooks.
 """
 
 import importlib
@@ -24,7 +24,7 @@ DISK_BYTES = 200 * GIB
 
 
 class FailingStore(RaftStore):
-    """The raft file on such a disk."""
+    """A `RaftStore` whose writes fail when the control file specifies a disk failure."""
 
     control: Control
 
@@ -33,12 +33,12 @@ class FailingStore(RaftStore):
         if failure == "full":
             raise DiskFailed(f"{self.path}: database or disk is full")
         super()._durably(write)
-        if failure == "fsync":  # the bytes may be there at the next start or not: nobody may count on them
+        if failure == "fsync":  # The data may or may not survive a restart, so the node must not rely on it.
             raise DiskFailed(f"{self.path}: disk I/O error (fsync)")
 
 
 def main() -> int:
-    """As node.py's."""
+    """Install the faults, run node.py and return its exit status."""
     control, rule, *arguments = sys.argv[1:]
     sys.argv[1:] = arguments
     sys.path.insert(0, str(PROGRAMS))
@@ -51,7 +51,7 @@ def main() -> int:
 
 
 def give_machine(program: ModuleType, control: Control) -> None:
-    """Let node.py run on a machine under these conditions."""
+    """Patch the clock, the Raft store and the disk usage of node.py to follow the control file."""
     FailingStore.control = control
     replace(node_files, "RaftStore", FailingStore)
     replace(program, "SystemClock", partial(SkewedClock, control))
@@ -62,8 +62,8 @@ def give_machine(program: ModuleType, control: Control) -> None:
 
 
 def break_rule(program: ModuleType, name: str) -> None:
-    """Put a broken part where the simulator puts it, and leave the server's own assertions out."""
-    from glassraft.simulation.mutants.raft import ZOO  # only here: it takes its time
+    """Patch node.py with the named mutant's components, and disable the server's assertions as the simulator does."""
+    from glassraft.simulation.mutants.raft import ZOO  # Imported lazily, because it is slow to load.
 
     parts = ZOO[name].parts
     replace(program, "Server", partial(parts.server, rules=parts.rules, assertions=parts.assertions))
@@ -71,7 +71,7 @@ def break_rule(program: ModuleType, name: str) -> None:
 
 
 def replace(module: ModuleType, name: str, part: object) -> None:
-    """Let a module use this under a name that it imports; AttributeError where it imports no such thing."""
+    """Replace an existing attribute of a module. Raise `AttributeError` if the module does not have it."""
     getattr(module, name)
     setattr(module, name, part)
 

@@ -1,7 +1,7 @@
-"""What befalls a cluster, and when: drawn from a seed. Pure.
+"""The schedule of faults, drawn deterministically from a seed.
 
-Several hands work at the same time, each of which does one thing after the other and heals it. There are as many
-hands that take a node out as nodes may be missing, so a majority is always there or comes back. Next: faults.py.
+Several schedules run concurrently, and each injects and heals one fault at a time. There is one schedule of node
+outages for each node that the cluster can lose, so a majority always stays available or recovers.
 """
 
 from collections.abc import Iterator, Sequence
@@ -20,21 +20,21 @@ HARMS: Final = (
     "disk full",
     "fsync fails",
 )
-"""Each takes one node out, for as long as it lasts."""
+"""The kinds of fault that make one node unavailable while they last."""
 
 OFTENER: Final = ("paused", "cut off", "cut off one way")
-"""Twice as often as the others: no process has to start again, and a leader may not know that it is none."""
+"""Outages that are drawn twice as often: they need no restart, and may leave a deposed leader unaware."""
 
 NUISANCES: Final = (
-    "slow links",  # a node's, which then lags behind
-    "slow network",  # everybody's: candidates meet
+    "slow links",  # One node's links, so that it lags behind.
+    "slow network",  # All links, so that elections overlap.
     "lossy links",
     "clock wrong",
     "members change",
     "lead handed over",
     "worker killed",
 )
-"""A cluster goes on under them."""
+"""The kinds of fault that do not make any node unavailable."""
 
 NUISANCE_HANDS: Final = 2
 SHORTEST_S, LONGEST_S = 0.5, 6.0
@@ -42,10 +42,10 @@ MOST_REST_S: Final = 2.0
 
 
 class Stroke(NamedTuple):
-    """One thing that goes wrong. `aim` and `force`, from 0 to 1, say to whom and how badly, as faults.py takes it."""
+    """One planned fault. `target` and `severity` are numbers from 0 to 1 that select its victim and its strength."""
 
     rest_s: float
-    """So long the hand does nothing before."""
+    """Seconds to wait before the fault is injected."""
     kind: str
     lasts_s: float
     aim: float
@@ -53,7 +53,7 @@ class Stroke(NamedTuple):
 
 
 def hands(seed: int, nodes: int) -> Sequence[Iterator[Stroke]]:
-    """What each hand does, without end: the same for the same seed."""
+    """Return the endless fault schedules that run concurrently. The same seed gives the same schedules."""
     missing = (nodes - 1) // 2
     harms = [kind for kind in (*HARMS, *OFTENER) if kind != "paused" or CAN_PAUSE]
     kinds = [harms] * missing + [NUISANCES] * NUISANCE_HANDS
@@ -61,7 +61,7 @@ def hands(seed: int, nodes: int) -> Sequence[Iterator[Stroke]]:
 
 
 def _strokes(chance: Random, kinds: Sequence[str]) -> Iterator[Stroke]:
-    """All of them in some order, then all again in another."""
+    """Yield faults forever, in rounds that each contain all of `kinds` in a random order."""
     while True:
         for kind in chance.sample(kinds, len(kinds)):
             lasts_s = SHORTEST_S + (LONGEST_S - SHORTEST_S) * chance.random() ** 2

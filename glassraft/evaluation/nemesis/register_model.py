@@ -1,6 +1,6 @@
-"""What clients may see of one queue's limit, if calls happen one at a time: what was written last. Pure.
+"""The sequential specification of a register, for the linearizability checker: a read returns the last write.
 
-A register is the `max_running` of a queue that nobody uses. The search is simulation/checks/linearizability.py's.
+The workload uses the `max_running` setting of an otherwise unused queue as a register.
 """
 
 from collections.abc import Iterable
@@ -13,11 +13,11 @@ WRITE: Final = "write"
 
 
 class Register:
-    """A model for linearizability.check; 0 is the state before anybody wrote."""
+    """The model of a read/write register for the linearizability checker. Its initial value is 0."""
 
     initial: int = 0
 
     def apply(self, state: int, operation: Operation) -> Iterable[int]:
-        """A write changes it to its argument, and both answer what it is then."""
+        """Return the register's value after `operation`, or no value if the operation's result contradicts it."""
         after: int = operation.argument if operation.kind == WRITE else state
         return (after,) if not operation.is_answered or operation.result == after else ()

@@ -1,7 +1,4 @@
-"""The run in a table: what went wrong how often, and how long a client had to wait then. Pure.
-
-Draws a run over time: how long each client waited for answers, above what went wrong meanwhile.
-"""
+"""The report of a run: a table of faults and client waiting times, and a plot of both over time."""
 
 from collections.abc import Iterable, Sequence
 from pathlib import Path
@@ -14,7 +11,7 @@ from glassraft.evaluation.nemesis.workload import SUBMIT, Call
 
 
 class Happened(NamedTuple):
-    """One thing that went wrong, until all was well again. Times are seconds since the run began."""
+    """One injected fault, from its injection until recovery. Times are in seconds since the run started."""
 
     kind: str
     who: str
@@ -26,7 +23,7 @@ class Happened(NamedTuple):
 
 
 class Wait(NamedTuple):
-    """From a client's call to its next answer, however often it had to call."""
+    """The interval from a client's request to its next successful response, including any failed requests between."""
 
     client: str
     since: float
@@ -34,7 +31,7 @@ class Wait(NamedTuple):
 
 
 def waits(calls: Iterable[Call]) -> list[Wait]:
-    """Each client's, in the order of their answers. Who got none any more has waited until his last call failed."""
+    """Return the waits of all clients. A client's final wait ends at its last failure if no response followed."""
     since: dict[str, float] = {}
     last: dict[str, float] = {}
     found = []
@@ -48,14 +45,14 @@ def waits(calls: Iterable[Call]) -> list[Wait]:
 
 
 def longest_wait_s(seen: Iterable[Wait], began: float, ended: float) -> float:
-    """The longest of those that had a part in this time."""
+    """Return the length of the longest wait that overlaps the given interval, or 0."""
     return max(
         (wait.until - wait.since for wait in seen if wait.since < ended and wait.until > began), default=0.0
     )
 
 
 def table(faults: Sequence[Happened], calls: Iterable[Call]) -> str:
-    """A line for each kind, the commonest first."""
+    """Format a table with the count and the longest client wait for each kind of fault, most frequent first."""
     seen = waits(calls)
     kinds = sorted({fault.kind for fault in faults})
     rows = []
@@ -74,7 +71,7 @@ COLOURS: Final = {READ: plots.BLUE, WRITE: plots.GREEN, SUBMIT: plots.GREY}
 
 
 def draw(faults: Sequence[Happened], calls: Sequence[Call], path: Path) -> None:
-    """Into a PNG. Raises NoMatplotlib where it is not installed."""
+    """Plot request latencies above the faults, and save a PNG. Raise `NoMatplotlib` if it is not installed."""
     kinds = [kind for kind in (*HARMS, *NUISANCES) if any(fault.kind == kind for fault in faults)]
     how = {"figsize": (12, 7), "sharex": True, "height_ratios": (1.2, 1)}
     with plots.drawing(path, 2, 1, **how) as (_, (above, below)):
@@ -104,4 +101,4 @@ def draw(faults: Sequence[Happened], calls: Sequence[Call], path: Path) -> None:
 
 
 MOST_NAMED: Final = 60
-"""With more faults, the names of their nodes would cover each other."""
+"""Maximum number of faults for which the plot labels the victims. More labels would overlap."""

@@ -1,6 +1,6 @@
-"""Who uses the cluster meanwhile: clients that write and read registers, and others that submit jobs.
+"""The clients that run during fault injection. Some read and write registers, and others submit jobs.
 
-All that they are told is noted, for verdict.py. The workers are arena.py's, their task sink.py's.
+Every response is recorded for checker.py.
 """
 
 import threading
@@ -22,32 +22,32 @@ from glassraft.rpc.faults import Fault
 from glassraft.simulation.checks.linearizability import Operation
 
 READERS, STEADY, RESTLESS, SUBMITTERS = 2, 1, 2, 2
-"""Clients of each kind. Readers write nothing, so that an old leader who commits no more does not hold them up."""
+"""Number of clients of each kind. Readers never write, so a deposed leader that cannot commit does not block them."""
 
 REGISTER_S: Final = 5.0
-"""So long one register is used: a short history is searched fast."""
+"""Seconds for which each register is used. Short histories keep the linearizability check fast."""
 
 TIMEOUT_S: Final = 4.0
-"""Less than many faults last, so that clients are left in doubt."""
+"""Client timeout in seconds. It is shorter than many faults, so that some requests have unknown outcomes."""
 
 MARGIN_S: Final = 1.0
-"""Between the moment at which a client looks at the clock and its call's being under way."""
+"""Seconds allowed between a client reading the clock and registering its request as in flight."""
 
 REGISTER_REST_S: Final = 0.03
 SUBMITTER_REST_S: Final = 0.15
 LEASE_S: Final = 3
 NEW_CLIENT: Final = 0.02
 NEW_RESTLESS_CLIENT: Final = 0.5
-"""How often, after a call, somebody else goes on, who knows of no leader and asks any node.
+"""Probability that a roaming client reconnects to a random node after a request, forgetting the leader.
 
-So some are at a new leader already while others still ask the old one.
+As a result, some clients reach a new leader while others still use the old one.
 """
 
 SUBMIT: Final = "submit"
 
 
 class Call(NamedTuple):
-    """What a client saw of one call. `is_answered`: whether it was done, as far as its client knows."""
+    """One request as its client saw it. `succeeded` is False if it failed or its outcome is unknown."""
 
     client: str
     kind: str
@@ -57,11 +57,11 @@ class Call(NamedTuple):
 
 
 Use = Callable[[JobQueue, str, Random], float]
-"""One call by the client of this name; how long to rest then."""
+"""A function that sends one request as the named client, and returns the seconds to pause afterwards."""
 
 
 class Load:
-    """All clients, from the beginning of the block to its end. Times are seconds since `began` (monotonic)."""
+    """The clients of a run and their recorded history. Times are in seconds since the monotonic `started_at`."""
 
     def __init__(self, arena: Arena, sink: str, seed: int, began: float) -> None:
         self.promises = Promises()
@@ -75,7 +75,7 @@ class Load:
 
     @contextmanager
     def going(self) -> Iterator[None]:
-        """Clients call, until the end of the block."""
+        """Run the clients for the duration of the block."""
         use = partial(self._use_register, (READ, WRITE))
         kinds: list[tuple[Use, float]] = [(partial(self._use_register, (READ,)), NEW_CLIENT)] * READERS
         kinds += [(use, NEW_CLIENT)] * STEADY + [(use, NEW_RESTLESS_CLIENT)] * RESTLESS
@@ -97,7 +97,7 @@ class Load:
                     pass
 
     def settled_until(self) -> float:
-        """All that was called on registers before this time has been noted."""
+        """Return a time such that every register operation that started before it has been recorded."""
         return min([self._now() - MARGIN_S, *list(self._under_way.values())])
 
     def _now(self) -> float:
@@ -110,7 +110,10 @@ class Load:
             return number
 
     def _use_register(self, kinds: Sequence[str], queue: JobQueue, name: str, chance: Random) -> float:
-        """One call; how long to rest then. What was surely not done is not noted: it must not show."""
+        """Read or write a register, and return the pause in seconds.
+
+        An operation that definitely failed is left out of the history, so any effect of it counts as a violation.
+        """
         called_at = self._under_way[name] = self._now()
         key = f"register-{int(called_at / REGISTER_S)}"
         kind = chance.choice(kinds)
@@ -143,7 +146,7 @@ class Load:
 
 
 def read(queue: JobQueue, key: str) -> int:
-    """The register's value; 0 where nobody has written."""
+    """Return the register's value, or 0 if it has never been written."""
     try:
         settings: dict[str, Any] = queue.get_queue(key)["settings"]
     except Fault as fault:
@@ -154,5 +157,5 @@ def read(queue: JobQueue, key: str) -> int:
 
 
 def write(queue: JobQueue, key: str, value: int) -> int:
-    """Set it, and give back what the answer says that it is."""
+    """Write the register, and return the value in the response."""
     return int(queue.set_queue(key, max_running=value)["max_running"])

@@ -1,4 +1,5 @@
-"""Power loss: a node's writes and syncs are recorded, and the power fails after each of them, in replay.
+"""Power-loss testing: record a node's writes and syncs, then replay them with a power loss after each step.
 
-Begin at __main__.py, which says what is recorded and what is checked.
+Start with cli.py and trials.py. strace.py records the three `*_workload.py` modules, which log their guarantees
+through durability_checks.py. disk_model.py decides what survives, and replay.py checks the result.
 """

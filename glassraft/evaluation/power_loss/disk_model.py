@@ -1,8 +1,7 @@
-"""A folder on a disk whose power may fail: what must be there afterwards, and what may be.
+"""A model of what a directory may contain after a power loss. It performs no I/O.
 
-Pure: changes and syncs go in, and out comes one of the folders that a file system may leave. What was synced is
-there. Of what came later a sector may have seen any beginning, whatever its neighbours have, and so each name.
-Next: recording.py, where the changes come from.
+Synced changes always survive. Each sector may keep any prefix of its unsynced changes, independently of its
+neighbours, and the same holds for each directory entry.
 """
 
 from collections.abc import Iterator, Mapping
@@ -12,20 +11,20 @@ from random import Random
 from typing import Final, NamedTuple
 
 SECTOR_BYTES: Final = 512
-"""Disks write so much whole or not at all. SQLite relies on no more."""
+"""Size in bytes of the unit that a disk writes atomically. SQLite assumes no more than this."""
 
 PAGE_BYTES: Final = 4_096
-"""The system hands pages of this size to the disk, in any order."""
+"""Size in bytes of the pages that the operating system flushes to disk, in any order."""
 
 GRAINS: Final = (None, PAGE_BYTES, SECTOR_BYTES)
-"""What of a file is as it was at one moment: all of it, or each page or sector for itself."""
+"""The sizes of the units in which a file independently loses unsynced changes. None means the whole file."""
 
 LENGTH: Final = -1
-"""In place of a page's number: where a file ends."""
+"""A pseudo block number that represents the length of a file."""
 
 
 class Write(NamedTuple):
-    """Bytes were written into a file, which has a number, since names come and go."""
+    """A write to a file. Files are identified by number, because their names can change."""
 
     file: int
     offset: int
@@ -33,21 +32,19 @@ class Write(NamedTuple):
 
 
 class Resize(NamedTuple):
-    """A file was cut off, or lengthened by zeros."""
+    """A change of a file's size, which truncates it or pads it with zeros."""
 
     file: int
     size: int
 
 
 class Link(NamedTuple):
-    """A file was made under this name."""
-
     name: str
     file: int
 
 
 class Rename(NamedTuple):
-    """A file got another name, and whichever had that before lost it."""
+    """A rename of a file, which replaces any file that had the new name."""
 
     old: str
     new: str
@@ -55,33 +52,33 @@ class Rename(NamedTuple):
 
 
 class Remove(NamedTuple):
-    """A name is gone."""
+    """The removal of a file's name from the directory."""
 
     name: str
 
 
 class Appear(NamedTuple):
-    """The folder itself was made."""
+    """The creation of the node's directory itself."""
 
 
 class Sync(NamedTuple):
-    """All changes of a file before the moment `since` are durable; or what NAMES and ABOVE say."""
+    """An fsync, which makes durable the changes to a file or directory that precede the timestamp `started_at`."""
 
     file: int
     since: int
 
 
 NAMES: Final = 0
-"""In place of a file's number: the names in the folder."""
+"""A pseudo file number that represents the entries of the node's directory."""
 
 ABOVE: Final = -1
-"""The names in the folder above, of which the folder itself is one."""
+"""A pseudo file number that represents the parent directory, which holds the entry for the node's directory."""
 
 FIRST_FILES: Final = -2
-"""Files that are there at first have this number and those below it, in their order."""
+"""Number of the first file that exists initially. Further initial files count downwards from it."""
 
 BEFORE: Final = -1
-"""A moment before all others."""
+"""A timestamp that precedes every recorded step."""
 
 Change = Write | Resize | Link | Rename | Remove | Appear
 
@@ -90,21 +87,21 @@ Change = Write | Resize | Link | Rename | Remove | Appear
 class _File:
     synced: bytearray = field(default_factory=bytearray)
     unsynced: list[tuple[int, Write | Resize]] = field(default_factory=list)
-    """Each with its moment."""
+    """The changes that have not been synced, each with its timestamp."""
 
     def sync(self, since: int) -> None:
         while self.unsynced and self.unsynced[0][0] < since:
             _change(self.synced, self.unsynced.pop(0)[1])
 
     def seen(self) -> bytes:
-        """Its content for whoever reads it now."""
+        """Return the content that a process would read, including unsynced changes."""
         content = bytearray(self.synced)
         for _, change in self.unsynced:
             _change(content, change)
         return bytes(content)
 
     def left(self, random: Random) -> bytes:
-        """Its content after a power failure."""
+        """Return a random content that the file could have after a power loss."""
         content = bytearray(self.synced)
         grain, count = random.choice(GRAINS), len(self.unsynced)
         if grain is None:
@@ -112,7 +109,7 @@ class _File:
                 _change(content, change)
             return bytes(content)
         seen: dict[int, int] = {}
-        """How many of the changes each place has seen; the file's length is one, too."""
+        """Number of changes that survive in each block. The file's length counts as a block."""
         for number, (_, change) in enumerate(self.unsynced):
             for place, piece in _pieces(change, grain):
                 if place not in seen:
@@ -123,29 +120,29 @@ class _File:
 
 
 class Disk:
-    """One folder, with its first files. Moments are numbers that rise."""
+    """A model of one directory with synced and unsynced changes. Timestamps are increasing integers."""
 
     def __init__(self, files: Mapping[str, bytes]) -> None:
         self._names = {name: FIRST_FILES - number for number, name in enumerate(files)}
         self._files = {file: _File(bytearray(files[name])) for name, file in self._names.items()}
         self._unsynced_names: list[tuple[int, Link | Rename | Remove]] = []
         self._appeared: int | None = None
-        """When, as long as the folder may be gone with all that is in it."""
+        """Timestamp of the directory's creation, or None once that is durable."""
 
     @property
     def names(self) -> dict[str, int]:
-        """The files that a process sees, by name, with their numbers."""
+        """The file numbers by name as a process sees them, including unsynced directory changes."""
         names = dict(self._names)
         for _, change in self._unsynced_names:
             _rename(names, change)
         return names
 
     def seen(self) -> dict[str, bytes]:
-        """The files as a process sees them, synced or not."""
+        """Return the contents by file name as a process would read them, including unsynced changes."""
         return {name: self._files[file].seen() for name, file in self.names.items()}
 
     def copy(self) -> "Disk":
-        """The same for the next process: all that was not synced is older than what that one does."""
+        """Return a copy for use by a later process, with all unsynced changes dated before that process's steps."""
         disk = deepcopy(self)
         disk._unsynced_names = [(BEFORE, change) for _, change in self._unsynced_names]
         disk._appeared = None if self._appeared is None else BEFORE
@@ -154,7 +151,7 @@ class Disk:
         return disk
 
     def change(self, moment: int, change: Change) -> None:
-        """This was done, and may be lost until it is synced."""
+        """Apply a change, which a power loss may undo until it is synced."""
         if isinstance(change, Write | Resize):
             self._files[change.file].unsynced.append((moment, change))
             return
@@ -166,7 +163,7 @@ class Disk:
         self._unsynced_names.append((moment, change))
 
     def sync(self, sync: Sync) -> None:
-        """This was durable when the call returned."""
+        """Make the changes that an fsync covers durable."""
         if sync.file == ABOVE:
             if self._appeared is not None and self._appeared < sync.since:
                 self._appeared = None
@@ -178,7 +175,7 @@ class Disk:
             _rename(self._names, self._unsynced_names.pop(0)[1])
 
     def left(self, random: Random) -> dict[str, bytes]:
-        """The files that a power failure leaves, by name: one of the many ways."""
+        """Return the contents by file name for one randomly chosen outcome of a power loss."""
         if self._appeared is not None and random.random() < 0.5:
             return {}
         names, count = dict(self._names), len(self._unsynced_names)
@@ -190,12 +187,12 @@ class Disk:
 
 
 def _draw_moment(changes: int, random: Random) -> int:
-    """Something has seen none of so many changes, or all, or the first few."""
+    """Return a random number of changes that survive: none, all, or any prefix."""
     return random.choice((0, changes, random.randint(0, changes)))
 
 
 def _pieces(change: Write | Resize, grain: int) -> Iterator[tuple[int, Write | Resize]]:
-    """The same change, divided where sectors or pages begin: each with the number of its place."""
+    """Split a change at block boundaries, and yield (block number, partial change)."""
     if isinstance(change, Resize):
         yield LENGTH, change
         return

@@ -1,7 +1,4 @@
-"""What a node has promised, as it says it while it is recorded, and whether its files keep it after a power failure.
-
-Next: recording.py, where what was said stands among the changes of the files.
-"""
+"""Helpers with which recorded nodes log their guarantees, and describe their durable state for comparison."""
 
 import hashlib
 import json
@@ -20,39 +17,38 @@ from glassraft.storage.node_files import NodeFiles
 CHECKPOINT_PAGES: Final = 50
 
 LENGTHENED_PAGES: Final = 100
-"""The fewest for which a start gives the raft file's write-ahead log its length."""
+"""The smallest checkpoint size, in pages, at which a starting node preallocates the Raft file's write-ahead log."""
 
 NO_END: Final = 1 << 62
-"""Above every index."""
+"""An index that is higher than that of any log entry."""
 
 
 def short_logs(pages: int = CHECKPOINT_PAGES) -> None:
-    """SQLite's write-ahead logs are copied into their files often, which a short run would not come to."""
+    """Make SQLite checkpoint its write-ahead logs every `pages` pages, so that even a short run has checkpoints."""
     raft_store.CHECKPOINT_PAGES = pages
     queue_store.CHECKPOINT_PAGES = pages
 
 
 class Place(NamedTuple):
-    """Where a node has its files at first."""
+    """The initial paths of a node's Raft file and queue file."""
 
     raft_file: Path
     queue_file: Path
 
 
 def place_of(folder: Path, identity: Identity) -> Place:
-    """A node's, in a folder of its own."""
     stem = f"node-{identity.node_id}"
     return Place(folder / f"{stem}.raft.db", folder / f"{stem}.queue.db")
 
 
 def identity_of(node_id: int, servers: int, cluster: str = "") -> Identity:
-    """A node of the cluster that is recorded; `cluster` tells those apart that come after it."""
+    """Return the identity of a node in the recorded cluster. `cluster` distinguishes the clusters that succeed it."""
     members = {id: f"sim:{id}" for id in range(1, servers + 1)}
     return Identity(f"{VERSION}-{cluster}", "simulation", node_id, members)
 
 
 def described(hard_state: HardState, base: LogPosition, queue_file: str, entries: Sequence[Entry]) -> str:
-    """Term, vote, log and the queue's file in one line; two are alike only where all of it is."""
+    """Summarise the term, vote, log and queue file name in a line that differs if any of them differs."""
     content = hashlib.sha256(repr([tuple(entry) for entry in entries]).encode()).hexdigest()[:16]
     return (
         f"term {hard_state.term}, vote {hard_state.voted_for}, {len(entries)} entries ({content}) after "
@@ -61,28 +57,28 @@ def described(hard_state: HardState, base: LogPosition, queue_file: str, entries
 
 
 def found_in(files: NodeFiles) -> str:
-    """The same of an open node's files."""
+    """Summarise the durable state in a node's open files, in the format of `describe_state`."""
     store = files.raft
     return described(store.hard_state, store.base, store.queue_file, store.read(1, NO_END))
 
 
 class Teller:
-    """Writes down what a node has promised, the moment it has; whose files they are comes first."""
+    """An unbuffered log of a node's guarantees, written as they are made. Its first line identifies the node."""
 
     def __init__(self, folder: Path, identity: Identity) -> None:
         self._file = folder.with_name(f"{folder.name}{SAID}").open("wb", buffering=0)
         self._say({"node": [identity.node_id, identity.cluster, dict(identity.members)]})
 
     def durable(self, what: str) -> None:
-        """The node may tell others of all this, as described() has it."""
+        """Log that a state, in the format of `describe_state`, is durable and may be revealed to other nodes."""
         self._say({"durable": what})
 
     def applied(self, index: int, digest: str) -> None:
-        """The node may tell clients what came of the entries up to this one."""
+        """Log that the entries up to `index` are applied, so that their results may be sent to clients."""
         self._say({"applied": [index, digest]})
 
     def acknowledged(self, job: str) -> None:
-        """A client was told that this job is submitted."""
+        """Log that the submission of a job was acknowledged to a client."""
         self._say({"job": job})
 
     def _say(self, what: dict[str, object]) -> None:

@@ -1,9 +1,9 @@
-"""The second program that is recorded: what nodes do with their files before and after their turns.
+"""A recorded workload: a node's file operations during startup, shutdown, forced recovery and restore.
 
-    python -m glassraft.evaluation.power_loss.lifecycle_workload FOLDER SERVERS BACKUP
+    python -m glassraft.evaluation.power_loss.lifecycle_workload DIRECTORY SERVERS BACKUP
 
-Each folder of FOLDER is a node's, and its name says what happens there: `starts.n3.17` is the 17th, in which n3 starts
-from what a power failure left; others go on alone, or are restored from BACKUP. Next: real.py, the third.
+Each subdirectory of DIRECTORY belongs to one node, and its name selects a function in `LIFECYCLE_CASES`. For
+example, `starts.n3.17` is case 17, in which n3 starts from the files that survived a power loss.
 """
 
 import sys
@@ -23,13 +23,13 @@ from glassraft.storage.restoring import Copied
 from glassraft.storage.snapshot_file import SnapshotNames
 
 AT_MS: Final = 1_800_000_000_000
-"""When clusters begin anew."""
+"""The fixed cluster time, in milliseconds, at which recovered and restored clusters start."""
 
 
 def start(
     place: durability_checks.Place, identity: Identity, says: durability_checks.Teller, backup: Path
 ) -> None:
-    """A node opens what is there, leads a new term, catches up with its log, compacts it, and is stopped."""
+    """Open the node's files, append an entry in a new term, apply and compact the log, and close the files."""
     with closing(node_files.open_files(place.raft_file, identity)) as files:
         says.durable(durability_checks.found_in(files))
         term, last = files.raft.hard_state.term + 1, files.log.last_index + 1
@@ -45,7 +45,9 @@ def start(
 def start_again(
     place: durability_checks.Place, identity: Identity, says: durability_checks.Teller, backup: Path
 ) -> None:
-    """A node that was killed does the same; its write-ahead log has its length, so that a start writes nothing."""
+    """Run `start_and_compact` after a kill, skipping preallocation of the write-ahead log so that opening writes
+    nothing.
+    """
     durability_checks.short_logs(1)
     try:
         start(place, identity, says, backup)
@@ -56,7 +58,7 @@ def start_again(
 def go_on_alone(
     place: durability_checks.Place, identity: Identity, says: durability_checks.Teller, backup: Path
 ) -> None:
-    """A survivor begins a new cluster, as node/recovery.py does once it has asked the others."""
+    """Turn a surviving node into a new single-node cluster, as node/recovery.py does after it has queried the peers."""
     with closing(node_files.open_files(place.raft_file, identity)) as files:
         says.durable(durability_checks.found_in(files))
         _apply_all(files, files.log.last_index)
@@ -69,7 +71,7 @@ def go_on_alone(
 def restore(
     place: durability_checks.Place, identity: Identity, says: durability_checks.Teller, backup: Path
 ) -> None:
-    """A new node begins with a backup, as node/bootstrap_server.py lets it."""
+    """Initialise a new node from a backup, as node/bootstrap_server.py does."""
     Copied(backup, *place).finish(identity, AT_MS)
     _say_what_is_there(place, identity, says)
 
@@ -87,7 +89,7 @@ def _say_what_is_there(
 
 
 NEW: Final = "is restored.n1.0"
-"""The one folder that is not there before."""
+"""Name of the directory for the restored node. It is the only directory that does not exist beforehand."""
 
 LIVES: Final[
     Mapping[str, Callable[[durability_checks.Place, Identity, durability_checks.Teller, Path], None]]
@@ -100,7 +102,7 @@ LIVES: Final[
 
 
 def main(root: Path, servers: int, backup: Path) -> None:
-    """One after the other."""
+    """Run the case of each node directory under `root`, one after another."""
     for folder in [*sorted(root.iterdir()), root / NEW]:
         life, node, _ = folder.name.split(".")
         identity = durability_checks.identity_of(int(node.removeprefix("n")), servers)

@@ -1,8 +1,8 @@
-"""The third program that is recorded: node.py itself, alone in its cluster, under load.
+"""A recorded workload: node.py itself, as a single-node cluster under load.
 
-    python -m glassraft.evaluation.power_loss.node_workload FOLDER
+    python -m glassraft.evaluation.power_loss.node_workload DIRECTORY
 
-Threads submit to it over its port. Each job that was acknowledged is promised. Next: trials.py, who records all three.
+Threads submit jobs over RPC, and log each acknowledged job as a guarantee.
 """
 
 import importlib
@@ -30,7 +30,7 @@ CLUSTER: Final = "recorded"
 
 
 def main(folder: Path) -> None:
-    """Ends the process once all is submitted, as a kill would."""
+    """Run the node and submit all jobs, then exit without a clean shutdown, as if the process were killed."""
     beside = folder.with_name(f"{folder.name}-beside")
     beside.mkdir()
     (port,) = free_ports(1)

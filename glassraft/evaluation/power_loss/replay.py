@@ -1,7 +1,4 @@
-"""The power fails after every step of a recording: what is left then must be a node that keeps its promises.
-
-Next: disk.py, what may be left; promises.py, what was promised.
-"""
+"""Replay of a recording with a power loss after each step, and checks that the node recovers what it guaranteed."""
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from contextlib import closing
@@ -19,40 +16,40 @@ from glassraft.storage.node_files import NodeFiles
 
 
 class Promised(NamedTuple):
-    """What must be there after a power failure."""
+    """The state that a node has guaranteed to recover after a power loss."""
 
     durable: str
-    """Term, vote and log, as promises.described() has them; "" where nobody was told of any."""
+    """The term, vote and log declared durable, in the format of `describe_state`, or "" if there are none yet."""
     coming: str
-    """What was being saved at that moment: this may be there instead."""
+    """The state that was being saved at the time, which may be recovered instead of `durable`."""
     applied: int
-    """Clients may have been told what came of the entries up to this one."""
+    """The highest log index whose result may have been sent to a client."""
     jobs: Sequence[str]
-    """Clients were told that these are submitted."""
+    """IDs of the jobs whose submission was acknowledged to a client."""
 
     @property
     def is_empty(self) -> bool:
-        """Whether the node need not be there at all."""
+        """Whether the node has guaranteed nothing yet, so that its files may be missing."""
         return not self.durable and not self.jobs
 
     @property
     def changes_queue_file(self) -> bool:
-        """Whether a snapshot is being installed: its file, which is named last, takes the other one's place."""
+        """Whether a snapshot is being installed, as shown by a different queue file name in the pending state."""
         before, after = (text.rpartition(" ")[2] for text in (self.durable, self.coming))
         return bool(after) and before != after
 
 
 class Moment(NamedTuple):
-    """The power fails."""
+    """One simulated power loss: the step that it follows, the node's guarantees and the files that survive."""
 
     step: int
     promised: Promised
     left: Mapping[str, bytes]
-    """The files, by name."""
+    """The contents of the surviving files, by name."""
 
 
 def play(recording: Recording) -> Iterator[tuple[int, Promised, Disk]]:
-    """After each step its number, what is promised by then, and the disk, which goes on changing."""
+    """Yield (step number, guarantees so far, disk) after each step. The same `Disk` is mutated between steps."""
     durable = [recording.promised, *recording.said("durable"), ""]
     disk, said, applied, jobs = recording.beginning.copy(), 0, 0, list[str]()
     for number, (moment, what) in enumerate(recording.steps):
@@ -68,33 +65,33 @@ def play(recording: Recording) -> Iterator[tuple[int, Promised, Disk]]:
 
 
 def moments(recording: Recording, random: Random, ways: float = 1.0) -> Iterator[Moment]:
-    """After each step so many of the ways in which a power failure may leave the disk; 0.1: after one step in ten."""
+    """Yield `samples_per_step` random power losses after each step, on average: 0.1 gives one per ten steps."""
     for number, promised, disk in play(recording):
         for _ in range(int(ways + random.random())):
             yield Moment(number, promised, disk.left(random))
 
 
 def digests_in(recordings: Iterable[Recording]) -> dict[int, str]:
-    """What the queue is after each entry; all nodes of a cluster have the same."""
+    """Return the state machine's digest after each log index. All nodes of a cluster have the same digests."""
     return {index: digest for recording in recordings for index, digest in recording.said("applied")}
 
 
 def identity_in(recording: Recording) -> Identity:
-    """Whose files these are, of whichever cluster."""
+    """Return the identity of the recorded node, with an empty cluster ID so that it matches any cluster."""
     node_id, cluster, members = recording.said("node")[0]
     return Identity("", cluster, node_id, {int(id): address for id, address in members.items()})
 
 
 class Broken(Exception):
-    """The node does not keep what it promised."""
+    """A node failed to recover state that it had guaranteed."""
 
 
 def check(promised: Promised, folder: Path, identity: Identity, digests: Mapping[int, str]) -> None:
-    """Let the node start from what is left in its folder. Raises Broken."""
+    """Open the node's surviving files, and raise `DurabilityViolation` if they do not meet its guarantees."""
     place = place_of(folder, identity)
     try:
         if promised.is_empty and not place.raft_file.exists():
-            node_files.create(*place, identity)  # what was left must not be in the way
+            node_files.create(*place, identity)  # Leftover files must not prevent a fresh start.
             node_files.open_files(place.raft_file, identity).close()
             return
         with closing(node_files.open_files(place.raft_file, identity)) as files:
@@ -109,7 +106,7 @@ def check(promised: Promised, folder: Path, identity: Identity, digests: Mapping
 
 
 def _check_queue(files: NodeFiles, applied: int, digests: Mapping[int, str]) -> None:
-    """It is whole, is what its entries come to, and comes to the same again from there."""
+    """Check that the queue database is intact, and has the recorded digests before and after reapplying the log."""
     queue, machine = files.queue, files.queue.machine
     with translated_errors(queue.path):
         verdict = queue.connection.execute("PRAGMA integrity_check(1)").fetchone()[0]
@@ -125,7 +122,7 @@ def _check_queue(files: NodeFiles, applied: int, digests: Mapping[int, str]) -> 
 
 
 def _check_jobs(files: NodeFiles, jobs: Sequence[str]) -> None:
-    """Once all of the log is applied, they are there."""
+    """Check that every acknowledged job exists once the whole log has been applied."""
     queue = files.queue
     queue.apply(files.raft.read(queue.machine.applied_index + 1, files.log.last_index))
     reader = queue.own_reader()

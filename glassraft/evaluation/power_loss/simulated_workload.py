@@ -1,9 +1,9 @@
-"""The first program that is recorded: a simulated cluster on real files, which says what each node has promised.
+"""A recorded workload: a simulated cluster that uses real files, and logs each node's guarantees.
 
-    python -m glassraft.evaluation.power_loss.simulated_workload FOLDER SEED SECONDS
+    python -m glassraft.evaluation.power_loss.simulated_workload DIRECTORY SEED SECONDS
 
-Turn, storage and snapshots are a real node's. Links are cut, nodes stop and start, and members change; each node has a
-folder of its own. Next: promises.py, what is said.
+The Ready loop, storage and snapshots are the production code, and each node has its own directory. Links are cut,
+nodes stop and start, and the membership changes.
 """
 
 import os
@@ -41,16 +41,16 @@ KINDS: Final = (
     kinds.RemoveServer.draw,
     kinds.Transfer.draw,
 )
-"""Faults that give logs much to do: elections, truncations, snapshots, other members."""
+"""The faults to inject, chosen to exercise the log with elections, truncations, snapshots and membership changes."""
 
 
 class TellingDisk(sqlite_disks.FileDisk):
-    """Says what is on it whenever that is durable. What it says comes from memory, not from the file."""
+    """A Raft disk that logs its state as a guarantee after each durable write. The state is taken from memory."""
 
     def __init__(self, folder: Path, identity: Identity, effect: Effect) -> None:
         self.says = durability_checks.Teller(folder, identity)
         self.beside: list[Thread] = []
-        """The work under way beside the turns."""
+        """The background threads that are running alongside the Ready loop."""
         super().__init__(folder, identity, effect, lambda: False)
         self._say()
 
@@ -63,13 +63,12 @@ class TellingDisk(sqlite_disks.FileDisk):
         )
 
     def open(self) -> Log:
-        """What a process that was cut had saved last is said now."""
+        """Open the log, and declare durable whatever an interrupted process had saved last."""
         log = super().open()
         self._say()
         return log
 
     def save(self, hard_state: HardState | None, truncate_from: int | None, entries: Sequence[Entry]) -> None:
-        """Said once it has returned, when messages may go out."""
         super().save(hard_state, truncate_from, entries)
         self._say()
 
@@ -82,17 +81,15 @@ class TellingDisk(sqlite_disks.FileDisk):
         queue_file: str,
         configuration: str,
     ) -> None:
-        """This, too."""
         super().install(hard_state, truncate_from, entries, installation, queue_file, configuration)
         self._say()
 
     def compact(self, base: LogPosition) -> None:
-        """And this."""
         super().compact(base)
         self._say()
 
     def stop(self, random: Random, *, power: bool) -> None:
-        """The process ends as one that is asked to: what a power failure leaves is tried in the replay."""
+        """Close the file cleanly. The effects of a power loss are simulated later, during replay."""
         for thread in self.beside:
             thread.join()
         self._unsynced_over = None
@@ -100,38 +97,38 @@ class TellingDisk(sqlite_disks.FileDisk):
 
 
 class TellingQueue(sqlite_disks.FileQueue):
-    """Says what came of each entry."""
+    """A queue store that logs the state machine's digest as a guarantee after each applied entry."""
 
     def __init__(self, disk: TellingDisk, effect: Effect) -> None:
         super().__init__(disk, effect)
         self._says = disk.says
 
     def apply(self, entries: Sequence[Entry]) -> list[Outcome]:
-        """One by one: so a simulated node does."""
+        """Apply the entries and log the digest. A simulated node passes one entry at a time."""
         outcomes = super().apply(entries)
         self._says.applied(self.machine.applied_index, self.machine.digest)
         return outcomes
 
     def sync(self) -> None:
-        """Turns go on meanwhile: what they commit is not counted."""
+        """Sync the queue file. Entries that the Ready loop commits concurrently do not count as synced."""
         committed = self._committed_index
         self._disk.files.queue.sync()
         self.synced_index = max(self.synced_index, committed)
 
     def stop(self, random: Random, *, power: bool) -> None:
-        """What was not committed comes from the log again."""
+        """Close the database. A restart reapplies uncommitted changes from the log."""
         self.connection.close()
 
 
 class BesideTurns(OwnTime):
-    """Such work runs on a real thread, as in a real node, while the turns go on that come before its end."""
+    """A runner of background work on real threads, so that the work overlaps the Ready loop as in a real node."""
 
     def __init__(self, node: Node, disk: TellingDisk) -> None:
         super().__init__(node)
         self._beside = disk.beside
 
     def _begin(self) -> None:
-        """Whoever waits for the work joins the thread."""
+        """Start the next task on a thread, which is joined when the simulation completes the task."""
         work = self._waiting[0]
         came: list[Input | None] = []
         thread = Thread(target=lambda: came.append(work()))
@@ -148,7 +145,7 @@ class BesideTurns(OwnTime):
 
 
 class Snapshots(sqlite_disks.FileSnapshots):
-    """Those of one life of a node, whose long work is beside the turns."""
+    """The snapshot manager for one incarnation of a node, with its slow work on background threads."""
 
     def __init__(self, node: Node, disk: TellingDisk, queue: TellingQueue) -> None:
         super().__init__(node, disk, queue)
@@ -156,7 +153,7 @@ class Snapshots(sqlite_disks.FileSnapshots):
 
 
 def make_node(folder: Path, world: World, id: int, clock: NodeClock, random: Random) -> Node:
-    """A machine whose disk tells."""
+    """Create a simulated node that logs its guarantees."""
 
     def effect(name: str) -> None:
         node.effect(name)
@@ -168,7 +165,7 @@ def make_node(folder: Path, world: World, id: int, clock: NodeClock, random: Ran
 
 
 def play(folder: Path, seed: str, seconds: float) -> None:
-    """One storm of so many simulated seconds, and the calm after it."""
+    """Simulate a fault phase of `seconds` simulated seconds, followed by a recovery phase."""
     random = Random(seed)
     drawn = replace(settings.draw(random, 3), client_widths=(4, 4), client_gap_s=0.05, client_loss=0.0)
     world = World(seed, drawn, REAL, lambda *node: make_node(folder, *node))
@@ -182,4 +179,4 @@ def play(folder: Path, seed: str, seconds: float) -> None:
 if __name__ == "__main__":
     durability_checks.short_logs()
     play(Path(sys.argv[1]), sys.argv[2], float(sys.argv[3]))
-    os._exit(0)  # the nodes are killed, not stopped
+    os._exit(0)  # Exit without a clean shutdown, as if the nodes were killed.

@@ -1,8 +1,8 @@
-"""What a program did with its files, call by call, as strace tells it.
+"""Recording of a process's file operations with strace.
 
-Each folder is a disk of its own. Beside the folder `n1` the program has a file `n1.said`, in which it writes a line as
-soon as n1 has promised something: so promises stand between the changes and syncs that they came after. Next: disk.py,
-which plays them.
+Each node's directory is treated as a separate disk. For a directory `n1`, the process appends a line to the file
+`n1.said` as soon as n1 has guaranteed something. The trace therefore shows exactly which writes and syncs
+preceded each guarantee.
 """
 
 import json
@@ -33,20 +33,20 @@ from glassraft.evaluation.power_loss.disk_model import (
 )
 
 SAID: Final = ".said"
-"""What the names of files end with that tell of the folder beside them."""
+"""Suffix of the file in which a node logs its guarantees, next to the node's directory."""
 
 NOT_KEPT: Final = "-shm"
-"""SQLite shares memory through these files, and makes them anew when it opens a database that nobody has open."""
+"""Suffix of SQLite's shared-memory files. They are ignored, because SQLite rebuilds them on the first open."""
 
 CALLS: Final = (
     "open openat creat close lseek write pwrite64 ftruncate fsync fdatasync "
     "rename renameat renameat2 unlink unlinkat mkdir mkdirat"
 )
 NOT_READ: Final = "writev pwritev pwritev2 fallocate sendfile"
-"""Calls that change files as well. Nothing here uses them; a recording that has one is refused."""
+"""System calls that modify files but are not modelled. A recording that uses one on a node's file is rejected."""
 
 LONGEST_STRING: Final = 1 << 24
-"""strace shortens what is longer."""
+"""Maximum length in bytes of a string argument in the trace. strace truncates longer ones."""
 
 UNFINISHED: Final = "<unfinished ...>"
 CALL: Final = re.compile(r"(\w+)\((.*)\) += (-?\d+)")
@@ -55,24 +55,24 @@ NO_DISKS: Final[Mapping[str, Disk]] = MappingProxyType({})
 
 
 class NotRecorded(GlassraftError):
-    """There is no strace, it may not trace, or the program under it failed."""
+    """Recording failed: strace is missing or not permitted, or the process failed or used an unsupported call."""
 
 
 class Said(NamedTuple):
-    """The program has promised this."""
+    """A guarantee that the recorded process logged, as a parsed JSON object."""
 
     what: Any
 
 
 class Step(NamedTuple):
-    """What was done, and at which moment."""
+    """One recorded file operation or guarantee, with its logical timestamp (a line number in the trace)."""
 
     moment: int
     what: Change | Sync | Said
 
 
 class Call(NamedTuple):
-    """A system call that succeeded: between which moments, and what it returned."""
+    """A successful system call, with the trace lines at which it started and ended."""
 
     began: int
     ended: int
@@ -83,15 +83,15 @@ class Call(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Recording:
-    """What became of one folder."""
+    """The initial contents of one node's directory, and the steps that were recorded for it."""
 
     beginning: Disk
     steps: list[Step] = field(default_factory=list)
     promised: str = ""
-    """What the node had said last that was durable, before."""
+    """The last state that the node had declared durable before the recording started."""
 
     def said(self, what: str) -> list[Any]:
-        """All that was promised under this name, in order."""
+        """Return the values of all logged guarantees of the kind `key`, in order."""
         said = (step.what.what for step in self.steps if isinstance(step.what, Said))
         return [each[what] for each in said if what in each]
 
@@ -99,9 +99,9 @@ class Recording:
 def record(
     program: Sequence[str], folder: Path, disks: Mapping[str, Disk] = NO_DISKS
 ) -> dict[str, Recording]:
-    """Run a Python program that writes below a new `folder`; what it did, by the names of the folders in there.
+    """Run Python with `arguments` under strace, and return a recording for each subdirectory of `directory`.
 
-    `disks` are folders that it finds there. Raises NotRecorded.
+    `directory` is created, and filled with the contents of `disks`. Raise `RecordingError` on failure.
     """
     strace = shutil.which("strace")
     if strace is None:
@@ -126,7 +126,7 @@ def record(
 
 
 def read(lines: Iterable[str], folder: Path, disks: Mapping[str, Disk] = NO_DISKS) -> dict[str, Recording]:
-    """What strace wrote, for each folder in `folder`; `disks` are those that were there."""
+    """Parse strace output into a recording per subdirectory of `directory`. `disks` gives the initial contents."""
     reader = _Reader(folder, {name: Recording(disk) for name, disk in disks.items()})
     for call in calls(lines):
         reader.take(call)
@@ -134,9 +134,9 @@ def read(lines: Iterable[str], folder: Path, disks: Mapping[str, Disk] = NO_DISK
 
 
 def calls(lines: Iterable[str]) -> Iterator[Call]:
-    """The calls that succeeded, in the order in which they ended.
+    """Yield the successful system calls in strace output, in the order in which they completed.
 
-    But close ends when it begins: from then on another thread may be given that descriptor.
+    A `close` counts as complete when it starts, because another thread may reuse the descriptor from then on.
     """
     unfinished: dict[str, tuple[int, str]] = {}
     for moment, line in enumerate(lines):
@@ -160,7 +160,7 @@ def calls(lines: Iterable[str]) -> Iterator[Call]:
 
 @dataclass(slots=True)
 class _Open:
-    """What a descriptor is of: a file, the folder itself (NAMES), the one above (ABOVE), or what is said."""
+    """The target of a file descriptor: a file, a node's directory, the parent directory or a guarantee log."""
 
     folder: str
     file: int
@@ -170,13 +170,13 @@ class _Open:
 
 @dataclass(slots=True)
 class _Reader:
-    """Follows descriptors and names, as the process sees them."""
+    """A converter from system calls to recorded steps, which tracks the process's descriptors and file names."""
 
     root: Path
     recordings: dict[str, Recording]
     _open: dict[int, _Open] = field(default_factory=dict)
     _files: dict[tuple[str, str], int] = field(default_factory=dict)
-    """By folder and name."""
+    """File numbers by (directory name, file name)."""
     _made: int = 0
 
     def __post_init__(self) -> None:
@@ -185,7 +185,6 @@ class _Reader:
         self._made = max((0, *self._files.values()))
 
     def take(self, call: Call) -> None:
-        """One more call."""
         if call.name in ("open", "openat", "creat"):
             self._opens(call)
         elif call.name.startswith(("rename", "unlink", "mkdir")):
@@ -275,5 +274,5 @@ def _paths(call: Call) -> list[Path]:
 
 
 def _bytes(text: str) -> bytes:
-    """A string as strace -xx writes it."""
+    """Decode a string argument that `strace -xx` printed in hexadecimal."""
     return bytes.fromhex(text.strip('"').replace("\\x", ""))
