@@ -1,5 +1,6 @@
-"""Every state that a small cluster of real servers can come to, one step after the other (docs/correctness.md).
+"""A model checker that visits every reachable state of a small cluster of real Raft servers.
 
-Read in this order: frozen.py (a server as a value), steps.py (what one server makes of one event), history.py (what
-may never be contradicted), moves.py and messages.py (what may happen next), search.py (breadth first), command.py.
+See docs/correctness.md. Read in this order: server_state.py, interning.py, transitions.py (one server, one
+event), history.py (the safety properties), cluster.py, macro_steps.py and message_steps.py (successor states),
+message_set.py and symmetry.py (state reduction), search.py, shard.py, shard_pool.py, report.py, cli.py.
 """

@@ -1,21 +1,13 @@
-"""What the command line offers: all states of a small cluster, and the shortest run in which a rule matters.
+"""The model checker's command line: check all states, or find the shortest counterexample for a broken rule.
 
     python -m glassraft.simulation --exhaustive --nodes 3 --terms 3 --entries 1 --crashes 1
     python -m glassraft.simulation --shortest votes-twice
 
-Next: shortest.py, where each broken rule is looked for.
+A counterexample is printed as a scenario script that holds all messages and releases them one at a time, so a run
+with the rule intact diverges at a specific line. The script is a draft for a lesson in lessons/rules.
 
-A run that was found, as a scenario: all messages are held back, and those of a move let go one by one.
-
-So every line is one thing that happens, and whoever plays it with the rule kept sees at which line the two part. What
-is written here is where a lesson begins; its words are for a person to find. Next: shortest.py.
-
-Where each broken rule is looked for, so that its shortest run is found, and nothing shorter can be.
-
-The bounds of most allow more than a run of so few moves can use up: these are the shortest of all on so few servers,
-where processes end between moves.
-Rules of clocks, members, snapshots, reads, sessions and the queue are out of a search's reach. Their runs stand in
-lessons/rules, too, written by hand, and no line of them can be left out.
+Broken rules that involve clocks, membership, snapshots, reads, sessions or the queue are outside the model. Their
+scripts were written manually and reduced until no line could be removed.
 """
 
 import argparse
@@ -38,7 +30,7 @@ MOST_NODES: Final = 6
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    """The options of both."""
+    """Add the arguments for `--exhaustive` and `--shortest` to the simulator's parser."""
     group = parser.add_argument_group("all states of a small cluster")
     group.add_argument("--exhaustive", action="store_true", help="visit every state within these bounds")
     group.add_argument("--shortest", choices=list(ZOO), metavar="RULE", help="its shortest run that matters")
@@ -73,7 +65,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def tell_exhaustive(options: argparse.Namespace) -> int:
-    """Visit all states, and say what came of it; 1 if a property broke, 3 if it was too much."""
+    """Run `--exhaustive` and return the exit status: 1 for a violation, 3 if the search stopped early, else 0."""
     bounds = Bounds(options.nodes, options.terms, options.entries, options.crashes, options.late)
     result = search(
         Plan(bounds, options.broken or "", options.by_messages), options.jobs, options.most_states
@@ -85,7 +77,7 @@ def tell_exhaustive(options: argparse.Namespace) -> int:
 
 
 def tell_shortest(rule: str, jobs: int) -> int:
-    """Find the shortest run in which the rule matters, and print it as a scenario."""
+    """Print the shortest known counterexample for a broken rule as a scenario script."""
     if rule in SEARCHED:
         result = shortest(rule, jobs)
         print(result_text(result))
@@ -101,7 +93,7 @@ def tell_shortest(rule: str, jobs: int) -> int:
 
 
 def script(rule: str, bounds: Bounds, run: Sequence[Move]) -> str:
-    """The lines of a scenario, with a comment before each move."""
+    """Convert a counterexample to a scenario script, with a comment before each move."""
     batch = f" batch={bounds.batch}" if bounds.batch != Bounds().batch else ""
     lines = [f"cluster {bounds.nodes} broken={rule}{batch}", "quiet", "hold * -> *"]
     for move in run:
@@ -165,14 +157,18 @@ SEARCHED: Final[Mapping[str, Bounds]] = {
     "answers-before-saving": THREE._replace(midway=True),
     "tail-lost-at-a-crash": THREE,
 }
-"""By rule, how large a cluster shows it, and how much may happen in its runs."""
+"""Search bounds within which each broken rule has a counterexample.
+
+Most bounds allow more than the counterexample's few moves could use up, so it is the shortest of all for that
+cluster size, given that crashes happen between moves.
+"""
 
 
 def shortest(rule: str, jobs: int = 1) -> Result:
-    """The shortest run in which one of Figure 3's properties breaks."""
+    """Search for the shortest run in which a broken rule violates a property of Figure 3."""
     return search(Plan(SEARCHED[rule], rule, watched=FIGURE_3), jobs)
 
 
 def lesson(rule: str) -> Path:
-    """The script that shows it."""
+    """Return the path of the lesson script that demonstrates a broken rule."""
     return FOLDER / f"{rule}.txt"

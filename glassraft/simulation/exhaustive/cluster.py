@@ -1,7 +1,4 @@
-"""All that a search knows of one cluster: its servers, messages and histories by number, and what comes of each.
-
-Next: moves.py, what may happen in a state.
-"""
+"""The model of a cluster: search bounds, intern tables and the operations that compute successor states."""
 
 from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
@@ -19,26 +16,26 @@ from glassraft.simulation.world.components import REAL, Components
 
 
 class Bounds(NamedTuple):
-    """How large a cluster is searched, and how much may happen in a run."""
+    """Limits on the size of the cluster and on the number of events in a model-checked run."""
 
     nodes: int = 3
     terms: int = 2
     entries: int = 1
-    """Commands of clients; each leader has its empty entry besides."""
+    """Maximum number of client commands in a run, not counting the no-op entries of leaders."""
     crashes: int = 1
     late: int = 0
-    """Messages that come later than others, or twice; only where a search goes by moves."""
+    """Maximum number of delayed or duplicated messages. Applies only to a search by moves."""
     batch: int = AS_PRINTED.batch_entries
-    """Entries in a message."""
+    """Maximum number of entries per AppendEntries message."""
     midway: bool = True
-    """Whether a process may also end in the middle of a move, before its disk has what came of it."""
+    """Whether a server may also crash in the middle of a move, before it has persisted its changes."""
 
 
 What = TypeVar("What")
 
 
 class Next(NamedTuple, Generic[What]):
-    """What may happen, the state that it leads to, and the property that breaks, or ""."""
+    """An action, the cluster state that it leads to, and the name of the property that it violates, or ""."""
 
     what: What
     state: State
@@ -46,7 +43,7 @@ class Next(NamedTuple, Generic[What]):
 
 
 class Cluster:
-    """One cluster of real servers, or of servers with a broken rule."""
+    """The model checker's view of a cluster of correct servers or of mutants."""
 
     def __init__(
         self,
@@ -55,7 +52,11 @@ class Cluster:
         watched: Collection[str],
         ask: Sequence[Ask | None] = (None,) * 4,
     ) -> None:
-        """`watched`: the properties that count as broken. `ask`: who numbers things, where others search, too."""
+        """Create the intern tables and caches.
+
+        Only violations of `checked_properties` are reported. In a parallel search, `remote_tables` connects each
+        of the four intern tables to the coordinator process.
+        """
         self.bounds = bounds
         self.members = tuple(range(1, bounds.nodes + 1))
         self.rules_are_kept = parts is REAL
@@ -68,17 +69,20 @@ class Cluster:
         self.history = History(self.servers, self.pasts, watched, rules_are_kept=self.rules_are_kept)
         self.names = Names(self.servers, self.said, self.pasts, looks)
         self.tables = self.servers, self.said, self.pasts, looks
-        """All that has numbers."""
+        """All intern tables, in the order by which shard processes refer to them."""
         self._mail = Mail(self.servers, self.said, rules_are_kept=self.rules_are_kept)
 
     @property
     def first(self) -> State:
-        """Nobody has ever started."""
+        """The cluster state in which every server is a follower in term 0 with an empty log."""
         servers = (self.servers.of(Frozen(id)) for id in self.members)
         return (*servers, self.pasts.of(Past()), 0)
 
     def hear(self, server: int, past: int, events: Iterable[int]) -> tuple[int, int, str]:
-        """One server takes these in, one by one. Who leads for a moment only has led all the same."""
+        """Apply events to one server, and return the new server ID, the new history ID and any violation.
+
+        The history is updated after each event, so even a momentary leader is recorded.
+        """
         broken = ""
         for event in events:
             step = self.steps.take(server, event)
@@ -90,7 +94,7 @@ class Cluster:
     def resolve(
         self, what: What, servers: Servers, past: int, mail: int, broken: str, changed: Iterable[int]
     ) -> Next[What]:
-        """Compare what has changed, by place, with all that was, and leave out what cannot matter any more."""
+        """Check the servers at the `changed` positions, prune obsolete messages and return the successor."""
         past, found = self.history.settled(past, servers, changed)
         mail = self._mail.left(mail, servers)
         return Next(what, (*servers, past, mail), broken or found)

@@ -1,8 +1,8 @@
-"""What has happened and may never be contradicted: who led each term, and what was committed and applied.
+"""History variables and safety checks: the leader of each term, and the committed and applied entries.
 
-It belongs to a state. Two clusters of the same servers are not alike if one of them has told a client more. Each
-server is compared with it after each step, and so are the logs with one another: those are Figure 3's properties,
-which the simulator's checks.py checks along a run. Next: moves.py.
+The history is part of the state, because two clusters with equal servers differ if one has acknowledged more
+entries to clients. After each step, the servers are checked against the history and their logs against each
+other. These are the properties of Figure 3, which the random simulator also checks along a run.
 """
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
@@ -20,7 +20,7 @@ FIGURE_3: Final = (
     "Leader Completeness",
     "State Machine Safety",
 )
-"""What Raft promises to whoever uses it."""
+"""Names of the five safety properties in Figure 3 of the Raft paper."""
 
 PROPERTIES: Final = (
     *FIGURE_3,
@@ -30,40 +30,40 @@ PROPERTIES: Final = (
     "Commit never goes back",
     "Committed entries are on a majority of disks",
 )
-"""All that a search looks for: Figure 3, and what it stands on."""
+"""Names of all properties that the model checker checks: those of Figure 3 and the invariants they rely on."""
 
 
 Servers = tuple[int, ...]
-"""The numbers of a cluster's servers, by place."""
+"""The interned state of each server in a cluster, indexed by node ID minus one."""
 
 State = tuple[int, ...]
-"""The servers, then the number of what has happened, then the messages that may still arrive (mail.py)."""
+"""A cluster state: the interned servers, then the interned history, then the bit set of messages in flight."""
 
 
 class Past(NamedTuple):
-    """What no later state may contradict, and what has been used up of a run's bounds."""
+    """Facts that no later state may contradict, and counters for how much of the search bounds a run has used."""
 
     leaders: tuple[tuple[int, int], ...] = ()
-    """(term, server) of each term that some server may still stand in."""
+    """(term, leader ID) for each term that can still be the current term of some server."""
     committed: tuple[tuple[Entry, int], ...] = ()
-    """Each entry, and the term whose leader called it committed."""
+    """Each committed entry, paired with the term in which it was committed."""
     applied: tuple[Entry, ...] = ()
     proposals: int = 0
     crashes: int = 0
     late: int = 0
-    """So many messages were kept for later, or doubled."""
+    """Number of messages that the run has delayed or duplicated so far."""
 
 
 class Facts(NamedTuple):
-    """What is looked up of a server for each state that it is in."""
+    """The cached term and log of a server state, which the checks need for every cluster state."""
 
     term: int
     log: int
-    """The number of its log."""
+    """Interned ID of the server's log."""
 
 
 class History:
-    """Compares servers with the past and with each other, each pair once."""
+    """Checks servers against the history and against each other, and caches every result."""
 
     def __init__(
         self,
@@ -73,7 +73,6 @@ class History:
         *,
         rules_are_kept: bool,
     ) -> None:
-        """`watched`: the properties that count as broken."""
         self._rules_are_kept = rules_are_kept
         self._servers = servers
         self._pasts = pasts
@@ -82,11 +81,11 @@ class History:
         self._facts: dict[int, Facts] = {}
         self._logs: Numbers[tuple[Entry, ...]] = Numbers()
         self._committed: dict[int, int] = {}
-        """By past, the number of its committed entries, as if they were a log."""
+        """ID in the log table of each history's committed entries, by history ID."""
         self._compared: dict[tuple[int, tuple[int, ...]], str] = {}
 
     def met(self, past: int, server: int) -> tuple[int, str]:
-        """The past with what this server adds to it, and the property that it contradicts, or ""."""
+        """Add a server's state to a history. Return the new history ID and the violated property, or ""."""
         known = self._met.get((past, server))
         if known is None:
             after, broken = _meet(self._pasts[past], self._servers[server])
@@ -95,12 +94,15 @@ class History:
         return known
 
     def settled(self, past: int, servers: Servers, changed: Iterable[int]) -> tuple[int, str]:
-        """The past after a move, and what the servers contradict of it or of each other; `changed` are their places."""
+        """Check all servers after a move. Return the new history ID and the violated property, or "".
+
+        `changed` holds the positions in `servers` that the move affected.
+        """
         before, broken = past, ""
         for place in changed:
             past, found = self.met(past, servers[place])
             broken = broken or found
-        if past != before:  # what one has committed now, another may lack
+        if past != before:  # Another server may lack an entry that has just been committed.
             for server in servers:
                 past, found = self.met(past, server)
                 broken = broken or found
@@ -116,12 +118,12 @@ class History:
         return facts
 
     def _without_what_is_over(self, past: int, lowest: int) -> int:
-        """Nobody will ever lead a term that all have left, as long as terms only rise."""
+        """Drop the leaders of terms below `lowest`. Terms only increase, so those terms cannot get another leader."""
         leaders = tuple(leader for leader in self._pasts[past].leaders if leader[0] >= lowest)
         return self._pasts.of(self._pasts[past]._replace(leaders=leaders))
 
     def _compare(self, past: int, logs: tuple[int, ...]) -> str:
-        """What the logs contradict of each other, and of what is committed."""
+        """Compare the logs with each other and with the committed entries. Return the violated property, or ""."""
         committed = self._committed.get(past)
         if committed is None:
             entries = tuple(entry for entry, _ in self._pasts[past].committed)
@@ -135,7 +137,7 @@ class History:
 
 
 def _contradictions(committed: Sequence[Entry], logs: Sequence[Sequence[Entry]]) -> Iterator[str]:
-    """Log Matching (§5.3), between any two; and whether a majority has the last entry that is committed."""
+    """Yield the violated log properties: Log Matching (§5.3), and a majority holding the last committed entry."""
     if not all(_do_match(one, other) for one, other in combinations(logs, 2)):
         yield "Log Matching"
     if committed and 2 * sum(committed[-1] in log for log in logs) <= len(logs):
@@ -143,7 +145,7 @@ def _contradictions(committed: Sequence[Entry], logs: Sequence[Sequence[Entry]])
 
 
 def _do_match(one: Sequence[Entry], other: Sequence[Entry]) -> bool:
-    """If two logs have an entry of the same index and term, they are alike up to there (Figure 3)."""
+    """Return True if two logs are identical up to the last index at which their terms agree (Log Matching)."""
     for length in range(min(len(one), len(other)), 0, -1):
         if one[length - 1].term == other[length - 1].term:
             return one[:length] == other[:length]
@@ -151,7 +153,7 @@ def _do_match(one: Sequence[Entry], other: Sequence[Entry]) -> bool:
 
 
 def _meet(past: Past, server: Frozen) -> tuple[Past, list[str]]:
-    """The past with this server in it, and all that it contradicts."""
+    """Return the history extended with a server's state, and all properties that the server violates."""
     broken = []
     if server.role == "leader":
         leaders = dict(past.leaders)
@@ -170,7 +172,10 @@ def _meet(past: Past, server: Frozen) -> tuple[Past, list[str]]:
 
 
 def _lacks(server: Frozen, entry: Entry, committed_in: int) -> bool:
-    """Whether a later term was led without the entry: by this server, or by one whose entry it has (§5.4)."""
+    """Return True if the server shows that the leader of a later term lacked a committed entry (§5.4).
+
+    That is the case if the server lacks the entry, and either is that leader or has one of its entries.
+    """
     if entry in server.log[entry.index - 1 : entry.index]:
         return False
     leads_later = server.role == "leader" and server.term > committed_in

@@ -1,7 +1,4 @@
-"""Numbers for things that are compared often: a state is a few of them, and takes a few bytes.
-
-Next: steps.py, whose servers and messages have numbers.
-"""
+"""Interning of values as small integers, so that a cluster state is cheap to compare and to store."""
 
 from typing import Any, Generic, Protocol, TypeVar
 
@@ -9,17 +6,17 @@ Thing = TypeVar("Thing")
 
 
 class Ask(Protocol):
-    """Asks who gives the numbers, where that is another process."""
+    """An intern table that is owned by another process."""
 
     def number(self, thing: Any) -> int:
-        """The number of this thing."""
+        """Return the ID of a value, assigning a new ID if necessary."""
 
     def thing(self, number: int) -> Any:
-        """The thing of this number."""
+        """Return the value that has the given interned ID."""
 
 
 class Numbers(Generic[Thing]):
-    """Each thing has one number, from 0 on, and each number one thing."""
+    """A one-to-one mapping between values and integer IDs, counted from 0."""
 
     def __init__(self, ask: Ask | None = None) -> None:
         self._numbers: dict[Thing, int] = {}
@@ -27,7 +24,7 @@ class Numbers(Generic[Thing]):
         self._ask = ask
 
     def of(self, thing: Thing) -> int:
-        """The thing's number."""
+        """Return the ID of a value, assigning a new ID if necessary."""
         number = self._numbers.get(thing)
         if number is None:
             number = self._ask.number(thing) if self._ask else len(self._numbers)

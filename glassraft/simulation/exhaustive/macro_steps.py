@@ -1,8 +1,9 @@
-"""What may happen next to a whole cluster, by moves: one timer, whom that reaches, and whose answers return.
+"""Successor states by moves. A move fires one timer and chooses which requests and replies are delivered.
 
-A move is as much as a person would do at once, so a run of few moves is one that can be told. Answers come in with the
-lowest term first, and what they lead to is lost: a leader that was just elected is heard with its next heartbeat. Any
-message of a move may also be kept, and come late, or twice. Next: messages.py, the same in the smallest steps.
+Moves are coarse, so counterexamples are short enough to explain. Replies arrive in order of increasing term, and
+any messages that they trigger are lost: a new leader first reaches its followers with its next heartbeat. Any
+message of a move may also be retained and delivered late or twice. message_steps.py is the fine-grained
+alternative.
 """
 
 from collections.abc import Iterator, Sequence
@@ -20,20 +21,20 @@ Does = Literal["timeout", "heartbeat", "empty heartbeat", "propose", "crash", "l
 
 
 class Move(NamedTuple):
-    """One move: of what is sent, that to `reaches` arrives, and the answers of `answers` come back."""
+    """A macro step: `node` acts, its requests reach `recipients`, and the replies of `responders` come back."""
 
     node: int
     does: Does
     reaches: tuple[int, ...] = ()
     answers: tuple[int, ...] = ()
     message: Message | None = None
-    """It arrives late; or it was sent now, and is kept."""
+    """The message that a "late" move delivers, or that another move sends and retains for later delivery."""
     ends: int = 0
-    """This server's process ends before its disk has what came of it, and begins again."""
+    """ID of the server that crashes and restarts before persisting the effects of the move, or 0 for none."""
 
 
 def after(cluster: Cluster, state: State) -> Iterator[Next[Move]]:
-    """All moves that are possible in this state, and what each leads to."""
+    """Yield every move that is possible in a state, with the state that it leads to."""
     past, bounds = cluster.pasts[state[-2]], cluster.bounds
     for id in cluster.members:
         server = cluster.servers[state[id - 1]]
@@ -54,7 +55,7 @@ def after(cluster: Cluster, state: State) -> Iterator[Next[Move]]:
 
 
 def _alone(cluster: Cluster, state: State, move: Move, event: int, past: Past) -> Next[Move]:
-    """Something that reaches nobody else."""
+    """Return the successor for a move that affects only one server: a proposal or a crash."""
     place = move.node - 1
     server, _, broken, _ = cluster.steps.take(state[place], event)
     servers = (*state[:place], server, *state[place + 1 : -2])
@@ -62,7 +63,7 @@ def _alone(cluster: Cluster, state: State, move: Move, event: int, past: Past) -
 
 
 def _timer(cluster: Cluster, state: State, past: Past, event: int, move: Move) -> Iterator[Next[Move]]:
-    """A timer runs out, and what is sent then reaches some, of whom some are heard."""
+    """Yield the successors of a timer firing, for every choice of delivered requests, replies and crashes."""
     own = cluster.steps.take(state[move.node - 1], event)
     to = {cluster.said[message].receiver: message for message in own.sent}
     heard = {peer: cluster.steps.take(state[peer - 1], message) for peer, message in to.items()}
@@ -73,7 +74,7 @@ def _timer(cluster: Cluster, state: State, past: Past, event: int, move: Move) -
         crashed = cluster.pasts.of(past._replace(crashes=past.crashes + 1))
         for way in _cut_short(move, cluster.bounds.nodes):
             yield from _round(cluster, state, crashed, own, heard, way, done)
-        if not cluster.rules_are_kept:  # else who ends before it has saved has said nothing
+        if not cluster.rules_are_kept:  # A correct server sends no reply before it has persisted.
             for peer, message in to.items():
                 cut_short = {peer: cluster.steps.take(state[peer - 1], message + CUT_SHORT)}
                 way = move._replace(reaches=(peer,), answers=(peer,), ends=peer)
@@ -89,7 +90,7 @@ def _round(
     move: Move,
     done: set[tuple[State, int]],
 ) -> Iterator[Next[Move]]:
-    """One way in which it may go, unless another came to the same, and the same with a message that is kept."""
+    """Yield the successor for one delivery pattern unless it is in `seen`, then variants that retain a message."""
     servers, place = list(state[:-2]), move.node - 1
     broken, sent = own.broken, own.sent
     answers: list[int] = []
@@ -101,7 +102,7 @@ def _round(
             sent += step.sent
             if peer in move.answers:
                 answers += step.sent
-    if len(answers) > 1:  # who hears of a newer term first hears no others: that is as if these were lost
+    if len(answers) > 1:  # A newer term makes the server ignore later replies, which equals losing them.
         answers.sort(key=lambda answer: cluster.said[answer].term)
     if move.ends == move.node and answers:
         answers[-1] += CUT_SHORT
@@ -121,7 +122,7 @@ def _round(
 
 
 def _late(cluster: Cluster, state: State, number: int) -> Iterator[Next[Move]]:
-    """A message arrives that was kept, and its answer returns or not."""
+    """Yield the successors of delivering a retained message, with its reply lost and with its reply delivered."""
     message, mail = cluster.said[number], state[-1] & ~(1 << number)
     servers = list(state[:-2])
     place, back = message.receiver - 1, message.sender - 1
@@ -136,7 +137,7 @@ def _late(cluster: Cluster, state: State, number: int) -> Iterator[Next[Move]]:
 
 @cache
 def _ways(move: Move, nodes: int) -> Sequence[Move]:
-    """Whom a round reaches, and who of these is heard; the simplest to tell first."""
+    """Return a variant of the move for each choice of recipients and responders, the most complete first."""
     peers = tuple(peer for peer in range(1, nodes + 1) if peer != move.node)
     return [
         move._replace(reaches=reaches, answers=answers)
@@ -147,7 +148,7 @@ def _ways(move: Move, nodes: int) -> Sequence[Move]:
 
 @cache
 def _cut_short(move: Move, nodes: int) -> Sequence[Move]:
-    """The same, and the process ends before its disk has what came of the last answer."""
+    """Return the variants of a move in which the sender crashes before persisting the effect of the last reply."""
     return [way._replace(ends=way.node) for way in _ways(move, nodes) if way.answers]
 
 

@@ -1,8 +1,7 @@
-"""The messages that may still arrive, as one number: a set in which each has its bit.
+"""The set of messages in flight, stored as an integer with one bit per interned message.
 
-Whatever is in it may come in any order, or never. What can mean nothing any more to its receiver is taken out, since
-states that differ in nothing else are alike. That is sound only while the rules behind it are kept, so a search with
-a broken rule leaves all in. Next: moves.py.
+The messages may arrive in any order, or never. Messages that cannot affect their receiver are pruned, which
+merges equivalent states. Pruning is sound only for correct servers, so it is disabled for mutants.
 """
 
 from collections.abc import Iterable, Iterator
@@ -13,7 +12,7 @@ from glassraft.simulation.exhaustive.server_state import Frozen
 
 
 def numbers_in(mail: int) -> Iterator[int]:
-    """The numbers of the messages in it."""
+    """Yield the IDs of the messages in a bit set, in increasing order."""
     while mail:
         lowest = mail & -mail
         mail ^= lowest
@@ -21,7 +20,7 @@ def numbers_in(mail: int) -> Iterator[int]:
 
 
 def together(messages: Iterable[int]) -> int:
-    """These messages."""
+    """Return the bit set that contains the given message IDs."""
     mail = 0
     for number in messages:
         mail |= 1 << number
@@ -29,17 +28,17 @@ def together(messages: Iterable[int]) -> int:
 
 
 class Mail:
-    """Knows which messages can still mean something to which servers."""
+    """Removes messages that can never again affect their receivers from the set of messages in flight."""
 
     def __init__(self, servers: Numbers[Frozen], said: Numbers[Message], *, rules_are_kept: bool) -> None:
         self._servers = servers
         self._said = said
         self._rules_are_kept = rules_are_kept
         self._over: dict[int, tuple[int, int]] = {}
-        """By server: up to which message it is known, and the messages that mean nothing to it."""
+        """For each server state: how many message IDs have been examined, and the bit set of the obsolete ones."""
 
     def left(self, mail: int, servers: Iterable[int]) -> int:
-        """What may still matter of it."""
+        """Return the bit set `in_flight` without the messages that are obsolete for their receivers."""
         if mail and self._rules_are_kept:
             for server in servers:
                 known_to, over = self._over.get(server, (0, 0))
@@ -55,7 +54,10 @@ class Mail:
 
 
 def _is_over(message: Message, receiver: Frozen) -> bool:
-    """Answers count for the term in which they were asked for, while who asked is what it was then (§5.2, §5.3)."""
+    """Return True for a reply that can never again affect `receiver`.
+
+    A reply counts only in the term of its request, and only while the requester keeps its role (§5.2, §5.3).
+    """
     if message.receiver != receiver.id or message.term > receiver.term:
         return False
     if isinstance(message, RequestVoteReply):

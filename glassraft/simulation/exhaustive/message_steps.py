@@ -1,9 +1,9 @@
-"""What may happen next to a whole cluster in the smallest steps: one message arrives, or one timer runs out.
+"""Successor states by single events: one message is delivered, or one timer fires.
 
-Whatever was ever sent may arrive at any time, in any order, as often as it likes, or never: so messages are a set
-that only grows. A process may also end before its disk has what came of a step. That is all that a network and
-crashes can do, at the price of many more states than by moves. A heartbeat carries all that a follower lacks: those
-without entries, which go out while others are unanswered, are left to the search by moves. Next: share.py.
+A message that has been sent may arrive at any time, any number of times, so delivery does not remove it from the
+set. A server may also crash before it persists the effects of a step. This covers all network and crash faults,
+but yields far more states than macro_steps.py. Here a heartbeat always carries the entries that a follower lacks;
+only the search by moves covers the empty heartbeats sent while entries are unacknowledged.
 """
 
 from collections.abc import Iterator
@@ -17,17 +17,17 @@ from glassraft.simulation.exhaustive.transitions import CRASH, CUT_SHORT, PROPOS
 
 
 class Small(NamedTuple):
-    """One server takes in one thing."""
+    """An action in which one server processes a single event."""
 
     node: int
     does: str
     message: Message | None = None
     ends: bool = False
-    """Its process ends before its disk has what came of it, and begins again."""
+    """Whether the server crashes and restarts before it has persisted the effects of the event."""
 
 
 def after(cluster: Cluster, state: State) -> Iterator[Next[Small]]:
-    """All steps that are possible in this state, and what each leads to."""
+    """Yield every single-event step that is possible in a state, with the state that it leads to."""
     past, bounds = cluster.pasts[state[-2]], cluster.bounds
     happens = [(cluster.said[number].receiver, number) for number in numbers_in(state[-1])]
     for id in cluster.members:

@@ -1,4 +1,4 @@
-"""Moves and what came of a search, in words. Next: command.py."""
+"""Human-readable descriptions of model checker results and counterexamples."""
 
 from glassraft.simulation.exhaustive.cluster import Bounds
 from glassraft.simulation.exhaustive.macro_steps import Move
@@ -8,7 +8,7 @@ from glassraft.simulation.trace_text import message_text
 
 
 def bounds_text(bounds: Bounds) -> str:
-    """How much may happen in a run."""
+    """Format the search bounds, for example as "3 nodes, 2 terms, 1 entry"."""
     counts = {
         "node": bounds.nodes,
         "term": bounds.terms,
@@ -27,7 +27,7 @@ def bounds_text(bounds: Bounds) -> str:
 
 
 def result_text(result: Result) -> str:
-    """How many states there are, how long it took, and that no property broke, or the shortest run that breaks one."""
+    """Format the number of states, the duration, and the counterexample or the depth that was checked."""
     plan, unit = result.plan, "step" if result.plan.by_messages else "move"
     lines = [f"{bounds_text(plan.bounds)}: {result.states:,} states in {result.took_s:.0f} s"]
     if result.broken:
@@ -45,7 +45,7 @@ def result_text(result: Result) -> str:
 
 
 def told(what: Move | Small) -> str:
-    """One move, or one step."""
+    """Describe one move or single-event step of a counterexample in English."""
     return _small(what) if isinstance(what, Small) else _move(what)
 
 

@@ -1,7 +1,7 @@
-"""Breadth first through all states of a small cluster.
+"""Breadth-first search through all states of a small cluster.
 
-Every state that so many moves lead to is looked at before any that takes one more. So where nothing breaks within the
-bounds, nothing can; and the first run that breaks something is one of the shortest. Next: command.py.
+Every state at one depth is examined before any deeper state, so the first counterexample is a shortest one. If
+the search completes without one, the properties hold within the bounds.
 """
 
 import time
@@ -15,28 +15,28 @@ from glassraft.simulation.exhaustive.shard_pool import Crew, crew
 from glassraft.util.progress_bar import Progress
 
 MOST_STATES: Final = 5_000_000
-"""So many are kept at most."""
+"""Default limit on the number of states that the search keeps in memory."""
 
 
 @dataclass
 class Result:
-    """What came of a search."""
+    """The statistics of a model-checking run, and its counterexample if there is one."""
 
     plan: Plan
     states: int = 0
     moves: int = 0
-    """All states that so many moves lead to were looked at."""
+    """Number of moves up to which every reachable state has been checked."""
     is_complete: bool = False
-    """There are no others within the bounds."""
+    """Whether the search visited every state within the bounds."""
     broken: str = ""
-    """The property that broke first."""
+    """Name of the first property that was violated, or "" if there was no violation."""
     run: list[Any] = field(default_factory=list)
-    """The moves that lead there."""
+    """Actions that lead from the initial state to the violation."""
     took_s: float = 0.0
 
 
 def search(plan: Plan, jobs: int = 1, most_states: int = MOST_STATES) -> Result:
-    """Look at all states within the bounds, until a property breaks, so many states are known, or somebody stops it."""
+    """Explore all states within the bounds. Stop early on a violation, beyond `max_states` states, or on Ctrl-C."""
     began = time.perf_counter()
     result, cluster = Result(plan), plan.cluster()
     pack = Share(cluster, plan.after, jobs)
@@ -62,13 +62,13 @@ def search(plan: Plan, jobs: int = 1, most_states: int = MOST_STATES) -> Result:
 
 
 def _look_at(states: int, shares: Crew, title: str, note: str) -> list[Level]:
-    """All that can happen in the states that were new."""
+    """Compute the successors of all frontier states while showing a progress bar."""
     with Progress(title, states, only_seen=True) as progress:
         return shares.go_on(lambda more: progress.advance(more, note))
 
 
 def _way_to(state: Packed, shares: Crew) -> list[Packed]:
-    """The states that lead there, from the first on."""
+    """Return the states on the path from the initial state to `state`."""
     way = [state]
     while before := shares.before(way[-1]):
         way.append(before)
@@ -76,7 +76,7 @@ def _way_to(state: Packed, shares: Crew) -> list[Packed]:
 
 
 def _retold(plan: Plan, cluster: Cluster, pack: Share, way: list[Packed]) -> list[Any]:
-    """What happens on this way, of which the states are known but for their servers' names; then a property breaks."""
+    """Recover the actions along a path of canonical states, and append the action that violates a property."""
     state, run = cluster.first, []
     for known in way[1:]:
         what, state, _ = next(each for each in plan.after(cluster, state) if pack.packed(each.state) == known)

@@ -1,7 +1,7 @@
-"""A server as a value: all of it that matters for what it does next, and the real server made of that again.
+"""Conversion between a real Raft `Server` and an immutable, hashable value.
 
-What is left out changes when something happens, and never what: timers, since a search lets any of them run out at
-any time, and whether a leader waits for an answer before it sends more, since a search tries both. Next: steps.py.
+The value omits state that affects only when something happens: timers, because the search may fire any timer at
+any time, and whether a leader awaits a reply before it sends more, because the search tries both cases.
 """
 
 from random import Random
@@ -17,11 +17,11 @@ from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
 from glassraft.simulation.world.components import REAL, Components
 
 ALL: Final = 1 << 30
-"""More than any log here has, in entries and in bytes."""
+"""A limit that exceeds the size of any log in the model, in entries and in bytes."""
 
 
 class Follower(NamedTuple):
-    """What a leader knows of one."""
+    """A leader's nextIndex and matchIndex for one follower."""
 
     id: int
     next_index: int
@@ -29,24 +29,24 @@ class Follower(NamedTuple):
 
 
 class Frozen(NamedTuple):
-    """One server between two steps, when its disk has all that it knows."""
+    """The immutable state of a Raft server between two steps, when it has no pending disk writes."""
 
     id: int
     term: int = 0
     voted_for: int | None = None
     saved: HardState = INITIAL_HARD_STATE
-    """Term and vote as the disk has them; only a broken rule lets these differ from what the server goes by."""
+    """The term and vote on disk. They differ from the values in memory only in a mutant."""
     log: tuple[Entry, ...] = ()
     commit_index: int = 0
     applied: int = 0
     role: Role = "follower"
     votes: tuple[int, ...] = ()
-    """Who has voted for this candidate."""
+    """IDs of the servers that have granted this candidate their vote."""
     followers: tuple[Follower, ...] = ()
 
 
 def freeze(server: Server, saved: HardState) -> Frozen:
-    """The server as a value; `saved` is what its disk has."""
+    """Return the immutable state of a server whose persisted term and vote are `saved`."""
     return Frozen(
         server.id,
         server.current_term,
@@ -62,7 +62,7 @@ def freeze(server: Server, saved: HardState) -> Frozen:
 
 
 class Kind(NamedTuple):
-    """What all servers of a cluster have in common."""
+    """The members, implementation and Raft settings that all servers of a modelled cluster share."""
 
     members: tuple[int, ...]
     parts: Components = REAL
@@ -70,7 +70,7 @@ class Kind(NamedTuple):
 
 
 def thaw(frozen: Frozen, kind: Kind) -> Server:
-    """The real server that it was."""
+    """Rebuild a real `Server` from its immutable state."""
     server = start(frozen.id, kind, frozen.saved, log_of(frozen.log), frozen.applied)
     server.current_term, server.voted_for = frozen.term, frozen.voted_for
     server.commit_index = frozen.commit_index
@@ -86,7 +86,7 @@ def thaw(frozen: Frozen, kind: Kind) -> Server:
 
 
 def start(id: int, kind: Kind, hard_state: HardState, log: Log, applied: int) -> Server:
-    """A server's process begins with what its disks have."""
+    """Create a `Server` from persistent state, as a starting process does."""
     return kind.parts.server(
         id,
         kind.members,
@@ -101,6 +101,6 @@ def start(id: int, kind: Kind, hard_state: HardState, log: Log, applied: int) ->
 
 
 def log_of(entries: tuple[Entry, ...]) -> Log:
-    """A log that holds these."""
+    """Build a `Log` that contains the given entries."""
     begins = [entry for entry in entries if entry.index == 1 or entries[entry.index - 2].term != entry.term]
     return Log(terms=[(entry.term, entry.index) for entry in begins], tail=entries)

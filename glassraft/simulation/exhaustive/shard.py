@@ -1,7 +1,6 @@
-"""What is searched, and one share of its states: a process has those whose sum falls to it.
+"""The search plan, and one shard of the state space. States are assigned to shards by checksum.
 
-Of each state only the one before it is kept: how one comes from there to here is worked out again where a run is
-told. Next: processes.py, which brings the shares together.
+A shard stores only the parent of each state. The actions between states are recomputed for a counterexample.
 """
 
 from collections.abc import Callable, Collection, Iterator, Sequence
@@ -17,58 +16,58 @@ from glassraft.simulation.mutants.raft import ZOO
 from glassraft.simulation.world.components import REAL
 
 After = Callable[[Cluster, State], Iterator[Next[Any]]]
-"""moves.after, or messages.after."""
+"""A function that yields the successors of a state: that of `macro_steps` or of `message_steps`."""
 
 Packed = bytes
-"""A state in few bytes."""
+"""A canonical cluster state encoded as a compact byte string."""
 
 TOLD_EVERY: Final = 500
-"""States between two looks at how far it has come."""
+"""Number of states that a shard expands between progress reports."""
 
 
 class Plan(NamedTuple):
-    """What is searched, and for what."""
+    """The parameters of a search: its bounds, mutant, step granularity and properties."""
 
     bounds: Bounds
     broken_rule: str = ""
     by_messages: bool = False
-    """In the smallest steps, not by moves."""
+    """Whether each step processes a single event instead of a whole move."""
     watched: Collection[str] = PROPERTIES
-    """The properties that count as broken."""
+    """Names of the properties whose violation ends the search."""
 
     @property
     def after(self) -> After:
-        """What may happen in a state."""
+        """The successor function for the plan's step granularity."""
         return message_steps.after if self.by_messages else macro_steps.after
 
     def cluster(self, ask: Sequence[Ask | None] = (None,) * 4) -> Cluster:
-        """The cluster, in which nothing has happened yet."""
+        """Create the cluster model for this plan, with the mutant's components if a rule is broken."""
         parts = ZOO[self.broken_rule].parts if self.broken_rule else REAL
         return Cluster(self.bounds, parts, self.watched, ask)
 
 
 def share_of(state: Packed, shares: int) -> int:
-    """Whose state it is."""
+    """Return the index of the shard that owns a state."""
     return crc32(state) % shares
 
 
 class Contradiction(NamedTuple):
-    """A property that breaks, and the state after which it does."""
+    """A violated property, and the last state before the action that violates it."""
 
     broken: str
     after: Packed
 
 
 class Level(NamedTuple):
-    """What one share made of its states that are so many moves away."""
+    """The result of expanding one shard's frontier: the successor states, or a violation."""
 
     reached: list[list[tuple[Packed, Packed]]]
-    """By share: the states that came of them, each behind the one that it came of."""
+    """(successor, parent) pairs, grouped by the shard that owns the successor."""
     found: Contradiction | None
 
 
 class Share:
-    """The states of one process."""
+    """The visited states and the search frontier of one process."""
 
     def __init__(self, cluster: Cluster, after: After, shares: int) -> None:
         self._cluster = cluster
@@ -76,25 +75,25 @@ class Share:
         self._shares = shares
         self._numbers = Struct(f"={cluster.bounds.nodes + 1}I")
         self._before: dict[Packed, Packed] = {}
-        """Each state that was ever reached, and the one before it."""
+        """The parent of every visited state in this shard."""
         self._latest: list[Packed] = []
 
     def packed(self, state: State) -> Packed:
-        """The state as all clusters like it are known."""
+        """Return the compact encoding of the state's canonical form under symmetry."""
         *numbers, mail = self._cluster.names.usual(state)
         return self._numbers.pack(*numbers) + mail.to_bytes((mail.bit_length() + 7) // 8, "little")
 
     def unpacked(self, packed: Packed) -> State:
-        """The state that it was."""
+        """Decode a packed state into its tuple form."""
         mail = int.from_bytes(packed[self._numbers.size :], "little")
         return (*self._numbers.unpack_from(packed), mail)
 
     def before(self, state: Packed) -> Packed | None:
-        """The state from which this one was reached first; None where it is none of this share's."""
+        """Return the state from which `state` was first reached, or None if this shard has not visited it."""
         return self._before.get(state)
 
     def take_in(self, reached: list[tuple[Packed, Packed]]) -> int:
-        """These states are one move further away; how many of them are new."""
+        """Make the unvisited states among the (state, parent) pairs the new frontier, and return their number."""
         self._latest = []
         for state, before in reached:
             if state not in self._before:
@@ -103,7 +102,7 @@ class Share:
         return len(self._latest)
 
     def go_on(self, tell: Callable[[int], None]) -> Level:
-        """All that may happen in the states that were new; `tell` hears of every few that are done."""
+        """Compute the successors of the frontier, periodically passing `on_progress` the number just expanded."""
         reached: list[dict[Packed, Packed]] = [{} for _ in range(self._shares)]
         for done, before in enumerate(self._latest, 1):
             met = set()
@@ -111,7 +110,7 @@ class Share:
                 if broken:
                     return Level([], Contradiction(broken, before))
                 if state in met:
-                    continue  # several ways lead there
+                    continue  # Several actions lead to this state.
                 met.add(state)
                 packed = self.packed(state)
                 if packed not in self._before:

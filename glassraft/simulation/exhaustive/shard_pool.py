@@ -1,7 +1,8 @@
-"""The shares of a search, in this process or each in one of its own.
+"""Pools that run the shards of a search, either in the calling process or in one process per shard.
 
-All go on by one move at a time. Who began the search gives servers, messages and histories their numbers, so that a
-state is the same few bytes everywhere; that is asked for rarely, since few of them differ. Next: search.py.
+All shards advance one level at a time. The coordinator process owns the intern tables, so a state has the same
+encoding in every process. Shards rarely need to query it, because few servers, messages and histories are
+distinct.
 """
 
 import multiprocessing
@@ -18,58 +19,52 @@ Tell = Callable[[int], None]
 
 
 class Crew(Protocol):
-    """All shares."""
+    """The interface through which the search controls all of its shards."""
 
     def take_in(self, reached: Sequence[Reached]) -> int:
-        """Give each share its states; how many of all are new."""
+        """Pass each shard its (state, parent) pairs, and return the total number of unvisited states."""
 
     def go_on(self, tell: Tell) -> list[Level]:
-        """What each share makes of them."""
+        """Expand the frontier of every shard, and return one result per shard."""
 
     def before(self, state: Packed) -> Packed | None:
-        """The state from which this one was reached first."""
+        """Return the state from which `state` was first reached."""
 
 
 class Alone:
-    """One share, in this process."""
+    """A pool with a single shard that runs in the calling process."""
 
     def __init__(self, share: Share) -> None:
         self._share = share
 
     def take_in(self, reached: Sequence[Reached]) -> int:
-        """See Crew."""
         return self._share.take_in(reached[0])
 
     def go_on(self, tell: Tell) -> list[Level]:
-        """See Crew."""
         return [self._share.go_on(tell)]
 
     def before(self, state: Packed) -> Packed | None:
-        """See Crew."""
         return self._share.before(state)
 
 
 class Processes:
-    """A share for each process at the other end of these connections."""
+    """A pool with one child process per shard, each controlled through a pipe."""
 
     def __init__(self, cluster: Cluster, connections: list[Connection]) -> None:
         self._tables = cluster.tables
         self._connections = connections
 
     def take_in(self, reached: Sequence[Reached]) -> int:
-        """See Crew."""
         return sum(self._ask_all("take_in", reached))
 
     def go_on(self, tell: Tell) -> list[Level]:
-        """See Crew."""
         return self._ask_all("go_on", [None] * len(self._connections), tell)
 
     def before(self, state: Packed) -> Packed | None:
-        """See Crew. One alone has it."""
         return next(filter(None, self._ask_all("before", [state] * len(self._connections))), None)
 
     def _ask_all(self, what: str, of_each: Sequence[Any], tell: Tell = lambda states: None) -> list[Any]:
-        """Ask each, and give numbers meanwhile to whoever needs some."""
+        """Call a method on every shard, and serve intern table requests until all results have arrived."""
         for connection, given in zip(self._connections, of_each, strict=True):
             connection.send((what, given))
         answers: dict[Connection, Any] = {}
@@ -89,7 +84,7 @@ class Processes:
 
 
 class _AskBeginner:
-    """Numbers come from the process that began the search."""
+    """A shard's proxy for one of the intern tables in the coordinator process."""
 
     def __init__(self, connection: Connection, table: int) -> None:
         self._connection = connection
@@ -105,7 +100,7 @@ class _AskBeginner:
 
 
 def _work(connection: Connection, plan: Plan, shares: int) -> None:
-    """What each process does, until nobody asks any more."""
+    """Serve the coordinator's requests in a shard process until the connection is closed."""
     share = Share(plan.cluster([_AskBeginner(connection, table) for table in range(4)]), plan.after, shares)
     does: dict[str, Callable[[Any], Any]] = {
         "take_in": share.take_in,
@@ -122,7 +117,7 @@ def _work(connection: Connection, plan: Plan, shares: int) -> None:
 
 @contextmanager
 def crew(plan: Plan, cluster: Cluster, jobs: int) -> Iterator[Crew]:
-    """So many shares; one is this very process."""
+    """Yield a pool of `jobs` shards. A single shard runs in the calling process."""
     if jobs == 1:
         yield Alone(Share(cluster, plan.after, 1))
         return

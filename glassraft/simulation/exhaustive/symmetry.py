@@ -1,6 +1,6 @@
-"""Clusters that differ only in who is called what are one state: whatever befalls n1 can befall n2.
+"""Symmetry reduction: cluster states that differ only by a permutation of server IDs count as one state.
 
-Always sound, since no rule of Raft prefers a server for its number. Next: search.py.
+This is always sound, because no Raft rule depends on the value of a server's ID.
 """
 
 from itertools import chain, groupby, permutations, product
@@ -12,14 +12,14 @@ from glassraft.simulation.exhaustive.message_set import numbers_in
 from glassraft.simulation.exhaustive.server_state import Follower, Frozen
 
 Order = tuple[int, ...]
-"""By place, which server gets that place's name: (2, 0, 1) calls the third n1, the first n2 and the second n3."""
+"""A renaming of servers, as old positions in their new order: (2, 0, 1) maps n3 to n1, n1 to n2 and n2 to n3."""
 
 Look = tuple[object, ...]
-"""What there is to see of a server without anybody's name."""
+"""The parts of a server's state that do not depend on any server ID."""
 
 
 class Names:
-    """Gives a cluster's servers the names by which all clusters like it are known."""
+    """Maps each cluster state to a canonical representative by renaming its servers."""
 
     def __init__(
         self, servers: Numbers[Frozen], said: Numbers[Message], pasts: Numbers[Past], looks: Numbers[Look]
@@ -29,13 +29,13 @@ class Names:
         self._pasts = pasts
         self._looks = looks
         self._look_of: dict[int, int] = {}
-        """By server: two that look alike may be alike but for names."""
+        """Signature ID of each server state. Only servers with equal signatures can be interchangeable."""
         self._orders: dict[tuple[int, ...], list[Order]] = {}
         self._renamed: list[dict[tuple[int, Order], int]] = [{}, {}, {}]
-        """Servers, pasts, and messages as their bits, by their numbers."""
+        """Caches of renamed servers, histories and message bits, each keyed by interned ID and permutation."""
 
     def usual(self, state: State) -> State:
-        """The same state for all clusters that are alike but for their names."""
+        """Return the representative of all states that equal `state` up to a permutation of server IDs."""
         looks = tuple([self._look(server) for server in state[:-2]])
         orders = self._orders.get(looks)
         if orders is None:
@@ -92,7 +92,7 @@ def _new_ids(order: Order) -> dict[int, int]:
 
 
 def _server(server: Frozen, ids: dict[int, int]) -> Frozen:
-    """It, and whom it knows, by their new names."""
+    """Return a server state with every server ID in it replaced according to `ids`."""
     voted_for, saved = server.voted_for, server.saved
     return server._replace(
         id=ids[server.id],
@@ -114,7 +114,7 @@ def _message(message: Message, ids: dict[int, int]) -> Message:
 
 
 def _orders(looks: tuple[int, ...]) -> list[Order]:
-    """Those that sort the servers by their looks; any order among those that look alike."""
+    """Return every permutation that sorts the servers by signature, with ties broken in all possible ways."""
     places = sorted(range(len(looks)), key=looks.__getitem__)
     alike = [[*permutations(group)] for _, group in groupby(places, key=looks.__getitem__)]
     return [tuple(chain.from_iterable(chosen)) for chosen in product(*alike)]

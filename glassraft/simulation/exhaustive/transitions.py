@@ -1,7 +1,7 @@
-"""What one server makes of one event: what it is afterwards, what it says, and which promise it breaks by that.
+"""Transitions of a single server: its next state, the messages it sends and any property it violates.
 
-Few servers differ, though clusters of them do in millions of ways. So each step is taken by a real server once, and
-looked up from then on. Next: history.py.
+Millions of cluster states consist of few distinct server states, so each transition is computed once by a real
+`Server` and then cached. An event is an integer: the ID of a message, or one of the negative codes below.
 """
 
 from collections.abc import Collection
@@ -17,44 +17,43 @@ from glassraft.simulation.exhaustive.server_state import Frozen, Kind, freeze, s
 from glassraft.simulation.world.components import REAL
 
 TIMER: Final = -1
-"""A follower's or candidate's election timer runs out, or a leader's heartbeat is due."""
+"""Event code: the election timer of a follower or candidate fires, or the heartbeat timer of a leader."""
 CRASH: Final = -2
-"""The process ends, and begins again with what its disk has."""
+"""Event code: the server crashes and restarts from its persistent state."""
 EMPTY: Final = -3
-"""A heartbeat is due before the last one's entries are answered or given up: it carries none."""
+"""Event code: the leader sends a heartbeat without entries, because earlier entries are still in flight."""
 PROPOSE: Final = -4
-"""A client's first command; the second is one less, and so on. What is above these is the number of a message."""
+"""Event code: a client proposes the first command. The code of each further command is one lower."""
 
 CUT_SHORT: Final = 1 << 40
-"""Added to an event: the process ends before its disk has what came of it, and begins again."""
+"""Offset added to an event code to make the server crash and restart before it persists the event's effects."""
 
 
 def apart(event: int) -> tuple[int, bool]:
-    """The event alone, and whether it is cut short."""
-    is_cut_short = event >= CUT_SHORT // 2  # some events are below 0
+    """Split an event code into the base event and whether it includes `CRASH_BEFORE_PERSIST`."""
+    is_cut_short = event >= CUT_SHORT // 2  # Base events can be negative.
     return event - CUT_SHORT * is_cut_short, is_cut_short
 
 
 class Step(NamedTuple):
-    """What came of an event."""
+    """The result of applying one event to one server."""
 
     server: int
-    """The number of what the server is now."""
+    """Interned ID of the server's state after the event."""
     sent: tuple[int, ...]
-    """The numbers of its messages."""
+    """Interned IDs of the messages that the server sent."""
     broken: str = ""
-    """The property that its own step breaks, or ""."""
+    """Name of the property that the transition itself violates, or ""."""
     was: int | None = None
-    """The number of what it was before its process ended, if it did so before it had saved."""
+    """Interned ID of the server's state just before a crash that preceded persisting, otherwise None."""
 
 
 class Steps:
-    """All steps of the servers of one cluster."""
+    """Computes and caches the transitions of the servers in one modelled cluster."""
 
     def __init__(
         self, kind: Kind, servers: Numbers[Frozen], said: Numbers[Message], watched: Collection[str]
     ) -> None:
-        """`watched`: the properties that count as broken."""
         self.servers = servers
         self.said = said
         self._kind = kind
@@ -62,7 +61,7 @@ class Steps:
         self._known: dict[tuple[int, int], Step] = {}
 
     def take(self, server: int, event: int) -> Step:
-        """What the server of this number makes of the event."""
+        """Return the transition for an interned server state and an event code."""
         step = self._known.get((server, event))
         if step is None:
             step = self._known[server, event] = self._take(self.servers[server], event)
@@ -97,10 +96,10 @@ class Steps:
         return TimerTick() if event in (TIMER, EMPTY) else Propose(None, f"x{PROPOSE - event + 1}")
 
     def _shown(self, message: Message) -> Message:
-        """What there is to see of it: messages that differ in nothing else are alike."""
+        """Clear the fields that do not affect the model, so that equivalent messages compare equal."""
         match message:
             case AppendEntries():
-                # A follower commits no further than what it was sent, for as long as it keeps that rule (Figure 2).
+                # A correct follower never commits beyond the last entry of the message (Figure 2).
                 last = message.prev_log.index + len(message.entries)
                 commit = (
                     min(message.leader_commit, last) if self._kind.parts is REAL else message.leader_commit
@@ -113,7 +112,7 @@ class Steps:
         return message
 
     def _started_again(self, before: Frozen) -> Frozen:
-        """The disk decides what is left of it, as in the simulator."""
+        """Return a server's state after a crash and restart. The simulator's disk determines what survives."""
         disk = self._kind.parts.make_disk(lambda effect: None)
         disk.save(before.saved, None, before.log)
         disk.stop(Random(0), power=False)
@@ -124,7 +123,7 @@ class Steps:
 
 
 def _do_what_comes_of_it(server: Server, saved: HardState, sent: list[Message]) -> HardState:
-    """As a node's turn does it: send, save, send, apply. What the disk has then of term and vote."""
+    """Run the Ready loop until the server is idle, appending to `sent`. Return the persisted term and vote."""
     leads_on = True
     while leads_on:
         ready = server.ready()
@@ -138,7 +137,7 @@ def _do_what_comes_of_it(server: Server, saved: HardState, sent: list[Message]) 
 
 
 def _broken_by(before: Frozen, after: Frozen) -> str:
-    """The property that does not hold of a server before and after a step, as the simulator's checks name it."""
+    """Return the name of the property that a change of one server's state violates, or ""."""
     if after.term < before.term:
         return "Terms"
     if after.term == before.term and before.voted_for not in (None, after.voted_for):
