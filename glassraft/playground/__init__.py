@@ -1,7 +1,6 @@
-"""The playground: a simulated cluster in which nothing happens until somebody lets it happen.
+"""The playground: a simulated cluster that advances only when the user acts.
 
-Each act is a line of a scenario (docs/correctness.md), so what was played can be saved, edited and tested.
-playground.py comes first, and with naming.py alone needs the simulator; runs.py has what was played, as a tree,
-moment.py begins one with what a real cluster was like, and goal.py says how far a player is where a lesson asks for
-something. Next: gui/windows/playground.py, which draws it.
+Each action is a scenario command (docs/correctness.md), so a session can be saved, edited and tested. Read in
+this order: playground.py, history_tree.py, job_names.py, state_import.py, goal.py, diff.py. Only playground.py
+and job_names.py depend on the simulator. The window is in gui/windows/playground.py.
 """

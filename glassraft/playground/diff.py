@@ -1,4 +1,4 @@
-"""What differs between two steps of a playground: the nodes in their terms, roles, logs and what they committed."""
+"""Comparison of the nodes' roles, terms, logs and commit indexes at two steps of a playground."""
 
 from collections.abc import Iterator
 
@@ -7,11 +7,11 @@ from glassraft.explain import Answer, Condition
 from glassraft.playground.history_tree import Step
 
 ENTRIES = 8
-"""Of so many entries at a log's end the terms are written out."""
+"""Number of entries at the end of a log whose terms the comparison shows."""
 
 
 def compared(here: Step, other: Step) -> Answer:
-    """A row for each thing that is not the same here and there."""
+    """Compare the cluster at two playground steps, and return one row for each node attribute that differs."""
     one, another = _fold(here), _fold(other)
     rows = []
     for id in sorted(one.nodes.keys() | another.nodes.keys()):

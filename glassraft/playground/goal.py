@@ -1,7 +1,7 @@
-"""What a lesson asks of a player who is the network: to beat the cluster, with a number of moves.
+"""Playground challenges, in which the player controls the network and must reach a goal in limited moves.
 
-What comes by itself is free: the message that waits longest arrives, and a timer runs out while none waits. The
-script's beginning names the goal, by the word `goal`. Next: gui/scene/history_tree.py, which shows how far one is.
+Faults cost moves. Normal behaviour is free: delivering the oldest held message, or firing a timer while no
+message is held. A script declares its goal with the `goal` command.
 """
 
 from collections.abc import Mapping, Sequence
@@ -11,20 +11,20 @@ from glassraft.events import INVARIANTS, Fold, Invariants
 from glassraft.playground.history_tree import Step, Waiting
 
 TERMS: Final = 3
-"""So many terms in a row without a leader are no accident."""
+"""Number of consecutive terms without a leader that the "leaderless" goal requires."""
 
 
 class Progress(NamedTuple):
-    """How far one is, in words, and whether that is decided."""
+    """A message that describes the player's progress towards the goal, and whether the game is over."""
 
     words: str
     is_over: bool = False
     moves: int | None = None
-    """In how many the goal was reached, if those were not too many."""
+    """Number of moves in which the goal was reached, or None if it was not reached within the limit."""
 
 
 class _Broken:
-    """The goal that an invariant breaks."""
+    """The playground goal of violating a Raft invariant."""
 
     asked = "Break an invariant"
     missed = f"all {len(INVARIANTS)} invariants hold: safety stood"
@@ -32,7 +32,7 @@ class _Broken:
     def __init__(self) -> None:
         self._fold, self._invariants = Fold(), Invariants()
         self.is_lost = False
-        """Whether nothing more comes of what was done."""
+        """Whether no message is left to deliver, so that the moves made so far can have no further effect."""
 
     def take(self, step: Step) -> None:
         for event in step.events:
@@ -42,12 +42,12 @@ class _Broken:
 
     @property
     def reached(self) -> str:
-        """What was reached, in words."""
+        """Description of the first violated invariant, or "" if the goal has not been reached."""
         return f"{self._invariants.broken[0]} is broken" if self._invariants.broken else ""
 
 
 class _Leaderless:
-    """The goal that nobody leads for a while. A term may have a leader for as long as messages wait."""
+    """The playground goal of several consecutive leaderless terms. It is undecided while messages are pending."""
 
     asked = f"Let {TERMS} terms in a row have no leader"
     missed = "that was not enough: go back, and try otherwise"
@@ -65,29 +65,29 @@ class _Leaderless:
 
     @property
     def is_lost(self) -> bool:
-        """As _Broken has it."""
+        """Whether the latest term has a leader, which ends the sequence of leaderless terms."""
         return 0 < self._led == self._term
 
     @property
     def reached(self) -> str:
-        """As _Broken has it."""
+        """Description of the leaderless terms, or "" if the goal has not been reached."""
         if not self._is_decided or self._term - self._led < TERMS:
             return ""
         return f"nobody led terms {self._led + 1} to {self._term}"
 
 
 GOALS: Final[Mapping[str, type[_Broken] | type[_Leaderless]]] = {"broken": _Broken, "leaderless": _Leaderless}
-"""By how a script names them."""
+"""Goal classes by the name that the `goal` command uses."""
 
 
 def beginning(script: str) -> str:
-    """The script up to its goal, from where one plays oneself; nothing where it has none."""
+    """Return a script up to and including its `goal` line, or "" if it has no goal."""
     before, goal, rest = script.partition("\ngoal ")
     return before + goal + rest.partition("\n")[0] if goal else ""
 
 
 def progress(here: Step) -> Progress | None:
-    """How far one is from the goal; None where there is none."""
+    """Return the player's progress towards the goal at a step, or None if the script declares no goal."""
     asked = next((line for line in here.path[0].line.splitlines() if line.startswith("goal ")), "")
     if not asked:
         return None
@@ -106,7 +106,7 @@ def progress(here: Step) -> Progress | None:
 
 
 def moves(step: Step) -> int:
-    """How many this step took: a message lost, doubled, late or out of its turn, a link cut, a node that falls."""
+    """Return the number of moves that a step costs: one for each message, link or node fault that it injects."""
     if step.before is None or step.problem:
         return 0
     word, _, rest = step.line.partition(" ")
@@ -124,7 +124,7 @@ def moves(step: Step) -> int:
 
 
 def _in_turn(step: Step) -> Sequence[Waiting]:
-    """The messages that wait, but for those that were made to."""
+    """Return the held messages at a step, except for those that the player has set aside."""
     return [each for each in step.waiting if not each.is_aside]
 
 

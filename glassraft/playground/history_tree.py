@@ -1,6 +1,6 @@
-"""What was played: each step is a line of a script after the step before it, and every branch is kept.
+"""The history of a playground session as a tree of steps, which retains every branch.
 
-Nothing here plays anything, and the window draws by it. Next: playground.py.
+This module contains only data, so the window can draw the history without the simulator.
 """
 
 from collections.abc import Mapping, Sequence
@@ -10,58 +10,58 @@ from typing import Final, Literal, NamedTuple
 from glassraft.events import Event
 
 HOLD_ALL: Final = "hold * -> *"
-"""From this line of a script on each message waits until somebody lets it arrive."""
+"""Scenario command that holds every message until the user releases it."""
 
 State = Literal["running", "refusing", "silent"]
-"""How a node would meet a call: its process runs, is gone, or is paused."""
+"""How a node reacts to a request: it is running, refuses connections (down) or stays silent (paused)."""
 
 
 @dataclass(frozen=True, slots=True)
 class Waiting:
-    """A message that waits until somebody lets it arrive."""
+    """A message that the playground holds until the user delivers or drops it."""
 
     id: str
-    """As its events have it."""
+    """Message ID, as it appears in the event log."""
     kind: str
     sender: int
     receiver: int
     number: int
-    """Which it is among those alike, from 1 on."""
+    """Position, counted from 1, among the held messages with the same kind, sender and receiver."""
     is_aside: bool = False
-    """It waits while all others flow."""
+    """Whether the message remains held when the `flow` command delivers the others."""
 
     @property
     def chosen(self) -> str:
-        """How a scenario names it."""
+        """The arguments that select this message in a scenario command, such as "n1 -> n2 RequestVote 1"."""
         return f"n{self.sender} -> n{self.receiver} {self.kind} {self.number}"
 
 
 @dataclass(eq=False, slots=True)
 class Step:
-    """One line, and all that came of it."""
+    """A node of the history tree: the scenario commands of one user action, and their results."""
 
     line: str
     before: "Step | None"
     serial: int
-    """Its place among all steps that were ever played here."""
+    """Position of the step in creation order, across all branches."""
     events: Sequence[Event] = ()
-    """Of all nodes, in the order in which they happened."""
+    """Events that the step caused on all nodes, in chronological order."""
     told: Sequence[str] = ()
-    """The same in words, as a transcript has it."""
+    """Transcript lines that the step produced."""
     waiting: Sequence[Waiting] = ()
-    """The messages that wait once the line is done, the first sent first."""
+    """Messages that are held after the step, oldest first."""
     states: Mapping[int, State] = field(default_factory=dict)
-    """Of each node, then."""
+    """Process state of each node after the step, by node ID."""
     problem: str = ""
-    """Why the line could not be carried out; then nothing came of it."""
+    """Error message if the step's commands could not be executed, in which case the step has no effect."""
     name: str = ""
-    """What somebody called the run that begins here."""
+    """Name that the user gave to the branch that starts at this step."""
     after: list["Step"] = field(default_factory=list)
-    """What was done next, each time that somebody stood here, the latest last."""
+    """Steps that directly follow this step, with the most recently executed last."""
 
     @property
     def path(self) -> "list[Step]":
-        """From the first step to this one."""
+        """The steps from the root of the tree to this step, inclusive."""
         steps: list[Step] = []
         step: Step | None = self
         while step is not None:
@@ -71,12 +71,12 @@ class Step:
 
     @property
     def next(self) -> "Step | None":
-        """What was done first from here: the same run goes on by it."""
+        """The oldest child step, which continues the same branch, or None for a leaf."""
         return min(self.after, key=_serial, default=None)
 
     @property
     def beginning(self) -> "Step":
-        """The first step of this run, which stays that one however the run goes on."""
+        """The first step of this step's branch. Adding steps to the tree never changes it."""
         step = self
         while step.before is not None and step.before.next is step:
             step = step.before
@@ -84,7 +84,7 @@ class Step:
 
     @property
     def end(self) -> "Step":
-        """The last step of this run."""
+        """The last step of this step's branch."""
         step = self
         while (following := step.next) is not None:
             step = following
@@ -92,16 +92,16 @@ class Step:
 
 
 class Run(NamedTuple):
-    """From where it left another: its steps, and the place of that other one among all (-1 for the first)."""
+    """A branch of the history tree: its steps after the fork, and its parent branch's index (-1 for the root)."""
 
     steps: Sequence[Step]
     parent: int
 
 
 def runs(start: Step) -> list[Run]:
-    """All that begin there, the oldest first: none changes its place when another begins."""
+    """Return all branches below `start`, oldest first, so that a new branch never changes an existing index."""
     beginnings, found = [start], []
-    for first in beginnings:  # it grows meanwhile
+    for first in beginnings:  # The loop appends to this list.
         steps = [first]
         while (following := steps[-1].next) is not None:
             steps.append(following)

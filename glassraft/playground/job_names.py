@@ -1,7 +1,4 @@
-"""Jobs by the names that a script gives them: nodes tell of a job by its id, which stands in no script.
-
-playground.py takes the names for what it shows, and visualizer.py for a scenario that it plays.
-"""
+"""Replacement of the job IDs in recorded events with the names that a scenario script uses for the jobs."""
 
 import json
 import sys
@@ -17,19 +14,19 @@ from glassraft.simulation.world.node import Node
 
 
 class NamingScenario(Scenario):
-    """A scenario that is recorded, and knows by which names its jobs were submitted."""
+    """A recorded scenario that tracks the script's name for each job ID."""
 
     def __init__(self, record: Path) -> None:
-        """`record`: the folder for the event files."""
+        """Create a scenario that writes its event files to `record_dir`."""
         super().__init__(record)
         self._folder = record
         self._names: dict[str, dict[int, str]] = {}
-        """By id, and by the node that has it: where a rule is broken, they may have different jobs under one id."""
+        """Job names by job ID and node ID. With a broken rule, nodes may have different jobs under one ID."""
         self._alike: dict[str, list[str]] = {}
-        """By name, the ids of the jobs that were submitted under it."""
+        """IDs of the jobs that were submitted under each name."""
 
     def noted(self, node: Node, note: TraceEvent) -> None:
-        """A server noted what happened: once an entry is committed, its jobs have their ids."""
+        """Record the job names in newly committed entries, since committing fixes the jobs' IDs."""
         if note.event == "commit":
             was, index = note.fields["was"], note.fields["index"]
             for entry in node.server.log.slice(was + 1, max_entries=index - was, max_bytes=sys.maxsize):
@@ -48,18 +45,18 @@ class NamingScenario(Scenario):
             self._names.setdefault(id, {}).setdefault(node, job["task"] + again)
 
     def by_name(self, event: Event) -> Event:
-        """The same event, with names in the place of the ids."""
+        """Return the event with its job IDs replaced by the script's job names."""
         if event["event"] != "apply":
             return event
         return event | {"jobs": [[self._name(event["node"], id), *move] for id, *move in event["jobs"]]}
 
     def _name(self, node: int, id: str) -> str:
-        """Who got a job with a snapshot has committed no entry with it: then another's name for it is taken."""
+        """Return a node's name for a job, or another node's if this node received the job in a snapshot."""
         names = self._names.get(id, {})
         return names.get(node) or next(iter(names.values()), id)
 
     def name_recorded(self) -> None:
-        """Put the names into the files, once the scenario is closed."""
+        """Replace the job IDs in the event files with job names. Call this after closing the scenario."""
         for file in self._folder.glob("node-*.jsonl"):
             events = map(json.loads, file.read_text("utf-8").splitlines())
             lines = [json.dumps(self.by_name(event), separators=(",", ":")) for event in events]

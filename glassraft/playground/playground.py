@@ -1,7 +1,7 @@
-"""Plays lines on a simulated cluster, goes back and forth among what was played, and saves it as a script.
+"""A playground session: runs scenario commands, navigates their history and saves it as a script.
 
-A step of the past is shown from what came of it. To act there, the lines up to it are played once more: the same
-lines give the same cluster, to the byte of its events.
+An earlier step is displayed from its stored results. To act from that step, the playground replays the commands
+that lead to it. The simulation is deterministic, so the replay produces identical events.
 """
 
 import json
@@ -20,16 +20,16 @@ from glassraft.simulation.scenario import ScenarioError, parse, play
 from glassraft.simulation.world.node import Node
 
 BEGINNING: Final = ("goal", "given", "holds", "begin", "sent", "hold")
-"""Words that go on making the cluster."""
+"""Commands that belong to the root step if they directly follow the `cluster` command."""
 
 SIZES: Final = range(3, 8)
 
 
 class Playground:
-    """One simulated cluster, all that was done to it, and where in that one stands (`here`)."""
+    """A simulated cluster with a branching history of steps, of which `current` is the selected one."""
 
     def __init__(self, lines: Iterable[str]) -> None:
-        """Begin with these lines, the first of which makes the cluster. Raises ScenarioError where none does."""
+        """Create the cluster and run the script lines. Raise ScenarioError if `cluster` is missing or invalid."""
         self._live: _Live | None = None
         script = [line.strip() for line in lines]
         first = next((at for at, line in enumerate(script) if line.startswith("cluster")), None)
@@ -39,9 +39,9 @@ class Playground:
         while rest < len(script) and script[rest].partition(" ")[0] in BEGINNING:
             rest += 1
         self.start = self.here = Step("\n".join(script[:rest]), None, 0)
-        """The step that makes the cluster; one cannot go back behind it."""
+        """The root step, which creates the cluster and cannot be undone."""
         self.steps = [self.start]
-        """All that were ever played, by their serial numbers."""
+        """The steps of all branches, indexed by serial number."""
         try:
             self._fill(self.start)
         except ScenarioError:
@@ -52,32 +52,35 @@ class Playground:
 
     @classmethod
     def of(cls, size: int) -> "Playground":
-        """A new cluster of so many nodes, in which nothing has happened; each message carries one entry at most."""
+        """Create a playground of `size` new nodes that holds all messages and sends at most one entry per message."""
         if size not in SIZES:
             raise ScenarioError(f"a playground has {SIZES[0]} to {SIZES[-1]} nodes, not {size}")
         return cls([f"cluster {size} batch=1", HOLD_ALL])
 
     @classmethod
     def of_script(cls, text: str) -> "Playground":
-        """One that has gone through the lines of a script, which may also say what came of them."""
+        """Create a playground by running a script or transcript. Recorded output is ignored."""
         return cls(line for block in parse(text) for line in block.lines if line.strip())
 
     def close(self) -> None:
-        """Put the simulated cluster away."""
+        """Shut down the simulated cluster and delete its event files."""
         if self._live is not None:
             self._live.close()
             self._live = None
 
-    # What is done
+    # Actions
 
     def act(self, *lines: str) -> None:
-        """Do this here, as one step, and nothing else: whatever messages come of it wait. Raises ScenarioError."""
+        """Run commands as one step, holding all messages that they cause. Raise ScenarioError if one fails."""
         if not any(HOLD_ALL in step.line.splitlines() for step in self.here.path):
             self.do(HOLD_ALL)
         self.do("\n".join(lines))
 
     def do(self, line: str, *, skip_problems: bool = False) -> None:
-        """The line comes next. Where it came next before, one goes on to what came of it then."""
+        """Run `line` as the next step, or move to the existing child step that has the same line.
+
+        A failing line raises ScenarioError. With `record_errors`, it becomes a step without effect instead.
+        """
         known = next((step for step in self.here.after if step.line == line), None)
         if known is None:
             known = Step(line, self.here, len(self.steps))
@@ -95,7 +98,7 @@ class Playground:
         self.here = known
 
     def _fill(self, step: Step) -> None:
-        """Play a step that is not known yet."""
+        """Execute a new step and store its results, replaying its ancestors first if necessary."""
         live = self._live
         if live is None or live.at is not step.before:
             self.close()
@@ -105,44 +108,44 @@ class Playground:
         step.events, step.told = live.play(step)
         step.waiting, step.states = live.waiting(), live.states()
 
-    # Where one stands
+    # Navigation
 
     def undo(self) -> bool:
-        """Go back by one step, which stays where it is. False at the beginning."""
+        """Move to the parent step, keeping the current one in the history. Return False at the root."""
         if self.here.before is None:
             return False
         self.here = self.here.before
         return True
 
     def redo(self) -> bool:
-        """Go on by one step, as was done last from here. False at the end of a run."""
+        """Move to the most recently executed child step. Return False if there is none."""
         if not self.here.after:
             return False
         self.here = self.here.after[-1]
         return True
 
     def go_to(self, step: Step) -> None:
-        """Stand at this step."""
+        """Make `step` the current step."""
         self.here = step
 
     @property
     def events(self) -> list[Event]:
-        """All that has happened up to here."""
+        """All events from the root up to and including the current step."""
         return [event for step in self.here.path for event in step.events]
 
     # Scripts
 
     def lines(self) -> list[str]:
-        """The script that leads here."""
+        """Return the script lines that lead to the current step, without those that failed."""
         return [line for step in self.here.path if not step.problem for line in step.line.splitlines()]
 
     def save(self, file: Path) -> None:
-        """Write the script that leads here, with what comes of it, as the lessons have it."""
+        """Write the script that leads to the current step, with its output, as a transcript file."""
         file.write_text(play("\n".join(self.lines())), encoding="utf-8")
 
 
 def since_last_states(events: Iterable[Event]) -> list[Event]:
-    """Of each node its last whole state, and what follows it: how it came to that was not played."""
+    """Return each node's events from its last full `state` event on, dropping those from before an import."""
     kept: dict[int, list[Event]] = defaultdict(list)
     for event in events:
         if event["event"] == "state":
@@ -158,7 +161,7 @@ def _state(node: Node) -> State:
 
 
 class _Live:
-    """A cluster that stands at a step."""
+    """The running simulation behind a playground, and the step that it has reached."""
 
     def __init__(self) -> None:
         self._folder = Path(tempfile.mkdtemp(prefix="glassraft-playground-"))
@@ -167,7 +170,7 @@ class _Live:
         self.at: Step | None = None
 
     def play(self, step: Step) -> tuple[Sequence[Event], Sequence[str]]:
-        """Its events, and what came of it in words. Raises ScenarioError, and then stands nowhere."""
+        """Execute a step and return its events and transcript lines. After a ScenarioError, `current_step` is None."""
         self.at = None
         self._scenario.lines = []
         events: list[Event] = []
@@ -185,7 +188,7 @@ class _Live:
         return events + self._events(), self._scenario.lines
 
     def _events(self) -> list[Event]:
-        """What the nodes have written since the last time, by the time that they stamped it with."""
+        """Return the events that the nodes have written since the previous call, ordered by timestamp."""
         found: list[Event] = []
         for id, node in self._scenario.world.nodes.items():
             node.writer.flush()
@@ -194,7 +197,6 @@ class _Live:
         return sorted(found, key=lambda event: (event["ts"], event["clock"]))
 
     def waiting(self) -> list[Waiting]:
-        """The messages that are held."""
         places: Counter[tuple[str, int, int]] = Counter()
         found = []
         for carried in self._scenario.world.network.held:
@@ -205,10 +207,9 @@ class _Live:
         return found
 
     def states(self) -> Mapping[int, State]:
-        """How each node would meet a call."""
         return {id: _state(node) for id, node in self._scenario.world.nodes.items()}
 
     def close(self) -> None:
-        """The processes end, and nothing stays of their files."""
+        """Shut down the nodes and delete their event files."""
         self._scenario.close()
         shutil.rmtree(self._folder, ignore_errors=True)

@@ -1,7 +1,7 @@
-"""A moment of a real cluster as the beginning of a script: what its events tell of terms, votes, logs and messages.
+"""Conversion of a real cluster's state, as reconstructed from its events, into the setup of a scenario.
 
-The playground goes on from there by the rules alone, and the real cluster by itself. Next:
-simulation/scenario/commands/initial_state.py, which reads these lines.
+The playground continues from that state independently of the real cluster. The generated commands are implemented
+in simulation/scenario/commands/initial_state.py.
 """
 
 import re
@@ -13,13 +13,14 @@ from glassraft.explain import ClusterState
 from glassraft.playground.history_tree import HOLD_ALL
 
 JOBS_NEED = 2
-"""So many entries every node must have committed: the queue's jobs came of some."""
+"""Commit index that every node needs for jobs to be imported: one entry submits them, and one claims them."""
 
 
 def lines_of(moment: ClusterState, jobs: Iterable[tuple[str, str]] = ()) -> list[str]:
-    """The script's beginning. `jobs`: task and state of those that the queue has, where that is known.
+    """Return the scenario commands that recreate a cluster state.
 
-    Pre-votes and snapshots that are under way are left out: they are sent anew.
+    `jobs` holds the task name and state of each job in the queue, if known. Pre-vote and snapshot messages in
+    flight are omitted, because the nodes send them again.
     """
     moment = that_go_along(moment)
     ids = range(1, max(moment.nodes, default=1) + 1)
@@ -38,17 +39,17 @@ def lines_of(moment: ClusterState, jobs: Iterable[tuple[str, str]] = ()) -> list
 
 
 def that_go_along(moment: ClusterState) -> ClusterState:
-    """The same moment, in which only those messages are under way that a script can begin with."""
+    """Return the cluster state with only those messages in flight that a scenario can recreate."""
     return replace(moment, held=[flight.id for flight in moment.under_way if any(_sent(moment, flight))])
 
 
 def as_printed(moment: ClusterState) -> ClusterState:
-    """The same moment, going on as a playground does: by the paper as printed, without pre-votes."""
+    """Return the cluster state with the nodes' settings cleared, as a playground runs basic Raft without pre-vote."""
     return replace(moment, nodes={id: replace(node, settings={}) for id, node in moment.nodes.items()})
 
 
 def _holds(jobs: Iterable[tuple[str, str]]) -> Iterator[str]:
-    """Those that are still to be done."""
+    """Yield a `holds` command for the ready and running jobs, if there are any."""
     by_state: dict[str, list[str]] = {"ready": [], "running": []}
     for task, state in jobs:
         if state in by_state and re.fullmatch(r"[\w.:-]+", task):
@@ -66,7 +67,7 @@ def _runs(moment: ClusterState, id: int) -> bool:
 
 
 def _given(moment: ClusterState, node: NodeFold) -> str:
-    """One node, in the order in which the word wants it."""
+    """Return the `given` command for a node, with the options in the order that the command requires."""
     base = node.first_log_index - 1
     base_term = node.base_term or (node.log[0][2] if node.log and base else 0)
     options = {
@@ -93,7 +94,7 @@ def _given(moment: ClusterState, node: NodeFold) -> str:
 
 
 def _sent(moment: ClusterState, flight: Flight) -> Iterator[str]:
-    """A message that is under way between two that run."""
+    """Yield the `sent` command for a message in flight, unless an endpoint is down or it cannot be recreated."""
     fields, sender = flight.fields, moment.node(flight.src)
     if not (_runs(moment, flight.src) and _runs(moment, flight.dst)) or fields.get("pre_vote"):
         return
