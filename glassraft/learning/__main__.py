@@ -1,7 +1,7 @@
-"""Checks a lesson: `python -m glassraft.learning lessons/own/24_mine.txt`.
+"""The lesson checker: `python -m glassraft.learning lessons/own/24_mine.txt`.
 
-It is gone through to its end, and what comes of each step is told: those are the lines that an answer can name.
-docs/lessons.md says how one is written.
+It runs a lesson to the end and prints the transcript lines of each step, which the answer choices can refer to.
+docs/lessons.md explains how to write a lesson.
 """
 
 import argparse
@@ -19,13 +19,13 @@ from glassraft.simulation.scenario import ScenarioError, played
 from glassraft.util import console, text_input
 
 MOST_WORDS: Final = 45
-"""Of what is said at once: more is not read."""
+"""Maximum number of words in the text or the explanation of a lesson step. Learners skip longer texts."""
 
 MOST_LETTERS: Final = 70
-"""Of an answer: it has one line."""
+"""Maximum number of characters in an answer choice, which must fit on one line."""
 
 TITLE_LETTERS: Final = 40
-"""Of a title: it has one line, too."""
+"""Maximum number of characters in a lesson title, which must fit on one line."""
 
 UNANSWERED: Final = (
     "the run does not say which answer is right: the line of one must come, or one alone have none"
@@ -33,7 +33,7 @@ UNANSWERED: Final = (
 
 
 class Taken(NamedTuple):
-    """A step, what came of its lines, and which of its answers is right."""
+    """An executed lesson step, its transcript lines and the index of its correct answer."""
 
     step: Step
     told: Sequence[str]
@@ -41,7 +41,7 @@ class Taken(NamedTuple):
 
 
 def walk(guide: Guide) -> Iterator[Taken]:
-    """Take each step that is left. Raises ScenarioError at a line that cannot be carried out."""
+    """Run the remaining steps of a lesson and yield their results. Raise ScenarioError if a command fails."""
     while not guide.is_over:
         step, playground = guide.step, guide.playground
         guide.go_on()
@@ -51,13 +51,13 @@ def walk(guide: Guide) -> Iterator[Taken]:
 
 
 def _only(choices: Sequence[Choice], right: int | None) -> int | None:
-    """The right answer; None where another has the same line, or none either: then the run has not decided."""
+    """Return `correct`, or None if another choice has the same expected line, which makes the answer ambiguous."""
     lines = [choice.comes for choice in choices]
     return right if right is not None and lines.count(lines[right]) == 1 else None
 
 
 def complaints(lesson: Lesson) -> Iterator[str]:
-    """What is too long to be read in the window."""
+    """Yield a message for each title, text or answer choice that is too long for the lesson window."""
     for title in (lesson.title, *(part.title for part in lesson.parts[1:])):
         if len(title) > TITLE_LETTERS:
             yield f"a title has at most {TITLE_LETTERS} letters: {title}"
@@ -82,9 +82,9 @@ def _tell(taken: Taken) -> None:
 
 
 def _play(file: Path) -> None:
-    """Raises ScenarioError with the number of the line that cannot be carried out.
+    """Run a lesson file as a transcript, so that a failing command raises ScenarioError with its line number.
 
-    The steps of a lesson know none, and pass over what its scenes cannot do.
+    The lesson runner does not track line numbers, and it skips setup commands that fail.
     """
     try:
         played(text_input.text(file))
@@ -93,7 +93,7 @@ def _play(file: Path) -> None:
 
 
 def _go_through(lesson: Lesson) -> Iterator[str]:
-    """Tell what comes of each step; the questions that the run does not answer. Raises ScenarioError as `walk`."""
+    """Print the result of each step, and yield a message for each question that has no unique correct answer."""
     with closing(Guide(lesson.parts)) as guide:
         for taken in walk(guide):
             _tell(taken)
@@ -103,7 +103,7 @@ def _go_through(lesson: Lesson) -> Iterator[str]:
 
 @console.program
 def main(arguments: list[str] | None = None) -> int:
-    """Go through the lesson; 1 if something is wrong with it, 2 if it cannot be read or played."""
+    """Check a lesson file. Return 1 if it has problems, 2 if it cannot be read or run, and 0 otherwise."""
     parser = argparse.ArgumentParser(
         prog="python -m glassraft.learning",
         description="Goes through a lesson: what comes of each step, which answers are right (*), what is wrong.",

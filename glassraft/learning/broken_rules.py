@@ -1,7 +1,7 @@
-"""Rules that can be broken, each with the shortest run in which it matters: files in lessons/rules/.
+"""Loading of the lessons in lessons/rules, each of which shows the shortest counterexample for a broken rule.
 
-Such a file begins with what happens without the rule, the rule itself and where it stands, what breaks, and how short
-the run is. Next: duel.py, which plays it beside the same run intact.
+A file's header states the consequence of breaking the rule, the rule and its section, the violated property, and
+the length of the counterexample.
 """
 
 import re
@@ -17,37 +17,37 @@ FOLDER: Final = "rules"
 
 HEAD: Final = re.compile(r"If (.+?), (?!and not |not |too, )(.+)\.")
 ABOUT: Final = re.compile(r"(.+?): (.+) Breaks: (.+)\. Shortest: (\d+ \w+), (.+)\.")
-"""The lines below it, as one."""
+"""Pattern for the header lines below the title of a rule lesson, joined into one line."""
 
 
 class Rule(NamedTuple):
-    """A rule as a page tells of it."""
+    """A lesson about one broken Raft rule: the fields of its header, and its counterexample."""
 
     name: str
-    """As scenarios have it: broken=NAME."""
+    """Name of the broken rule, as used in the scenario option `broken=NAME`."""
     title: str
-    """What is done wrong."""
+    """Description of the mistake that the faulty server makes."""
     so: str
-    """What comes of it."""
+    """Description of what goes wrong when the rule is broken."""
     section: str
     about: str
-    """The rule itself."""
+    """The correct Raft rule, stated in plain language."""
     breaks: str
-    """The property that does not hold then."""
+    """Name of the property that the counterexample violates."""
     length: str
-    """How long its shortest run is."""
+    """Length of the shortest counterexample, such as "2 moves"."""
     found: str
-    """How it is known to be the shortest."""
+    """Statement of whether, and within which bounds, the counterexample is proved to be the shortest."""
     part: Part
 
     @property
     def is_proved(self) -> bool:
-        """Whether no shorter run can be, within the bounds that `found` names."""
+        """Whether the model checker has proved that no shorter counterexample exists within the stated bounds."""
         return self.found.startswith("proved")
 
 
 def read_rules(folder: Path) -> Sequence[Rule]:
-    """All rules of a folder of lessons, the shortest runs first. Raises LessonError where a file is none."""
+    """Read all rule lessons: proved ones first, then by length. Raise LessonError if a file is malformed."""
     return sorted(map(_read, (folder / FOLDER).glob("*.txt")), key=_how_short)
 
 

@@ -1,4 +1,4 @@
-"""A run in which a rule is broken, and beside it the same run intact: the same lines are done on both, step by step."""
+"""Side-by-side execution of a lesson on two clusters, one with a broken rule and one with the rule intact."""
 
 from collections.abc import Sequence
 from typing import NamedTuple
@@ -10,32 +10,32 @@ from glassraft.simulation.scenario.differential import BROKEN, with_all_rules
 
 
 class Stand(NamedTuple):
-    """Where both playgrounds stand."""
+    """The history steps of the broken and the intact playground after one lesson step."""
 
     broken: history_tree.Step
     intact: history_tree.Step
 
 
 class Duel:
-    """Both runs, and how far one has gone."""
+    """A pair of playgrounds, with and without a broken rule, that execute the same commands in lockstep."""
 
     def __init__(self, part: Part) -> None:
-        """`part` breaks a rule. Raises ScenarioError where its scene cannot be made."""
+        """Create both playgrounds from a part with a broken rule. Raise ScenarioError if its setup fails."""
         self.steps = part.steps
         self.broken = Playground(part.scene)
         self.intact = Playground(map(with_all_rules, part.scene))
         self._stands = [Stand(self.broken.here, self.intact.here)]
         self.at = 0
-        """How many steps have happened."""
+        """Number of lesson steps that have been executed up to the displayed position."""
 
     @property
     def step(self) -> Step | None:
-        """What comes next; None at the end."""
+        """The lesson step that runs next, or None at the end."""
         return self.steps[self.at] if self.at < len(self.steps) else None
 
     @property
     def contradictions(self) -> Sequence[str]:
-        """The properties that do not hold by now, each with what shows it; of the run with the broken rule."""
+        """Descriptions of the property violations so far in the run with the broken rule."""
         return [
             line.removeprefix(BROKEN)
             for step in self.broken.here.path
@@ -45,7 +45,7 @@ class Duel:
 
     @property
     def last_words(self) -> tuple[str, str]:
-        """What either run has told last that the other has not, by now."""
+        """The latest transcript line unique to the broken run and that unique to the intact run, or "" for none."""
         broken, intact = _told(self.broken.here), _told(self.intact.here)
         ends = (
             [line for line in one if line not in other] for one, other in ((broken, intact), (intact, broken))
@@ -54,7 +54,7 @@ class Duel:
         return first, second
 
     def go_on(self) -> None:
-        """Do what comes next, on both; intact, some of it may no longer be possible."""
+        """Run the next step in both playgrounds, skipping commands that are impossible in one of them."""
         step = self.step
         if step is None:
             return
@@ -67,7 +67,7 @@ class Duel:
         self._stand()
 
     def go_back(self) -> None:
-        """As it was a step before."""
+        """Move both playgrounds back by one lesson step."""
         self.at = max(0, self.at - 1)
         self._stand()
 
@@ -77,11 +77,11 @@ class Duel:
         self.intact.go_to(stand.intact)
 
     def close(self) -> None:
-        """Put both clusters away, the later one first: each gives the bounds back that it found."""
+        """Close both playgrounds in reverse order of creation, because each restores the tunables that it found."""
         self.intact.close()
         self.broken.close()
 
 
 def _told(here: history_tree.Step) -> list[str]:
-    """All lines that were told on the way, but for those of broken properties."""
+    """Return the transcript lines from the root to `current`, without the reports of property violations."""
     return [line for step in here.path for line in step.told if not line.startswith(BROKEN)]

@@ -1,7 +1,7 @@
-"""The course: lessons by chapter, in the order in which lessons/contents.txt has them.
+"""Loading of the course: the lesson files, grouped into the chapters that lessons/contents.txt lists.
 
-A lesson is a file whose first remark is its number, where the paper has it, and its title, such as "Lesson 6, Figure 8:
-An old entry on a majority". One that stands in no chapter is in the last. Next: lesson.py, a script as steps.
+The first comment of a lesson file gives its number, its section of the paper and its title, as in "Lesson 6,
+Figure 8: An old entry on a majority". Lessons that no chapter lists form an additional last chapter.
 """
 
 import re
@@ -18,22 +18,22 @@ from glassraft.util import text_input
 
 CONTENTS: Final = "contents.txt"
 QUIZ: Final = "quiz"
-"""The folder of the questions to test oneself by."""
+"""Name of the subdirectory that contains the quiz questions."""
 
 LIVE: Final = "live"
-"""The folder of lessons on real processes; their files begin with the lesson's number."""
+"""Name of the subdirectory of lessons that run on real processes. File names start with the lesson number."""
 
 PAPER: Final = "paper"
-"""The folder of the paper's rules and figures, as scenarios."""
+"""Name of the subdirectory that contains scenarios for the rules and figures of the Raft paper."""
 
 GAME: Final = "22_beat_it"
-"""The lesson that is played against, by its file; the best results of its parts are noted by that and their number."""
+"""File stem of the challenge lesson. With a part number appended, it is the key of that part's best score."""
 
 POINTS: Final = 60
-"""What all answers together are worth."""
+"""Score for answering every quiz question correctly."""
 
 FOLDERS: Final = ("classic", "own")
-"""Where lessons are: those that come with Glassraft, and what somebody adds."""
+"""Names of the subdirectories that contain lessons: the bundled ones, then those that users add."""
 
 OTHERS: Final = "More lessons"
 TITLE: Final = re.compile(r"Lesson (\d+)(?:, ([^:]+))?: (.+)")
@@ -41,7 +41,7 @@ TITLE: Final = re.compile(r"Lesson (\d+)(?:, ([^:]+))?: (.+)")
 
 @dataclass(frozen=True, slots=True)
 class Lesson:
-    """A number, a title, where the paper has it, and its parts."""
+    """A lesson: its number, title, section of the Raft paper and parts."""
 
     number: int
     title: str
@@ -50,24 +50,24 @@ class Lesson:
 
     @property
     def minutes(self) -> int:
-        """How long it takes, more or less."""
+        """Estimated duration of the lesson in minutes."""
         seconds = sum(step.seconds for part in self.parts for step in part.steps)
         return max(1, round(seconds / 60))
 
 
 @dataclass(frozen=True, slots=True)
 class Chapter:
-    """Some lessons that belong together."""
+    """A titled group of related lessons."""
 
     title: str
     lessons: Sequence[Lesson]
 
 
 def read_course(folder: Path) -> Sequence[Chapter]:
-    """The chapters of a folder of lessons."""
+    """Read the lessons under `lessons_dir` and group them into chapters, skipping invalid files."""
     lessons: dict[int, Lesson] = {}
     for file in _files(folder):
-        with suppress(LessonError):  # left_out tells of it, and of others with its number
+        with suppress(LessonError):  # `find_skipped_lessons` reports invalid files and duplicate numbers.
             lesson = read_lesson(file)
             lessons.setdefault(lesson.number, lesson)
     found = []
@@ -77,7 +77,7 @@ def read_course(folder: Path) -> Sequence[Chapter]:
 
 
 def left_out(folder: Path) -> Mapping[Path, str]:
-    """The files that are no lessons, or whose number an earlier one has, each with a sentence on that."""
+    """Return an explanation for each lesson file that is invalid or repeats the number of an earlier lesson."""
     found: dict[Path, str] = {}
     owners: dict[int, Path] = {}
     for file in _files(folder):
@@ -97,7 +97,7 @@ def _files(folder: Path) -> Sequence[Path]:
 
 
 def read_lesson(file: Path) -> Lesson:
-    """One file. Raises LessonError where it cannot be read, or is none."""
+    """Read a lesson file. Raise LessonError if it is unreadable or malformed."""
     parts = parts_of(file)
     named = TITLE.fullmatch(parts[0].title) if parts else None
     if named is None:
@@ -106,12 +106,12 @@ def read_lesson(file: Path) -> Lesson:
 
 
 def read_quiz(folder: Path) -> Sequence[Part]:
-    """The questions of a folder of lessons, a part each. Raises LessonError where a file cannot be read as one."""
+    """Read the quiz, with one lesson part per question. Raise LessonError if a file is unreadable or malformed."""
     return [part for file in sorted((folder / QUIZ).glob("*.txt")) for part in parts_of(file)]
 
 
 def parts_of(file: Path) -> list[Part]:
-    """A file's clusters, as parts of a lesson. Raises LessonError where it cannot be read as one."""
+    """Read one lesson part per cluster from a file. Raise LessonError if it is unreadable or malformed."""
     try:
         scripts = clusters(text_input.text(file))
         return [read_part(line for block in parse(script) for line in block.lines) for script in scripts]
@@ -122,7 +122,7 @@ def parts_of(file: Path) -> list[Part]:
 
 
 def _contents(file: Path) -> Mapping[str, Sequence[int]]:
-    """By the chapters' titles, the numbers of their lessons."""
+    """Read the table of contents, and return the lesson numbers for each chapter title."""
     found = {}
     for line in text_input.text(file).splitlines() if file.exists() else ():
         title, colon, numbers = line.rpartition(":")

@@ -1,13 +1,13 @@
-"""A scenario's script, read as a lesson: steps with a text, perhaps a question, and what happens then.
+"""Parsing of a scenario script as a lesson: steps that each have a text, commands and an optional question.
 
-The first remark is the title, with a few words on the scene that the lines below it make. Each other remark begins a
-step, and the lines below it are what happens then. In a remark
+The first comment holds the title and an introduction, and the commands below it set up the cluster. Each later
+comment starts a step. Comment lines that begin with `# ?` are answer choices:
 
     # ? It is lost | n2 leader    term=2 commit=2   log 1 2
     # ? It stays
 
-are the answers to choose from: right is the one whose line, as it stands below `---`, comes first; or the one without
-a line, where none of the others' comes. A remark that begins with `# =` says afterwards what was to be seen.
+The correct choice is the one whose expected line, after the `|`, appears first in the step's transcript. If none
+appears, it is the choice without an expected line. A `# =` comment explains the result afterwards.
 """
 
 import re
@@ -21,15 +21,15 @@ from glassraft.simulation.scenario import CHOICE, SEEN
 WORD_S: Final = 0.3
 QUESTION_S: Final = 15.0
 STEP_S: Final = 6.0
-"""How long somebody reads, thinks and watches: for the minutes that are left."""
+"""Estimated seconds that a learner spends watching a step, in addition to reading and answering."""
 
 
 class LessonError(GlassraftError):
-    """A script is no lesson as it stands: why."""
+    """A lesson file cannot be read or is malformed."""
 
 
 class Choice(NamedTuple):
-    """An answer, and the line that comes if it is right; none for the one that is right where no other is."""
+    """An answer choice, and the transcript line that makes it correct. A choice without one is the fallback."""
 
     text: str
     comes: str = ""
@@ -37,7 +37,7 @@ class Choice(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """What is said and asked, then what happens, then what was to be seen."""
+    """One step of a lesson: its text, scenario commands, answer choices and closing explanation."""
 
     text: str
     lines: Sequence[str] = ()
@@ -46,12 +46,12 @@ class Step:
 
     @property
     def stops(self) -> bool:
-        """Whether something is said of what has happened, before the next step."""
+        """Whether the lesson pauses after running this step, to show the correct answer or an explanation."""
         return bool(self.choices or self.seen)
 
     @property
     def seconds(self) -> float:
-        """How long it takes, more or less."""
+        """Estimated seconds that a learner needs for this step."""
         words = [self.text, self.seen, *(choice.text for choice in self.choices)]
         read = sum(len(each.split()) for each in words)
         return STEP_S + WORD_S * read + QUESTION_S * bool(self.choices)
@@ -59,7 +59,7 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class Part:
-    """One cluster of a lesson: what makes the scene, and the steps."""
+    """A section of a lesson that runs on one cluster: its title, setup commands and steps."""
 
     title: str
     scene: Sequence[str]
@@ -67,7 +67,7 @@ class Part:
 
 
 def read_part(lines: Iterable[str]) -> Part:
-    """One cluster's lines, without what came of them. Raises LessonError."""
+    """Parse the script lines of one cluster, without output, as a lesson part. Raise LessonError if malformed."""
     said: list[str] = []
     done: list[str] = []
     found: list[tuple[list[str], list[str]]] = []
@@ -98,7 +98,7 @@ def _step(said: Sequence[str], done: Sequence[str]) -> Step:
 
 
 def right(choices: Sequence[Choice], told: Iterable[str]) -> int | None:
-    """Which of the answers is right, by what came of the step's lines; None where none is."""
+    """Return the index of the choice that a step's transcript shows to be correct, or None if there is none."""
     lines = [_spaced(line) for line in told]
     places = {at: lines.index(each.comes) for at, each in enumerate(choices) if each.comes in lines}
     if places:
@@ -107,5 +107,5 @@ def right(choices: Sequence[Choice], told: Iterable[str]) -> int | None:
 
 
 def _spaced(line: str) -> str:
-    """A line by its words: how wide its columns are says nothing."""
+    """Collapse runs of whitespace, so that column widths do not affect the comparison of transcript lines."""
     return re.sub(r"\s+", " ", line).strip()

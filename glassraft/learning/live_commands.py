@@ -1,6 +1,7 @@
-"""Real processes in a lesson: each line does one thing to them, and says what came of it.
+"""The commands of live lessons, which act on real node processes in a temporary directory.
 
-The nodes are this lesson's own, in a temporary folder: who leads is drawn by lot, so lines name roles and no numbers.
+Elections are random, so commands identify nodes by role instead of by ID. The command `NAME` is implemented by
+the method `_do_NAME`, which returns the transcript lines that answer choices refer to.
 """
 
 import threading
@@ -26,31 +27,34 @@ CALM: Final = {
     "timings": {"heartbeat_ms": 200, "election_timeout_ms": [1500, 3000]},
     "raft": {"quick_elections": False, "fewer_messages": False},
 }
-"""Slow enough to be followed by eye."""
+"""Node settings for live lessons: fault injection is allowed, and timers are slow enough to watch."""
 
 SIZES: Final = ("3", "4", "5", "6", "7")
 
 ELECTION_S: Final = 7.0
-"""So long an election takes at most, if there can be one; a split vote or two included."""
+"""Seconds to wait for an election, which allows for one or two split votes."""
 
 PATIENCE_S: Final = 3.0
-"""So long a client waits to be told."""
+"""Seconds that a client in a live lesson waits for a response."""
 
 AT_ONCE: Final = "at-once"
 
 SUBMITTING_S: Final = 1.0
 SHORT_S: Final = 0.5
-"""Less than any election timeout here."""
+"""Longest client delay that does not indicate an election. It is below the minimum election timeout."""
 
 LEASE_S: Final = 2.0
 ATTEMPTS: Final = 3
 
 
 class RealCluster:
-    """A few nodes, clients and workers, until they are closed."""
+    """A local cluster of real processes, with clients and workers, that executes live lesson commands."""
 
     def __init__(self, scene: Sequence[str]) -> None:
-        """`scene` begins with a line such as "cluster 5". Raises GlassraftError where they do not start."""
+        """Start the cluster and run the setup commands, the first of which must be like "cluster 5".
+
+        Raise GlassraftError if the nodes do not start.
+        """
         word, _, size = scene[0].partition(" ")
         if word != "cluster" or size not in SIZES:
             raise GlassraftError(f"{scene[0]!r}: a lesson on real processes begins with a cluster of 3 to 7")
@@ -65,11 +69,11 @@ class RealCluster:
             self.do(line)
 
     def close(self) -> None:
-        """End all processes, and remove their files."""
+        """Stop all node processes and delete their files."""
         self._open.close()
 
     def do(self, line: str) -> Sequence[str]:
-        """Carry a line out; what came of it. Raises GlassraftError where there is no such line, or it fails."""
+        """Execute a command and return its transcript lines. Raise GlassraftError if it is unknown or fails."""
         word, *rest = line.split()
         does: Callable[..., Sequence[str]] | None = getattr(self, f"_do_{word}", None)
         if does is None:
@@ -79,7 +83,7 @@ class RealCluster:
     # Nodes
 
     def _do_kill(self, whom: str, and_wait: str = "") -> Sequence[str]:
-        """With "at once" behind it, what follows does not wait until it is settled who leads."""
+        """Kill the leader or a follower, then wait for the election result unless `mode` is "at-once"."""
         self.cluster.supervisor.kill(self._one(whom))
         return [] if and_wait == AT_ONCE else self._who_leads()
 
@@ -100,7 +104,7 @@ class RealCluster:
         return self._who_leads()
 
     def _do_cut(self, whom: str, others: str = "0") -> Sequence[str]:
-        """The one and so many others are parted from the rest."""
+        """Partition the leader or a follower, together with `others` more nodes, from the rest of the cluster."""
         self._old_leader = one = self._one(whom)
         members = self.config.members()
         apart = [one, *[id for id in members if id != one][: int(others)]]
@@ -113,12 +117,12 @@ class RealCluster:
         return self._who_leads()
 
     def _do_transfer(self) -> Sequence[str]:
-        """The leader hands its lead over."""
+        """Transfer leadership to another node and report the result."""
         self.cluster.hand_over(PATIENCE_S)
         return self._who_leads()
 
     def _one(self, whom: str) -> int:
-        """The leader, or one who follows and runs."""
+        """Return the leader's ID if `role` is "leader", and otherwise the ID of a running follower."""
         self._leader = self._find(ELECTION_S) or self._leader
         if whom == "leader":
             return self._leader.id
@@ -131,7 +135,7 @@ class RealCluster:
         return None
 
     def _who_leads(self, other_than: int = 0) -> Sequence[str]:
-        """Once that is settled: an election may be under way."""
+        """Wait for any election in progress, and return a transcript line that says whether the leader changed."""
         before, deadline = self._leader, time.monotonic() + ELECTION_S
         while time.monotonic() < deadline:
             found = self._find(0.2, other_than)
@@ -145,7 +149,7 @@ class RealCluster:
     # Clients and workers
 
     def _do_submit(self, task: str, where: str = "") -> Sequence[str]:
-        """To the cluster, or to the `old` leader alone, which knows the others, and must not be left for them."""
+        """Submit a job to the cluster or, if `target` is "old", only to the old leader, without following redirects."""
         job = {"task": task, "lease": LEASE_S, "max_attempts": ATTEMPTS, "backoff": {"delays": [0]}}
         try:
             if where == "old":
@@ -159,7 +163,7 @@ class RealCluster:
         return [f"{task} is committed"]
 
     def _do_while_submitting(self, *line: str) -> Sequence[str]:
-        """Do that while a client submits job after job, and tell how long it had to wait for an answer."""
+        """Run a command while a client submits jobs continuously, and report whether the client was held up."""
         answered, is_over = [time.monotonic()], threading.Event()
 
         def submit() -> None:
@@ -186,7 +190,7 @@ class RealCluster:
         return []
 
     def _do_compare(self) -> Sequence[str]:
-        """Whether all that run have applied the same."""
+        """Wait for all reachable nodes to apply the same entries, and report whether they did."""
         deadline = time.monotonic() + ELECTION_S
         while time.monotonic() < deadline:
             if len(set(applied(self.config).values())) == 1:
@@ -203,7 +207,8 @@ class RealCluster:
         if not jobs:
             return [f"{worker} gets nothing"]
         taken = self._taken[worker] = jobs[0]["id"], jobs[0]["token"]
-        self._queue.extend(worker, [taken], lease=LEASE_S)  # it has begun, so this attempt counts
+        # Mark the job as started, so that this attempt counts.
+        self._queue.extend(worker, [taken], lease=LEASE_S)
         return [f"{worker} gets {jobs[0]['task']}"]
 
     def _do_complete(self, worker: str) -> Sequence[str]:
@@ -219,7 +224,7 @@ class RealCluster:
 
 
 def applied(config: Config) -> Mapping[int, int]:
-    """Up to which entry each node that answers has run the log."""
+    """Return the last applied index of each node that responds, by node ID."""
     found = {}
     for id in config.members():
         with suppress(GlassraftError):

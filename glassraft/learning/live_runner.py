@@ -1,6 +1,6 @@
-"""The way through a lesson on real processes: what is done takes its time, and cannot be undone.
+"""The runner for lessons on real processes, whose steps take time and cannot be undone.
 
-Going back shows again what was said; the processes stay as they are. Next: real_cluster.py, what lines do.
+Going back shows an earlier step's text and result again, but does not affect the processes.
 """
 
 import threading
@@ -15,28 +15,28 @@ from glassraft.util.diagnostics import log_exception
 
 
 class OnProcesses(Way):
-    """One way through a lesson of one part, whose scene is there."""
+    """Runs a single-part lesson on a cluster of real processes that has already been set up."""
 
     def __init__(self, part: Part, cluster: RealCluster, say: Texts = ENGLISH) -> None:
         super().__init__([part], say)
         self._cluster = cluster
         self.trouble = ""
-        """Why something could not be done."""
+        """Error message of the last step if it failed, otherwise empty."""
 
     def go_on(self) -> None:
-        """Begin what was asked about, or go on to the next; while something happens, nothing else does."""
+        """Start the current step in a background thread, or move to the next step. Do nothing while a step runs."""
         if self.is_happening or self.is_over:
             return
         if self.step.lines and not self.has_happened and self.here.told is None:
             self.is_happening, self.trouble = True, ""
             threading.Thread(target=self._let_happen, name="lesson", daemon=True).start()
         elif self.step.lines and not self.has_happened and self.step.stops:
-            self.has_happened = True  # one has come back to it
+            self.has_happened = True  # The learner has returned to a step that already ran.
         else:
             self._next()
 
     def go_back(self) -> None:
-        """To what was said before."""
+        """Show the previous text, unless a step is running."""
         if not self.is_happening:
             super().go_back()
 

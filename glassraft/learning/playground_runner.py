@@ -1,6 +1,6 @@
-"""Leads somebody through a lesson: what is said now, what was guessed, and how the run itself answered.
+"""The runner for lessons on simulated clusters.
 
-Whoever leaves the rails, by acting in the playground, begins a branch there; `follow` goes back to the lesson.
+A learner who acts in the playground starts a new branch of its history. `return_to_lesson` goes back.
 """
 
 from collections.abc import Sequence
@@ -15,39 +15,38 @@ from glassraft.simulation.scenario import ScenarioError
 
 
 class Stand(NamedTuple):
-    """Where the playground stood when a step was to happen, and then."""
+    """The playground's history steps before and after one lesson step."""
 
     before: Step
     after: Step
 
 
 class Guide(Way):
-    """One way through a lesson on simulated clusters, a playground a part."""
+    """Runs a lesson on simulated clusters, with one playground for each part."""
 
     def __init__(self, parts: Sequence[Part], say: Texts = ENGLISH) -> None:
-        """As `Way`. Raises ScenarioError where the first part's scene cannot be made."""
+        """Set up the first part of the lesson. Raise ScenarioError if its setup fails."""
         super().__init__(parts, say)
         self._playgrounds: dict[int, Playground] = {}
         self._stands: dict[int, Stand] = {}
-        """By the number of the step."""
+        """Playground positions by the index of the lesson step."""
         self._arrive()
 
     @property
     def playground(self) -> Playground:
-        """That of the part one is in."""
+        """The playground of the current lesson part."""
         return self._playgrounds[self.here.part]
 
     @property
     def is_off(self) -> bool:
-        """Whether somebody has left the rails, and plays on his own."""
         return self.playground.here is not self._stand
 
-    # Ways through it
+    # Navigation
 
     def go_on(self) -> None:
-        """Let the step happen; or go on to the next, once all is said of it.
+        """Run the current step, or move to the next step if there is nothing left to run or show.
 
-        Raises ScenarioError where a line of it, or the next part's scene, cannot be carried out; one stays there.
+        If a command or the next part's setup fails, raise ScenarioError and stay at the current step.
         """
         if self.is_over:
             return
@@ -58,21 +57,20 @@ class Guide(Way):
             self._next()
 
     def go_back(self) -> None:
-        """To what was said before; what was guessed is remembered."""
         super().go_back()
         self.follow()
 
     def skip_to(self, step: int) -> None:
-        """Let everything before this step happen at once."""
+        """Run all lesson steps before the step with the given index, without pausing."""
         while self.at < min(step, self.count - 1):
             self.go_on()
 
     def follow(self) -> None:
-        """Stand where the lesson is; what was done meanwhile stays a branch."""
+        """Move the playground to the lesson's current position. The learner's own actions remain as a branch."""
         self.playground.go_to(self._stand)
 
     def close(self) -> None:
-        """Put the simulated clusters away."""
+        """Shut down the playgrounds of all lesson parts."""
         for playground in self._playgrounds.values():
             playground.close()
 
@@ -91,7 +89,7 @@ class Guide(Way):
             raise
 
     def _arrive(self) -> None:
-        """A part that begins has its scene made; a step begins where the one before ended."""
+        """Prepare the current step: create its part's playground if needed, and start where the previous step ended."""
         if self.is_over:
             return
         part = self.here.part
@@ -104,7 +102,7 @@ class Guide(Way):
         self.follow()
 
     def _let_happen(self) -> None:
-        """Its lines are one step of the playground."""
+        """Run the commands of the current lesson step as a single playground step."""
         self.follow()
         self.playground.do("\n".join(self.step.lines))
         here = self.playground.here

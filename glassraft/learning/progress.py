@@ -1,6 +1,6 @@
-"""How far somebody is in the lessons, kept on this machine.
+"""Storage of the learner's progress and preferences in a local JSON file.
 
-A file that cannot be read or written costs the marks alone: lessons go on without.
+Errors in reading or writing the file are ignored: the lessons still work, but progress is not saved.
 """
 
 import json
@@ -18,20 +18,20 @@ FILE: Final = "learning.json"
 
 
 def usual_file(environment: Mapping[str, str] = os.environ, platform: str = sys.platform) -> Path:
-    """Where this machine keeps what programs remember for a person."""
-    home = Path(os.path.expanduser("~"))  # unlike Path.home(), it raises nothing where a user has none
+    """Return the path of the progress file in the platform's per-user state directory."""
+    home = Path(os.path.expanduser("~"))  # Unlike Path.home(), this never raises.
     if platform == "win32":
         base = Path(environment.get("LOCALAPPDATA") or home / "AppData" / "Local")
     elif platform == "darwin":
         base = home / "Library" / "Application Support"
-    else:  # XDG Base Directory Specification: a path that is not absolute is ignored
+    else:  # The XDG Base Directory Specification requires ignoring a relative path.
         given = Path(environment.get("XDG_STATE_HOME", ""))
         base = given if given.is_absolute() else home / ".local" / "state"
     return (base if base.is_absolute() else Path(tempfile.gettempdir())) / "glassraft" / FILE
 
 
 class Progress:
-    """By what is learned, such as "lesson 6": the step where one left off, or that it is done."""
+    """The learner's saved progress, scores and preferences, keyed by names such as "lesson 6"."""
 
     def __init__(self, file: Path) -> None:
         self._file = file
@@ -39,34 +39,34 @@ class Progress:
         self.look_again()
 
     def look_again(self) -> None:
-        """Take up what other windows have noted meanwhile."""
+        """Read the progress file again to pick up changes made by other windows."""
         self._places = self._read()
 
     def step(self, name: str) -> int:
-        """Where one left off; 0 for the beginning."""
+        """Return the index of the step at which the learner left a lesson, or 0 if none is saved."""
         step = self._places.get(name, {}).get("step", 0)
         return step if isinstance(step, int) and step > 0 else 0
 
     def is_done(self, name: str) -> bool:
-        """Whether one has been through it."""
+        """Return True if the learner has completed the lesson called `name`."""
         return bool(self._places.get(name, {}).get(DONE))
 
     def best(self, name: str) -> float | None:
-        """The best result that was noted of a game or a test."""
+        """Return the best saved score for a challenge or quiz, or None if there is none."""
         best = self._places.get(name, {}).get("best")
         return best if isinstance(best, int | float) else None
 
     def chosen(self, name: str) -> str:
-        """What was chosen of it last; "" where nothing was."""
+        """Return the saved value of a preference such as the language, or "" if it is not set."""
         return str(self._places.get(name, {}).get("chosen", ""))
 
     def seen(self, name: str) -> Collection[str]:
-        """What was noted to have been seen of it."""
+        """Return the items that are recorded under `name` as seen by the learner."""
         seen = self._places.get(name, {}).get("seen")
         return [each for each in seen if isinstance(each, str)] if isinstance(seen, list) else []
 
     def note(self, name: str, **what: Any) -> None:
-        """Remember this of it, beside what another window has noted meanwhile."""
+        """Save `fields` under `name`, merging them with any changes that other windows have written."""
         self.look_again()
         self._places[name] = {**self._places.get(name, {}), **what}
         with suppress(OSError):

@@ -1,10 +1,10 @@
-"""What learners read, in another language: a file of lessons/languages/ has each text and, below it, its translation.
+"""Translation of lessons and their user interface. A file in lessons/languages contains pairs of lines:
 
     The leader dies
     = Die Leitung fällt aus
 
-A text without one stays as it is, and so does one whose words in braces were translated, too. `python -m
-glassraft.learning.translations german` lists them.
+A text remains in English if it has no translation, or if the translation changes its placeholders in braces.
+`python -m glassraft.learning.translations german` lists those texts.
 """
 
 import argparse
@@ -26,33 +26,33 @@ from glassraft.util.paths import PROGRAMS
 FOLDER: Final = "languages"
 TRANSLATION: Final = "= "
 NAME: Final = "English"
-"""The text whose translation is the language's own name."""
+"""The text whose translation is the name of the language in that language."""
 
 FILLED: Final = re.compile(r"\{[^{}]*\}|[{}]")
-"""A word in braces; or a brace that has lost the other, which cannot be filled in either."""
+"""Pattern for a placeholder in braces, or for an unmatched brace, which would also break formatting."""
 
 LANGUAGE: Final = "language"
-"""By which it is remembered what somebody chose."""
+"""Key under which the learner's choice of language is saved in the progress file."""
 
 
 class Texts:
-    """One language. What it lacks is said in English."""
+    """Translates English texts into one language, falling back to English if a translation is missing."""
 
     def __init__(self, known: Mapping[str, str] | None = None) -> None:
         self._known = known or {}
 
     @property
     def language(self) -> str:
-        """Its name, in itself."""
+        """The native name of the language, such as "Deutsch"."""
         return self(NAME)
 
     def __call__(self, text: str, **filled: object) -> str:
-        """The text as it is read, with these words in the places of those in braces."""
+        """Translate `text` and substitute `values` for its placeholders."""
         said = self._known.get(text, text)
         return said.format(**filled) if filled else said
 
     def part(self, part: Part) -> Part:
-        """A cluster of a lesson with all that is said in it."""
+        """Return a copy of a lesson part with its title and steps translated."""
         return replace(part, title=self(part.title), steps=[self._step(step) for step in part.steps])
 
     def _step(self, step: Step) -> Step:
@@ -60,7 +60,7 @@ class Texts:
         return replace(step, text=self(step.text), choices=choices, seen=self(step.seen))
 
     def chapter(self, chapter: Chapter) -> Chapter:
-        """With its lessons."""
+        """Return a copy of a chapter with its title and lessons translated."""
         return replace(
             chapter, title=self(chapter.title), lessons=[self._lesson(each) for each in chapter.lessons]
         )
@@ -69,7 +69,7 @@ class Texts:
         return replace(lesson, title=self(lesson.title), parts=[self.part(part) for part in lesson.parts])
 
     def rule(self, rule: Rule) -> Rule:
-        """With its run."""
+        """Return a copy of a broken-rule lesson with its header and steps translated."""
         title, so, about, breaks, length = map(self, _told_of(rule))
         return rule._replace(
             title=title, so=so, about=about, breaks=breaks, length=length, part=self.part(rule.part)
@@ -77,7 +77,7 @@ class Texts:
 
 
 def _told_of(rule: Rule) -> Sequence[str]:
-    """What a page tells of it, but for its run."""
+    """Return the translatable header fields of a broken-rule lesson."""
     return rule.title, rule.so, rule.about, rule.breaks, rule.length
 
 
@@ -85,7 +85,7 @@ ENGLISH: Final = Texts()
 
 
 def read_texts(folder: Path) -> Sequence[Texts]:
-    """English, and every language of a folder of lessons. Raises GlassraftError where a file cannot be read."""
+    """Return translators for English and each language file. Raise GlassraftError if a file is unreadable."""
     files = sorted((folder / FOLDER).glob("*.txt"))
     return [
         ENGLISH,
@@ -94,13 +94,13 @@ def read_texts(folder: Path) -> Sequence[Texts]:
 
 
 def chosen(languages: Iterable[Texts], progress: Progress) -> Texts:
-    """The one that somebody reads; English where none was chosen."""
+    """Return the translator for the learner's saved language, or for English if none is saved."""
     name = progress.chosen(LANGUAGE)
     return next((say for say in languages if say.language == name), ENGLISH)
 
 
 class Translation(NamedTuple):
-    """What a file has for a text, and in which line."""
+    """An entry of a language file: the line number, the English text and its translation."""
 
     line: int
     text: str
@@ -108,7 +108,7 @@ class Translation(NamedTuple):
 
     @property
     def fits(self) -> bool:
-        """Whether the same words can be filled in; that is done with what the pages say, and not with lessons."""
+        """Whether the translation keeps the placeholders. Only interface strings are checked; lessons have none."""
         return self.text not in ui_strings.ALL or _filled(self.text) == _filled(self.said)
 
 
@@ -117,10 +117,10 @@ def _filled(text: str) -> Collection[str]:
 
 
 def _translations(file: Path) -> Iterator[Translation]:
-    """All that a file has; an empty one is none yet."""
+    """Yield the entries of a language file, skipping those whose translation is empty."""
     text = ""
     for number, line in enumerate(text_input.text(file).splitlines(), start=1):
-        if line.startswith(TRANSLATION.strip()):  # editors take the blank at the end of a line away
+        if line.startswith(TRANSLATION.strip()):  # Editors may strip the trailing space.
             if said := line.removeprefix(TRANSLATION.strip()).strip():
                 yield Translation(number, text, said)
         elif line and not line.startswith("#"):
@@ -128,12 +128,12 @@ def _translations(file: Path) -> Iterator[Translation]:
 
 
 def _known(translations: Iterable[Translation]) -> Mapping[str, str]:
-    """By the English texts, what can be said."""
+    """Return the valid translations, keyed by their English texts."""
     return {each.text: each.said for each in translations if each.fits}
 
 
 def texts_of(parts: Iterable[Part]) -> Iterator[str]:
-    """All that is said in them, in order, each text as often as it is."""
+    """Yield every translatable text of the lesson parts in order, including duplicates."""
     for part in parts:
         yield part.title
         for step in part.steps:
@@ -141,7 +141,7 @@ def texts_of(parts: Iterable[Part]) -> Iterator[str]:
 
 
 def all_texts(folder: Path) -> Sequence[str]:
-    """What a translation of a folder of lessons has to say, each text once."""
+    """Return every distinct text of the lessons and their interface that a language file should translate."""
     chapters = read_course(folder)
     lessons = [lesson for chapter in chapters for lesson in chapter.lessons]
     rules = read_rules(folder)
@@ -165,7 +165,7 @@ def all_texts(folder: Path) -> Sequence[str]:
 
 @console.program
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Print what a language has no words for yet, as its file wants it. 0 where that is nothing."""
+    """Print the untranslated texts of a language in the language file format. Return 1 if there are any."""
     parser = argparse.ArgumentParser(
         prog="python -m glassraft.learning.translations",
         description="Lists what a language has no words for yet, as its file in lessons/languages wants it.",

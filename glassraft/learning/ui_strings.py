@@ -1,6 +1,6 @@
-"""What the pages and lessons say by themselves, apart from the code that draws it, so that it can be translated.
+"""The English strings of the learning pages and the lesson window, collected here for translation.
 
-A word in braces is filled in. Next: texts.py, the translations.
+Each string is a key in the files of lessons/languages. Words in braces are placeholders.
 """
 
 from typing import Final
