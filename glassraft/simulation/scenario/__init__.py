@@ -1,6 +1,7 @@
-"""Scenarios by hand, on the simulator's own cluster: docs/correctness.md has the words and an example.
+"""The scenario language: scripts that control a simulated cluster one command at a time.
 
-`play` plays a transcript, `Scenario` one line after the other. scenario.py comes first.
+docs/correctness.md lists the commands and has an example. Read in this order: interpreter.py, syntax.py,
+commands/, world.py, network.py, transcript.py, differential.py.
 """
 
 from glassraft.simulation.scenario.interpreter import CHOICE, SEEN, Scenario, glossary

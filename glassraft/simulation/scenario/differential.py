@@ -1,7 +1,7 @@
-"""One script played twice, with a rule broken and with it kept: where the two part, the rule has mattered.
+"""Differential runs: execute a script with and without its broken rule to show why the rule matters.
 
-A line that only one of them can carry out is skipped in the other, with the reason: who was not elected has no
-heartbeat. lessons/rules has such scripts. Next: transcript.py, which plays a file once.
+A command that is possible in only one of the runs is skipped in the other, and the error is recorded. For
+example, a node that was not elected cannot send a heartbeat. The scripts are in lessons/rules.
 """
 
 import re
@@ -14,52 +14,52 @@ from glassraft.simulation.scenario.transcript import parse
 BROKEN_RULE: Final = re.compile(r" broken=[\w-]+")
 
 BROKEN: Final = "BROKEN "
-"""How a scenario tells of a property that does not hold."""
+"""Prefix of a transcript line that reports a property violation."""
 
 
 class Heading(NamedTuple):
-    """What the first lines of a script in lessons/rules say of it, each after a #."""
+    """The four comment lines that begin a script in lessons/rules."""
 
     title: str
-    """What becomes of it if the rule is broken."""
+    """Sentence that describes the consequence of breaking the rule."""
     section: str
-    """Of the paper or the dissertation, or the page that has the rule."""
+    """Section of the paper or dissertation, or documentation page, that defines the rule."""
     says: str
-    """The rule, in plain words."""
+    """The Raft rule, stated in plain language."""
     breaks: str
-    """The property that does not hold any longer."""
+    """Name of the property that the script violates."""
     length: str
-    """How long its shortest run is, and how that is known."""
+    """Length of the shortest violating run, and whether it is proved to be minimal."""
 
     @classmethod
     def of(cls, text: str) -> "Heading":
-        """Raises ValueError where there are no such lines."""
+        """Parse the first four lines of a script. Raise ValueError if the script is shorter."""
         title, rule, breaks, length = (line.removeprefix("# ") for line in text.splitlines()[:4])
         section, _, says = rule.partition(": ")
         return cls(title, section, says, breaks.removeprefix("Breaks: ").rstrip("."), length)
 
 
 class Played(NamedTuple):
-    """One line, and what came of it."""
+    """A script line and the output that it produced."""
 
     line: str
     outcome: list[str]
     problem: str = ""
-    """Why it could not be carried out."""
+    """Error message if the line could not be executed, otherwise empty."""
 
 
 def written(text: str) -> str:
-    """The lines of a script, without what came of them when it was written."""
+    """Return the script lines of a transcript without the recorded output."""
     return "".join(line + "\n" for block in parse(text) for line in block.lines)
 
 
 def with_all_rules(text: str) -> str:
-    """The same script for a cluster that breaks none."""
+    """Return the script with every `broken=RULE` option removed."""
     return BROKEN_RULE.sub("", text)
 
 
 def line_by_line(text: str) -> list[Played]:
-    """What comes of each line of a script, of those that do something."""
+    """Run a script and return the output or error of each command, continuing after errors."""
     scenario, found = Scenario(), []
     try:
         for line in [line for block in parse(text) for line in block.lines]:
@@ -77,13 +77,13 @@ def line_by_line(text: str) -> list[Played]:
 
 
 def broken_in(played: list[Played]) -> list[str]:
-    """The properties that broke, in order."""
+    """Return the names of the properties that a run violated, in order."""
     told = [line for each in played for line in each.outcome if line.startswith(BROKEN)]
     return [line.removeprefix(BROKEN).partition(":")[0] for line in told]
 
 
 def shortened(text: str, property: str) -> str:
-    """The script without the lines that it does not need to break this property with the rule alone."""
+    """Remove every command that is not needed to violate `property_name` only when the rule is broken."""
     lines = text.splitlines()
     at = len(lines)
     while at > 0:
@@ -91,7 +91,7 @@ def shortened(text: str, property: str) -> str:
         fewer = [*lines[:at], *lines[at + 1 :]]
         if _does_something(lines[at]) and _parts(fewer, property):
             lines = fewer
-            at = len(lines)  # what was needed for this line may be needless, too
+            at = len(lines)  # Start again: other lines may have been needed only by this one.
     return "\n".join(lines) + "\n"
 
 
@@ -100,6 +100,7 @@ def _does_something(line: str) -> bool:
 
 
 def _parts(lines: list[str], property: str) -> bool:
+    """Return True if the script violates the property with the broken rule, and nothing without it."""
     text = "\n".join(lines)
     if property not in broken_in(line_by_line(text)):
         return False

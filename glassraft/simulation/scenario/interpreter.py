@@ -1,10 +1,8 @@
-"""Scenarios by hand: each line of a script does one thing, and what comes of it is written down.
+"""The scenario interpreter, which executes a script line by line and records a transcript.
 
-Every state arises by the rules alone: no word sets a term, a vote or a log, but where a script begins with what a
-cluster was like elsewhere (taken_over.py). After each line messages
-are delivered, first sent first, until nothing is under way; time stands still, and timers run out
-when the script says so. The words are in vocabulary.py and the modules that it names. Next:
-transcript.py, which plays files of them.
+After each command, messages are delivered in FIFO order until none is in flight. Time is frozen, and timers fire
+only when the script requests it. Every state results from the Raft rules: no command sets a term, vote or log,
+except those that define the initial state (commands/initial_state.py).
 """
 
 from collections import Counter
@@ -44,28 +42,28 @@ from glassraft.simulation.world.node import Node
 from glassraft.simulation.world.tunables import Values
 
 THEMES: Final = (cluster, nodes, messages, clients, admin, inspection, initial_state)
-"""The modules of words, in the order of the help."""
+"""Modules that define scenario commands, in the order in which the help lists them."""
 
 BEFORE_IT_BEGINS: Final = ("cluster", "given", "holds", "hold", "goal", "begin")
-"""What may stand behind a `given`: all else would happen to nodes that are about to be others."""
+"""Commands allowed between `given` and `begin`. Others would act on node state that `begin` replaces."""
 
 CHOICE: Final = "? "
-"""How a remark begins that is an answer to choose from (learning/lesson.py)."""
+"""Prefix of a script comment that offers a multiple-choice answer in a lesson."""
 SEEN: Final = "= "
-"""How one begins that says what was to be seen."""
+"""Prefix of a script comment that explains the result of a lesson step."""
 
 WIDTH: Final = 34
-"""Of what is written, in the help."""
+"""Width of the usage column in the command help, in characters."""
 
 
 IN_HELP_ORDER: Final = {
     name: each for theme in THEMES for name, each in WORDS.items() if each.does.__module__ == theme.__name__
 }
-"""All commands by name, in an order that does not depend on the order of imports."""
+"""All scenario commands by name, in an order that does not depend on the order of imports."""
 
 
 def glossary() -> str:
-    """All words, as the help shows them."""
+    """Return the help text that lists the usage and description of every scenario command."""
     lines: list[str] = []
     for each in IN_HELP_ORDER.values():
         lines += each.written[:-1]
@@ -74,10 +72,11 @@ def glossary() -> str:
 
 
 class Scenario:
-    """Carries out lines, and writes down in `lines` what comes of them.
+    """An interpreter that executes scenario commands and appends the transcript to `lines`.
 
-    A message's term is written where it is not the receiver's, a leader's commit index where it is
-    news to the receiver. `record`: a folder for the event files that real nodes write.
+    The transcript shows a message's term only if it differs from the receiver's, and the leader's commit index
+    only if it exceeds the receiver's. If `record` is a directory, the nodes write event files there, as real
+    nodes do.
     """
 
     def __init__(self, record: Path | None = None) -> None:
@@ -85,26 +84,26 @@ class Scenario:
         self.lines: list[str] = []
         self.is_quiet = False
         self.shown: set[int] = set()
-        """Among which nodes what happens is written down; among all, if empty."""
+        """IDs of the nodes whose activity appears in the transcript. Empty means all nodes."""
         self.refusals: Counter[int] = Counter()
         self.emptied: set[int] = set()
-        """Nodes that lost their disks, and were refused as new ones."""
+        """IDs of the nodes that lost their disks and were rejected when they started as new nodes."""
         self._world: ScenarioWorld | None = None
         self._bounds = ExitStack()
         self.given: dict[int, Given] = {}
-        """What nodes were given, until the cluster begins with it."""
+        """Node states declared with `given`, pending until the `begin` command installs them."""
         self.held_jobs: tuple[Sequence[str], Sequence[str]] = ((), ())
-        """The tasks of the jobs that run, and that are ready, when the cluster begins."""
+        """Task names of the running jobs and of the ready jobs that the queue initially contains."""
         self._people: dict[str, Person] = {}
         self._broken: set[str] = set()
         self._remark: list[str] = []
-        """The comment before the next word, for who watches the recording."""
+        """Comment lines before the next command, which are written to the event files as a remark."""
 
     def run(self, line: str) -> None:
-        """One line of a script. Comments and empty lines do nothing.
+        """Execute one line of a script. Comments and blank lines do not affect the cluster.
 
-        Raises ScenarioError where it cannot be carried out, also by the queue: what is wrong, and how the word is
-        written.
+        Raises:
+            ScenarioError: The command is invalid, or the queue rejects its arguments. The message includes the usage.
         """
         words = line.partition("#")[0].split()
         if not words:
@@ -122,7 +121,7 @@ class Scenario:
                     "nodes are what they were given once the cluster begins: write begin before this"
                 )
             does.does(self, words[1:])
-            self._tell_remark()  # of what has just begun: the cluster
+            self._tell_remark()  # The command may have just created the cluster.
             self.world.resolve()
         except (ScenarioError, BadArgument) as error:
             known = WORDS.get(words[0])
@@ -134,19 +133,20 @@ class Scenario:
             self._world.remark(" ".join(self._remark))
             self._remark.clear()
 
-    # What words act on
+    # State that commands act on
 
     @property
     def world(self) -> ScenarioWorld:
-        """The cluster and all around it."""
+        """The current simulated cluster. Raises ScenarioError if the script has not created one yet."""
         if self._world is None:
             raise ScenarioError("there is no cluster yet: begin with cluster 3")
         return self._world
 
     def take_up(self, make_world: Callable[[], ScenarioWorld], values: Values) -> None:
-        """Act on a new world from now on, among people whom it has not met; with these bounds of production code.
+        """Replace the current cluster with a new one, and override the tunables given in `values`.
 
-        What happens there is written down, quiet though it was before: each cluster of a file can be played alone.
+        All per-cluster state is reset, including clients and quiet mode, so each cluster of a file can also be
+        run on its own.
         """
         if self.record is not None and self._world is not None:
             raise ScenarioError("a scenario that is recorded has one cluster: event files tell of one")
@@ -163,7 +163,7 @@ class Scenario:
         self.emptied.clear()
 
     def close(self) -> None:
-        """Put the cluster away."""
+        """Shut down the nodes, finish their event files and restore overridden tunables."""
         self._bounds.close()
         self._tell_remark()
         if self._world is not None:
@@ -173,7 +173,7 @@ class Scenario:
                 node.close()
 
     def nodes(self, names: Sequence[str]) -> list[Node]:
-        """The nodes of these names, up or down."""
+        """Return the nodes with the given names, whether they are running or down."""
         known = self.world.nodes
         for name in names:
             if node_id(name) not in known:
@@ -181,7 +181,7 @@ class Scenario:
         return [known[node_id(name)] for name in names]
 
     def running(self, names: Sequence[str]) -> list[Node]:
-        """The nodes of these names, all of which must be up."""
+        """Return the nodes with the given names. Raise ScenarioError if any of them is down."""
         found = self.nodes(names)
         for node in found:
             if node.replica is None:
@@ -189,51 +189,45 @@ class Scenario:
         return found
 
     def person(self, name: str) -> Person:
-        """A client or a worker, known from its first word on."""
+        """Return the client or worker called `name`, creating it on first use."""
         return self._people.setdefault(name, Person(name))
 
     @contextmanager
     def silence(self) -> Iterator[None]:
-        """What happens meanwhile is not written down."""
+        """Suppress transcript output for the duration of a `with` block."""
         was, self.is_quiet = self.is_quiet, True
         try:
             yield
         finally:
             self.is_quiet = was
 
-    # What happens (world.Witness)
+    # The `ScenarioObserver` protocol
 
     def received(self, message: Message) -> None:
-        """The receiver is about to step it."""
         if isinstance(message, AppendEntriesReply) and not message.success and message.conflict_index:
             self.refusals[message.sender] += 1
         waits = ", waits" if self.world.nodes[message.receiver].paused else ""
         self._write_message(message, waits)
 
     def lost(self, message: Message) -> None:
-        """It reaches nobody."""
         self._write_message(message, ", lost")
 
     def held(self, message: Message) -> None:
-        """It is kept back."""
         self._write_message(message, ", held")
 
     def noted(self, node: Node, note: TraceEvent) -> None:
-        """A server noted what happened."""
         text = note_text(note)
         if text:
             self.write(f"n{node.id} {text}", node.id)
 
     def answered(self, node: Node, asked: str, result: Result) -> None:
-        """Who asked is told."""
         self.write(f"n{node.id} {answer_text(asked, result)}", node.id)
 
     def ended(self, node: Node, why: str) -> None:
-        """A process ended where it was to."""
         self.write(f"n{node.id} crashes {why}", node.id)
 
     def broke(self, broken: PropertyViolation) -> None:
-        """A property does not hold. What follows from that is not told again, quiet or not."""
+        """Add the first violation of each property to the transcript, even in quiet mode."""
         if broken.property not in self._broken:
             self._broken.add(broken.property)
             self.lines.append(f"BROKEN {broken.property}: {broken.text}")
@@ -243,6 +237,7 @@ class Scenario:
         self.write(text, message.sender, message.receiver)
 
     def _news(self, message: Message) -> str:
+        """Format the message's commit index and term if they differ from what the receiver knows."""
         receiver = self.world.nodes[message.receiver]
         if receiver.replica is None:
             return ""
@@ -255,6 +250,6 @@ class Scenario:
         return news
 
     def write(self, line: str, *nodes: int) -> None:
-        """Write down what happened among these nodes, unless nobody wants to know."""
+        """Append a line about `nodes` to the transcript, unless `quiet` or `show` filters it out."""
         if not self.is_quiet and (not self.shown or self.shown.issuperset(nodes)):
             self.lines.append(line)

@@ -1,7 +1,7 @@
-"""The network of a scenario: first sent, first to arrive, in no time; and chosen messages can be held back.
+"""The scenario network, which delivers messages instantly in FIFO order unless the script holds them.
 
-What is held can be released, dropped, doubled or turned around. A reply takes the connection of its
-request, and the sender of what is lost learns so, as on the simulator's own network. Next: world.py.
+Held messages can be released, dropped, duplicated or reordered. As on the simulator's random network, a reply
+uses the connection of its request, and the sender of a lost request is notified.
 """
 
 from collections import deque
@@ -20,66 +20,64 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
 
 Pick = Callable[[Message], bool]
-"""Chooses messages."""
+"""A predicate that selects Raft messages."""
 
 
 def every(message: Message) -> bool:
-    """Chooses all messages."""
     return True
 
 
 @dataclass(slots=True)
 class Carried:
-    """A message on its way to a node."""
+    """A message in flight, with its receiver and delivery state."""
 
     item: MessageArrived
     receiver: "Node"
     life: int | None
-    """A reply reaches this life of its receiver alone; None: any, since it is a request."""
+    """The only incarnation of the receiver that a reply may reach. None for a request, which may reach any."""
     give_up: Callable[[str], None]
-    """Tells the request's sender why nothing came of it."""
+    """Callback that notifies the sender of the request that it failed, with the reason."""
     is_aside: bool = False
-    """It is held, and stays so while all others flow."""
+    """Whether the message remains held when the `flow` command delivers the others."""
 
     @property
     def message(self) -> Message:
-        """What is carried."""
         return self.item.message
 
 
 class NetworkByHand(Network):
-    """Messages under way, messages held, and the links that are cut."""
+    """A script-controlled network that tracks messages in flight, held messages and cut links."""
 
     def __init__(self, world: "ScenarioWorld", random: Random) -> None:
         super().__init__(world, random)
         self._scenario = world
         self.holding: dict[str, Pick] = {}
-        """Which messages are kept back, each choice by a name."""
+        """Filters, by name, that select which newly sent messages are held."""
         self.held: list[Carried] = []
         self._under_way: deque[Callable[[], None]] = deque()
 
-    # On the way
+    # Delivery
 
     def soon(self, happens: Callable[[], None]) -> None:
-        """Let this happen after all that is under way."""
+        """Schedule a callback to run after all deliveries that are already pending."""
         self._under_way.append(happens)
 
     def deliver_next(self) -> bool:
-        """What was sent first arrives. False when nothing is under way."""
+        """Run the oldest pending delivery. Return False if there is none."""
         if not self._under_way:
             return False
         self._under_way.popleft()()
         return True
 
     def request(self, sender: "Node", message: Message, origin: MessageMetadata) -> None:
-        """A request goes out; its reply comes back by `_respond`."""
+        """Send a request, with callbacks that carry its reply or report its loss."""
         receiver = self._scenario.nodes[message.receiver]
         give_up = partial(self._report_lost, sender, sender.life, message, origin.id)
         respond = partial(self._respond, sender, sender.life, give_up)
         self._send(Carried(MessageArrived(message, origin, respond), receiver, None, give_up))
 
     def take_over(self, sender: "Node", message: Message, origin: MessageMetadata) -> None:
-        """Something is on its way whose sending nobody saw; so nobody learns of its loss."""
+        """Put a message in flight as if it had been sent earlier. The loss of an injected reply is not reported."""
         if type(message).__name__.endswith("Reply"):
             asker = self._scenario.nodes[message.receiver]
             self._respond(asker, asker.life, lambda why: None, message, origin)
@@ -129,39 +127,39 @@ class NetworkByHand(Network):
     def _report_lost(self, sender: "Node", life: int, message: Message, id: str, why: str) -> None:
         self.soon(partial(self._tell_lost, sender, life, MessageLost(message, id, why)))
 
-    # By hand
+    # Script control
 
     def keep_back(self, name: str, pick: Pick) -> None:
-        """From now on keep such messages back."""
+        """Hold all future messages that match the filter, and register the filter under `name`."""
         self.holding[name] = pick
 
     def let_go(self, name: str) -> None:
-        """Such messages are not kept back any longer; those held already stay so."""
+        """Remove the hold filter called `name`. Messages that are already held remain held."""
         self.holding.pop(name, None)
 
     def release(self, pick: Pick = every) -> None:
-        """Send the held messages that are chosen on their way, in order."""
+        """Send the matching held messages, in the order in which they are held."""
         for carried in self._take_held(pick):
             self._go(carried)
 
     def drop(self, pick: Pick = every) -> None:
-        """Lose the held messages that are chosen."""
+        """Drop the matching held messages and report them as lost."""
         for carried in self._take_held(pick):
             self._lose(carried, "no answer")
 
     def duplicate(self, pick: Pick = every) -> None:
-        """Double the held messages that are chosen, each copy right behind its original."""
+        """Duplicate the matching held messages, placing each copy directly after its original."""
         self.held = [
             copy for each in self.held for copy in ([each, replace(each)] if pick(each.message) else [each])
         ]
 
     def put_aside(self, pick: Pick) -> None:
-        """Let the held messages that are chosen stay so while all others flow."""
+        """Mark the matching held messages so that `deliver_held` skips them."""
         for carried in self.held:
             carried.is_aside = carried.is_aside or pick(carried.message)
 
     def flow(self) -> None:
-        """Send what is held on its way, but for what was put aside, and hold nothing until all is quiet."""
+        """Deliver all held messages that are not set aside, and all resulting messages, without holding any."""
         holding, self.holding = self.holding, {}
         flowing = [each for each in self.held if not each.is_aside]
         self.held = [each for each in self.held if each.is_aside]
@@ -173,7 +171,7 @@ class NetworkByHand(Network):
             self.holding = holding
 
     def reorder(self, pick: Pick = every) -> None:
-        """Turn the held messages that are chosen around, among the places that they have."""
+        """Reverse the order of the matching held messages, leaving the others in their positions."""
         chosen = [each for each in self.held if pick(each.message)]
         self.held = [chosen.pop() if pick(each.message) else each for each in self.held]
 

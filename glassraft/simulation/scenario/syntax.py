@@ -1,7 +1,7 @@
-"""The words of a scenario: what each does, how it is written, and what is said of one that is written wrongly.
+"""The registry of scenario commands, and parsers for their arguments.
 
-A word is a function of the scenario and what follows it on its line, put into WORDS by `word`. The
-words stand by theme, in the modules of scenario.THEMES. Next: scenario.py.
+A command is implemented by a function that receives the `Scenario` and the rest of the line as a list of tokens.
+The `scenario_command` decorator adds it to `COMMANDS`.
 """
 
 import re
@@ -18,12 +18,12 @@ Does = Callable[["Scenario", list[str]], None]
 
 
 class ScenarioError(GlassraftError):
-    """A line of a scenario cannot be carried out: what is wrong, and what is allowed."""
+    """A line of a scenario script is invalid or cannot be executed."""
 
 
 @dataclass(frozen=True, slots=True)
 class Word:
-    """One word: how it is written, and what it does."""
+    """A command of the scenario language: its usage lines, help text and handler."""
 
     written: tuple[str, ...]
     meaning: str
@@ -31,11 +31,14 @@ class Word:
 
 
 WORDS: Final[dict[str, Word]] = {}
-"""By its first word."""
+"""All registered scenario commands, by name."""
 
 
 def word(*written: str) -> Callable[[Does], Does]:
-    """Puts a function among the words; its docstring is the meaning. `written`: each way to write it."""
+    """Register the decorated function as a scenario command, with its docstring as the help text.
+
+    Each element of `usage` shows one form of the command. The first word of the first form is its name.
+    """
 
     def put(does: Does) -> Does:
         WORDS[written[0].split()[0]] = Word(written, (does.__doc__ or "").strip(), does)
@@ -44,18 +47,18 @@ def word(*written: str) -> Callable[[Does], Does]:
     return put
 
 
-# What follows a word
+# Argument parsers
 
 
 def node_id(name: str) -> int:
-    """n3 is 3."""
+    """Convert a node name such as "n3" to its ID, 3."""
     if not re.fullmatch(r"n[1-9]\d*", name):
         raise ScenarioError(f"{name!r} is no node; nodes are n1, n2, ...")
     return int(name[1:])
 
 
 def positive(text: str, what: str) -> float:
-    """A number above 0."""
+    """Parse a finite number greater than 0. `label` names the value in the error message."""
     try:
         value = float(text)
     except ValueError:
@@ -66,21 +69,21 @@ def positive(text: str, what: str) -> float:
 
 
 def whole(text: str, what: str) -> int:
-    """A whole number above 0."""
+    """Parse an integer greater than 0. `label` names the value in the error message."""
     if not re.fullmatch(r"[1-9]\d*", text):
         raise ScenarioError(f"{what} must be a whole number above 0, not {text!r}")
     return int(text)
 
 
 def switch(text: str, what: str) -> bool:
-    """On or off."""
+    """Parse "on" as True and "off" as False. `label` names the value in the error message."""
     if text not in ("on", "off"):
         raise ScenarioError(f"{what} is on or off, not {text!r}")
     return text == "on"
 
 
 def one_of(text: str, known: Iterable[str], what: str) -> str:
-    """One of what is known."""
+    """Return `text` if it is one of `choices`, or raise a ScenarioError that lists them."""
     known = tuple(known)
     if text not in known:
         raise ScenarioError(f"{text!r} is no {what}; known are {', '.join(known)}")
@@ -88,7 +91,7 @@ def one_of(text: str, known: Iterable[str], what: str) -> str:
 
 
 def count(words: Sequence[str], fewest: int, most: int | None = None) -> None:
-    """As many words as this one takes."""
+    """Raise ScenarioError if a command has fewer than `minimum` or more than `maximum` arguments."""
     if len(words) < fewest:
         raise ScenarioError("something is missing")
     if most is not None and len(words) > most:
@@ -96,7 +99,7 @@ def count(words: Sequence[str], fewest: int, most: int | None = None) -> None:
 
 
 def options(words: Iterable[str]) -> dict[str, str]:
-    """key=value, several."""
+    """Parse `key=value` arguments into a dictionary."""
     pairs = [each.partition("=") for each in words]
     wrong = [key for key, equals, value in pairs if not (equals and value)]
     if wrong:

@@ -1,7 +1,7 @@
-"""Files of scenarios: what is done, and what came of it, so that a run can be compared whole.
+"""Transcript files, which hold a scenario script together with its output so that tests can compare them.
 
-A file is a row of blocks: lines of a scenario, `---`, what came of them, an empty line. All blocks
-of a file act on one cluster, until a line makes another one.
+A transcript is a sequence of blocks. Each block consists of script lines, `---`, the output of those lines and a
+blank line. All blocks act on the same cluster until a `cluster` command creates another.
 """
 
 from dataclasses import dataclass, field
@@ -14,25 +14,26 @@ OUTCOME = "---"
 
 @dataclass
 class Block:
-    """Lines as written, with comments and empty ones, and what came of them."""
+    """One section of a transcript: script lines, including comments and blank lines, and their output."""
 
     lines: list[str] = field(default_factory=list)
     outcome: list[str] = field(default_factory=list)
 
     def written(self) -> str:
-        """As it stands in the file."""
+        """Return the block as it appears in a transcript file."""
         return "".join(line + "\n" for line in [*self.lines, OUTCOME, *self.outcome])
 
 
 def play(text: str) -> str:
-    """Play a transcript's lines; the same text with what came of them now."""
+    """Run a transcript and return its text with the recorded output replaced by the actual output."""
     return "\n".join(block.written() for block in played(text))
 
 
 def played(text: str, scenario: Scenario | None = None) -> list[Block]:
-    """The blocks of a transcript, with what came of their lines now.
+    """Run a transcript and return its blocks with the actual output.
 
-    Raises ScenarioError at the first line that cannot be carried out, with its number.
+    Raises:
+        ScenarioError: A line cannot be executed. The message includes its line number.
     """
     scenario = scenario or Scenario()
     blocks = parse(text)
@@ -52,7 +53,7 @@ def played(text: str, scenario: Scenario | None = None) -> list[Block]:
 
 
 def clusters(text: str) -> list[str]:
-    """The transcripts of each of its clusters, for who can follow only one at a time."""
+    """Split a transcript into one transcript per `cluster` command."""
     found: list[list[Block]] = []
     for block in (piece for each in parse(text) for piece in _by_cluster(each)):
         if not found or any(line.startswith("cluster ") for line in block.lines):
@@ -62,7 +63,10 @@ def clusters(text: str) -> list[str]:
 
 
 def _by_cluster(block: Block) -> list[Block]:
-    """Where several clusters begin in a block, as in a file that was never played: one for each, with its remarks."""
+    """Split a block before each further `cluster` command, which keeps the comments directly above it.
+
+    A block can contain several clusters if the file has no recorded output yet.
+    """
     pieces: list[list[str]] = [[]]
     for line in block.lines:
         if line.startswith("cluster ") and any(each.startswith("cluster ") for each in pieces[-1]):
@@ -77,7 +81,7 @@ def _by_cluster(block: Block) -> list[Block]:
 
 
 def parse(text: str) -> list[Block]:
-    """The blocks of a transcript, as written."""
+    """Parse a transcript into blocks without running it."""
     blocks = [Block()]
     in_outcome = False
     for line in text.splitlines():

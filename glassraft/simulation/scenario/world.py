@@ -1,8 +1,8 @@
-"""The world of a scenario: the simulator's own, in which nothing happens but what the script says.
+"""A variant of the simulator's `World` in which only the script causes events.
 
-Time stands still unless it is let pass, messages go by a network that is led by hand, work beside
-the turns is done at once, and a property that breaks is told instead of ending the run. Everything
-else is real: turn, disks, queue and checks. Next: scenario.py, whose words act on it.
+Time advances only on request, the script controls the network, background work takes no time, and a property
+violation is reported without ending the run. The Ready loop, disks, job queue and checks are the same as in a
+random simulation.
 """
 
 from collections.abc import Iterator, Sequence
@@ -30,53 +30,52 @@ from glassraft.simulation.world.snapshots import MemorySnapshots
 from glassraft.simulation.world.world import FIRST_PORT, World
 
 ENOUGH_DELIVERIES: Final = 100_000
-"""A scenario that is not quiet after so many messages never will be."""
+"""Number of consecutive message deliveries after which the cluster is assumed to be livelocked."""
 
 
 RECORD_BEGINS: Final = 1_700_000_000.0
 EVENT_S: Final = 0.02
-"""A recorded scenario takes some ten seconds, whatever its clocks say."""
+"""Seconds between the timestamps of recorded events, so that a typical scenario plays in about ten seconds."""
 
 
 class NeverQuiet(GlassraftError):
-    """Messages lead to messages without end."""
+    """The nodes keep sending messages in response to each other, and the cluster never becomes idle."""
 
 
 class Witness(Protocol):
-    """Sees everything that happens in a scenario."""
+    """Receiver of notifications about everything that happens in a scenario."""
 
     def received(self, message: Message) -> None:
-        """The receiver is about to step it."""
+        """Handle a message that is about to be processed by its receiver."""
 
     def lost(self, message: Message) -> None:
-        """It reaches nobody."""
+        """Handle a message that will never reach its receiver."""
 
     def held(self, message: Message) -> None:
-        """It is kept back."""
+        """Handle a message that the network has held back instead of delivering."""
 
     def noted(self, node: Node, note: TraceEvent) -> None:
-        """A server noted what happened."""
+        """Handle a trace event emitted by a node's Raft server."""
 
     def answered(self, node: Node, asked: str, result: Result) -> None:
-        """Who asked a node for something is told what came of it."""
+        """Handle a node's response to the client request that `label` describes."""
 
     def ended(self, node: Node, why: str) -> None:
-        """A process ended by itself, where it was to."""
+        """Handle a crash that the script had scheduled with `crash ... before`."""
 
     def broke(self, broken: PropertyViolation) -> None:
-        """A property does not hold."""
+        """Handle a property violation detected by the simulator's checks."""
 
 
 class ClocksByHand(ClusterClock):
-    """Time passes for one node alone where its timer runs out: no clock is wrong because of that."""
+    """A cluster clock that never reports clock skew, since firing a timer advances only one node's clock."""
 
     def ahead_ms(self, now: float, wall_ms: int) -> dict[int, int]:
-        """Of nobody, so that nobody is told to set a clock right."""
         return {}
 
 
 class ScenarioWorld(World):
-    """Servers n1 to nN, all started, and spare ones after them in no configuration yet."""
+    """A simulated cluster of running nodes n1 to nN, followed by spare nodes that are not members yet."""
 
     network: NetworkByHand
     cluster_clock = ClocksByHand
@@ -92,11 +91,15 @@ class ScenarioWorld(World):
         seed: object = 0,
         record: Path | None = None,
     ) -> None:
-        """`seed` is all chance that there is: timeouts, and what a failing disk keeps. `record`: as World's."""
+        """Create and start the nodes.
+
+        `seed` determines all randomness: election timeouts, and which writes survive a power failure.
+        `record_dir` is the directory for event files, if any.
+        """
         self.witness = witness
         self._events = 0
         self._told_links: dict[tuple[int, int], list[tuple[int, int]]] = {}
-        """By node and life, which ways its events say to be cut, by who sends to whom."""
+        """Cut (sender, receiver) links last written to each event file, by node ID and incarnation."""
         self._has_broken = False
         super().__init__(seed, settings_by_hand(size, spares, raft), parts, _make_node, record)
 
@@ -107,19 +110,19 @@ class ScenarioWorld(World):
         return ChecksThatTell(self)
 
     def event_time(self, node: Node) -> float:
-        """Here time stands still, or passes for one node alone. So events are stamped one after another, to be seen."""
+        """Return evenly spaced event timestamps, because simulated time is frozen or advances for one node only."""
         self._events += 1
         return RECORD_BEGINS + self._events * EVENT_S
 
     def remark(self, text: str) -> None:
-        """Let the event files say what the script's author does."""
+        """Write a script comment to the event file of the first running node."""
         for node in self.nodes.values():
             if node.replica is not None:
                 node.writer.write("remark", node.server.current_term, text=text)
                 return
 
     def tell_links(self) -> None:
-        """Let the event files say which links are cut, as real nodes do."""
+        """Write a `links` event, as real nodes do, for each running node whose cut links have changed."""
         cut = set(self.network.cut_links)
         for node in self.nodes.values():
             if node.replica is None:
@@ -131,21 +134,21 @@ class ScenarioWorld(World):
                 rows = [[*way, *CUT] for way in ways]
                 node.writer.write("links", node.server.current_term, cut=peers, ways=rows)
 
-    # What is done
+    # Operations used by commands
 
     def resolve(self) -> None:
-        """Deliver until nothing is under way. No time passes."""
+        """Deliver messages until none is in flight, without advancing time."""
         for _ in range(ENOUGH_DELIVERIES):
             if not self.network.deliver_next():
                 return
         raise NeverQuiet(f"still not quiet after {ENOUGH_DELIVERIES:,} messages")
 
     def stand_still(self, seconds: float) -> None:
-        """So much time passes, and nothing happens: timers that are due meanwhile run out later."""
+        """Advance time without firing timers. Timers that become due fire when their node next runs."""
         self.time.now += seconds
 
     def let_run(self, seconds: float) -> None:
-        """So much time passes, and each timer runs out when it is due."""
+        """Advance time, firing each timer when it is due and delivering the resulting messages."""
 
         def settled() -> bool:
             self.resolve()
@@ -154,21 +157,21 @@ class ScenarioWorld(World):
         self.run(seconds, until=settled)
 
     def fire_timer(self, node: Node) -> None:
-        """The server's next timer runs out: its own clocks move on to there."""
+        """Advance one node's clocks to its server's next deadline and fire that timer."""
         node.clock.skip_to(node.server.next_deadline)
         node.take_turn()
 
     def act(self, node: Node, inputs: Sequence[Input]) -> None:
-        """A node takes these in together, and does what comes of them."""
+        """Add inputs to a node's inbox and process them together in its Ready loop."""
         node.inbox += inputs
         node.take_turn()
 
     def end(self, node: Node, *, power: bool) -> None:
-        """A process ends; `power`: and with it all that was not synced."""
+        """Terminate a node's process. If `power` is True, also discard its unsynced writes."""
         self._ends(node, power)
 
     def add_machine(self) -> None:
-        """One more starts, with the next number, in no configuration."""
+        """Start an additional node that has the next free ID and is not a cluster member."""
         id = len(self.members) + 1
         self.members = (*self.members, id)
         self.addresses = {**self.addresses, id: ("sim", FIRST_PORT + id)}
@@ -176,7 +179,7 @@ class ScenarioWorld(World):
         self.nodes[id].start()
 
     def is_under_way(self, sender: Node, message: Message) -> None:
-        """This message is on its way, as if it had been sent."""
+        """Put a message in flight and record it in the sender's event file as if the node had sent it."""
         recorder = sender.up.recorder
         id = recorder.next_message_id()
         recorder.sent(message, id)
@@ -185,26 +188,27 @@ class ScenarioWorld(World):
         )
 
     def look(self, node: Node) -> None:
-        """Let readers see what a node has applied."""
+        """Commit a node's queue database so that readers see everything that the node has applied."""
         try:
             node.commit()
         except Cut:
             self.node_died(node)
 
     def answer(self, node: Node, asked: str, result: Result, committed_before: int) -> None:
-        """An answer goes out, from within the node's turn."""
+        """Report a response to a client request, and check it if it is a read. Runs inside the node's Ready loop."""
         node.effect("answer")
         self.witness.answered(node, asked, result)
         if isinstance(result, Confirmed):
             self.read_answered(node, committed_before)
 
-    # What nodes tell while they run
+    # Callbacks from running nodes
 
     @contextmanager
     def told(self) -> Iterator[None]:
-        """A property that breaks is seen, and the run goes on.
+        """Pass a property violation raised in the `with` block to the observer, and let the run continue.
 
-        A check that was left in its middle has not noted all that a later one looks for.
+        A violation interrupts a check before it has recorded everything that later checks look up, so LookupError
+        is ignored from then on.
         """
         try:
             yield
@@ -216,83 +220,71 @@ class ScenarioWorld(World):
                 raise
 
     def node_cut(self, node: Node, cut: ArmedCut) -> None:
-        """The process ends between two effects."""
         super().node_cut(node, cut)
         self.witness.ended(node, f"before {node.last_cut_at}")
 
     def node_died(self, node: Node) -> None:
-        """The turn was left, and nobody starts the process again but the script."""
+        """Leave a crashed node down until the script restarts it."""
         self.end(node, power=self._cut_with.power)
 
     def node_started(self, node: Node) -> None:
-        """A process begins."""
         with self.told():
             super().node_started(node)
         self.tell_links()
 
     def node_sends(self, node: Node, message: Message) -> None:
-        """A message goes out."""
         with self.told():
             super().node_sends(node, message)
 
     def node_noted(self, node: Node, note: TraceEvent) -> None:
-        """A server noted what happened."""
         self.witness.noted(node, note)
         with self.told():
             super().node_noted(node, note)
 
     def node_applied(self, node: Node, entry: Entry, outcome: Outcome) -> None:
-        """A node applied an entry."""
         with self.told():
             super().node_applied(node, entry, outcome)
 
     def node_installed(self, node: Node, applied_before: int) -> None:
-        """A node went on from a snapshot."""
         with self.told():
             super().node_installed(node, applied_before)
 
     def node_settled(self, node: Node) -> None:
-        """A node's turn is over."""
         with self.told():
             super().node_settled(node)
 
     def read_answered(self, node: Node, committed_before: int) -> None:
-        """A linearizable read was answered by this node; so much was committed when it was asked for."""
         with self.told():
             super().read_answered(node, committed_before)
 
 
 class ChecksThatTell(Checks):
-    """What a disk asks for by itself is seen like all else."""
+    """Invariant checks that report violations detected during disk operations instead of raising them."""
 
     def __init__(self, world: ScenarioWorld) -> None:
         super().__init__(world)
         self._told = world.told
 
     def saved(self, node: Node, entries: Sequence[Entry]) -> None:
-        """These entries are on a node's disk now."""
         with self._told():
             super().saved(node, entries)
 
     def committed_on(self, node: Node, first: int) -> LogPosition | None:
-        """The last committed entry that this disk has at `first` or behind it."""
         with self._told():
             return super().committed_on(node, first)
         return None
 
     def compacted(self, node: Node, base: LogPosition) -> None:
-        """Entries went from a node's log."""
         with self._told():
             super().compacted(node, base)
 
     def truncated(self, node: Node, committed: LogPosition) -> None:
-        """A log was cut, and written on; that had been its last committed entry."""
         with self._told():
             super().truncated(node, committed)
 
 
 class SnapshotsAtOnce(MemorySnapshots):
-    """Work beside the turns takes no time: it is done after all that is under way."""
+    """In-memory snapshots whose background work finishes right after the pending deliveries, in zero time."""
 
     def _begin(self) -> None:
         network = self.node.world.network
@@ -305,7 +297,7 @@ def _make_node(world: World, id: int, clock: NodeClock, random: Random) -> Node:
 
 
 def settings_by_hand(size: int, spares: int, raft: RaftSettings) -> Settings:
-    """No clients and no workers but those of the script, and each arrival is stepped on its own."""
+    """Return simulator settings with no automatic clients or workers, and no batching of inputs."""
     return Settings(
         nodes=size,
         spares=spares,

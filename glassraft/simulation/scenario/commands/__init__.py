@@ -1,1 +1,4 @@
-"""The commands of the scenario language."""
+"""The commands of the scenario language. The docstring of each handler is its line in the help text.
+
+Read in this order: cluster.py, nodes.py, messages.py, clients.py, admin.py, inspection.py, initial_state.py.
+"""

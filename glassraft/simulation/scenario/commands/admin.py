@@ -1,6 +1,6 @@
-"""Words about those who look after jobs and queues: they cancel, try again, purge, limit and plan.
+"""Scenario commands that administer jobs and queues: cancel, retry, purge, limit and schedule.
 
-Jobs are named by their tasks; of several alike the newest is meant. Next: people.py, clients and workers.
+A job is identified by its task name. If several jobs have that name, the newest is used.
 """
 
 from typing import TYPE_CHECKING, Any, Final
@@ -18,28 +18,28 @@ A_MINUTE_MS: Final = 60_000
 
 @word("cancel n1 a")
 def cancel(scenario: "Scenario", words: list[str]) -> None:
-    """somebody asks n1 to cancel job a"""
+    """ask node n1 to cancel job a"""
     count(words, 2, 2)
     act(scenario, words[0], "Cancel", commands.check_cancel([job_id(scenario, words[1])]))
 
 
 @word("retry n1 a")
 def retry(scenario: "Scenario", words: list[str]) -> None:
-    """somebody asks n1 to try job a again, which has ended"""
+    """ask node n1 to retry job a, which has finished"""
     count(words, 2, 2)
     act(scenario, words[0], "Retry", commands.check_retry([job_id(scenario, words[1])]))
 
 
 @word("purge n1 a")
 def purge(scenario: "Scenario", words: list[str]) -> None:
-    """somebody asks n1 to remove job a, which has ended"""
+    """ask node n1 to delete job a, which has finished"""
     count(words, 2, 2)
     act(scenario, words[0], "Purge", commands.check_purge([job_id(scenario, words[1])]))
 
 
 @word("limit n1 running=1 [rate=60]")
 def limit(scenario: "Scenario", words: list[str]) -> None:
-    """somebody limits how many jobs run at a time or start in a minute; also paused=on, fair=on, partition_running=1"""
+    """limit the queue's running jobs or starts per minute; also paused=on, fair=on, partition_running=1"""
     count(words, 2)
     settings: dict[str, Any] = {}
     for key, value in options(words[1:]).items():
@@ -58,7 +58,7 @@ def limit(scenario: "Scenario", words: list[str]) -> None:
 
 @word("plan n1 a every=2")
 def plan(scenario: "Scenario", words: list[str]) -> None:
-    """somebody asks n1 to submit job a every so many seconds"""
+    """ask node n1 to submit job a periodically, here every 2 seconds"""
     count(words, 3, 3)
     more = options(words[2:])
     every_s = positive(more.get("every", ""), "every")

@@ -1,7 +1,7 @@
-"""Words about those who use the cluster: clients, workers and operators, and how they are answered.
+"""Scenario commands for the requests of clients, workers and operators.
 
-A client's session and a worker's are made from their names. Nobody asks again by himself, as the
-real ones do: a script says who does. Next: world.py, which answers.
+The session ID of a client or worker is derived from its name. Unlike the real client library, these actors never
+retry automatically: each retry is a command in the script.
 """
 
 from collections.abc import Callable
@@ -30,44 +30,46 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
 
 JOB_OPTIONS: Final = ("attempts", "after", "within", "key", "on_conflict", "partition")
-"""What a job can be submitted with."""
+"""Names of the options that a scenario can set when it submits a job."""
 
 MOST_JOBS: Final = 1_000
 
 AT_ONCE: Final = {"base_ms": 0, "factor": 1_000, "cap_ms": 0}
-"""A job that failed is ready again without a pause."""
+"""Backoff policy under which a failed job is ready again immediately."""
 
 
 @dataclass(slots=True)
 class Person:
-    """A client or a worker: its session, its last command, and the job that a worker holds."""
+    """The state of a scripted client or worker: its session, last request and claimed job."""
 
     name: str
     number: int = 0
     asked: tuple[str, str, str] = ("", "", "")
-    """The operation, its arguments, and how it is told."""
+    """Operation, encoded arguments and transcript label of the client's latest submission."""
     held: tuple[str, int] | None = None
-    """A job's id and token."""
+    """ID and fencing token of the job that the worker claimed last."""
     slow: tuple[str, str, str, int] | None = None
-    """What was asked, and its number, of a message that is still on its way."""
+    """Operation, arguments, label and sequence number of a submission that is delayed in the network."""
     sessions: int = 1
     has_begun: bool = False
-    """Whether the nodes know a worker's session: a Take that gets nothing is not logged."""
+    """Whether the cluster knows the worker's session. A Take request that claims nothing is not logged."""
 
     @property
     def session(self) -> str:
-        """32 hex digits, other ones for each name and each of its sessions."""
+        """The session ID: 32 hex digits derived from the actor's name and its number of sessions."""
         return sha256(" ".join([self.name] * self.sessions).encode()).hexdigest()[:32]
 
     def next_take(self) -> None:
-        """As the library's client: under the next number, or in a new session where the last one never began."""
+        """Advance the sequence number for a Take request. Like the real client, replace a session that was never
+        logged.
+        """
         if self.number and not self.has_begun:
             self.sessions, self.number = self.sessions + 1, 0
         self.number += 1
 
 
 class Asked:
-    """Who asked a node for something waits here; `person`: who remembers what a Take gave."""
+    """A completion that reports a response to the transcript, and stores a claimed job in `actor` if given."""
 
     def __init__(self, scenario: "Scenario", node: "Node", what: str, person: Person | None = None) -> None:
         self._world = scenario.world
@@ -77,7 +79,7 @@ class Asked:
         self._committed_before = scenario.world.checks.commit_index
 
     def resolve(self, result: Result) -> None:
-        """Called once, from within the node's turn."""
+        """Report the result of the request. The node calls this once, from its Ready loop."""
         self._world.answer(self._node, self._what, result, self._committed_before)
         if self._person is not None and isinstance(result, Applied) and result.outcome.answer:
             for job, token in result.outcome.answer["jobs"]:
@@ -89,7 +91,7 @@ class Asked:
 
 @word("propose n1 a b")
 def propose(scenario: "Scenario", words: list[str]) -> None:
-    """clients submit the jobs a and b to n1, together, under no session"""
+    """submit jobs a and b to node n1 at the same time, without a client session"""
     count(words, 2)
     [node] = scenario.running(words[:1])
     jobs = [(name, _submit([name], {})) for name in words[1:]]
@@ -100,7 +102,7 @@ def propose(scenario: "Scenario", words: list[str]) -> None:
 
 @word("submit c1 n1 a [OPTION=VALUE ...]")
 def submit(scenario: "Scenario", words: list[str]) -> None:
-    """client c1 submits job a to n1, under its session"""
+    """submit job a to node n1 in the session of client c1"""
     count(words, 3)
     client = _submission(scenario, words[0], words[2:])
     _ask_for(scenario, client, words[1])
@@ -108,7 +110,7 @@ def submit(scenario: "Scenario", words: list[str]) -> None:
 
 @word("post c1 a")
 def post(scenario: "Scenario", words: list[str]) -> None:
-    """client c1 submits job a, and gives up on that, since the message is slow"""
+    """submit job a as client c1, which gives up because the request is delayed"""
     count(words, 2)
     client = _submission(scenario, words[0], words[1:])
     client.slow = (*client.asked, client.number)
@@ -116,7 +118,7 @@ def post(scenario: "Scenario", words: list[str]) -> None:
 
 @word("late c1 n1")
 def late(scenario: "Scenario", words: list[str]) -> None:
-    """c1's slow message reaches n1"""
+    """deliver the delayed request of client c1 to node n1"""
     count(words, 2, 2)
     client = scenario.person(words[0])
     if client.slow is None:
@@ -126,7 +128,7 @@ def late(scenario: "Scenario", words: list[str]) -> None:
 
 
 def _submission(scenario: "Scenario", name: str, words: list[str]) -> Person:
-    """The client, with a new submission on its mind."""
+    """Build a Submit request from `args`, store it as the named client's latest, and return that client."""
     client = scenario.person(name)
     client.number += 1
     names = [each for each in words if "=" not in each]
@@ -137,7 +139,7 @@ def _submission(scenario: "Scenario", name: str, words: list[str]) -> Person:
 
 @word("again c1 n2")
 def again(scenario: "Scenario", words: list[str]) -> None:
-    """c1 asks n2 for its last submission once more, under the same number"""
+    """resend client c1's last submission to node n2, with the same sequence number"""
     count(words, 2, 2)
     client = scenario.person(words[0])
     if not client.number:
@@ -146,7 +148,7 @@ def again(scenario: "Scenario", words: list[str]) -> None:
 
 
 def _job_options(scenario: "Scenario", more: dict[str, str]) -> dict[str, Any]:
-    """What a job is submitted with: the names are short, and times are in seconds."""
+    """Convert a script's job options, which have short names and use seconds, to Submit arguments."""
     job: dict[str, Any] = {}
     for key, value in more.items():
         if key == "attempts":
@@ -163,7 +165,7 @@ def _job_options(scenario: "Scenario", more: dict[str, str]) -> dict[str, Any]:
 
 
 def job_id(scenario: "Scenario", name: str) -> str:
-    """The newest job of this task that some node knows."""
+    """Return the ID of the newest job with task `name` on any running node."""
     found: list[str] = []
     for node in scenario.world.nodes.values():
         if node.replica is not None:
@@ -189,19 +191,19 @@ def _ask_for(scenario: "Scenario", client: Person, at: str) -> None:
 def _command(
     scenario: "Scenario", at: str, client: Person, op: str, arguments: str, told: str, number: int
 ) -> None:
-    """Nobody waits for the answers to lower numbers any more."""
+    """Send a request in the client's session, declaring that all lower sequence numbers are finished."""
     session = client.session
     _ask(scenario, at, told, lambda asked: CommandArrived(op, arguments, asked, session, number, number))
 
 
 def act(scenario: "Scenario", at: str, op: str, arguments: str) -> None:
-    """Somebody without a session asks for something, which is told by its name."""
+    """Send a queue command to a node without a client session, labelled with its operation name."""
     _ask(scenario, at, f"the {op}", lambda asked: CommandArrived(op, arguments, asked))
 
 
 @word("read n1 r")
 def read(scenario: "Scenario", words: list[str]) -> None:
-    """a client asks n1 for a linearizable read, which is called r"""
+    """request a linearizable read from node n1, labelled r in the transcript"""
     count(words, 2, 2)
     _ask(scenario, words[0], words[1], ReadArrived)
 
@@ -211,7 +213,7 @@ def read(scenario: "Scenario", words: list[str]) -> None:
 
 @word("take w1 n1 [lease=2] [jobs=2]")
 def take(scenario: "Scenario", words: list[str]) -> None:
-    """worker w1 asks n1 for a job, or so many, leased for so many seconds (2)"""
+    """claim jobs (default 1) for worker w1 from node n1, with a lease in seconds (default 2)"""
     count(words, 2, 4)
     worker = scenario.person(words[0])
     worker.next_take()
@@ -229,28 +231,28 @@ def take(scenario: "Scenario", words: list[str]) -> None:
 
 @word("extend w1 n1")
 def extend(scenario: "Scenario", words: list[str]) -> None:
-    """w1 asks n1 for two more seconds for the job that it holds"""
+    """ask node n1 to extend the lease on worker w1's job for two more seconds"""
     worker, job, token = _holder(scenario, words)
     _report(scenario, words, "Extend", commands.check_extend(worker.name, [[job, token]], 2_000))
 
 
 @word("complete w1 n1")
 def complete(scenario: "Scenario", words: list[str]) -> None:
-    """w1 tells n1 that its job is done"""
+    """report to node n1 that worker w1 has completed its job"""
     worker, job, token = _holder(scenario, words)
     _report(scenario, words, "Complete", commands.check_complete([[job, token, worker.name]]))
 
 
 @word("fail w1 n1")
 def fail(scenario: "Scenario", words: list[str]) -> None:
-    """w1 tells n1 that its job failed"""
+    """report to node n1 that worker w1's job has failed"""
     _, job, token = _holder(scenario, words)
     _report(scenario, words, "Fail", commands.check_fail([[job, token, "it went wrong", "", True]]))
 
 
 @word("return w1 n1")
 def give_back(scenario: "Scenario", words: list[str]) -> None:
-    """w1 gives its job back to n1, for another worker"""
+    """ask node n1 to release worker w1's job, so that another worker can claim it"""
     _, job, token = _holder(scenario, words)
     _report(scenario, words, "Release", commands.check_release([[job, token, 0]]))
 
@@ -264,7 +266,7 @@ def _holder(scenario: "Scenario", words: list[str]) -> tuple[Person, str, int]:
 
 
 def _report(scenario: "Scenario", words: list[str], op: str, arguments: str) -> None:
-    """These need no session: the token makes them safe to repeat."""
+    """Send a worker's request about its job. The fencing token makes it idempotent without a session."""
     told = f"{words[0]}'s {op}"
     _ask(scenario, words[1], told, lambda asked: CommandArrived(op, arguments, asked))
 
@@ -274,13 +276,13 @@ def _report(scenario: "Scenario", words: list[str], op: str, arguments: str) -> 
 
 @word("add n1 n4")
 def add(scenario: "Scenario", words: list[str]) -> None:
-    """an operator asks n1 to add n4"""
+    """ask node n1 to add n4 to the cluster"""
     _change(scenario, words, "add")
 
 
 @word("remove n1 n4")
 def remove(scenario: "Scenario", words: list[str]) -> None:
-    """an operator asks n1 to remove n4"""
+    """ask node n1 to remove n4 from the cluster"""
     _change(scenario, words, "remove")
 
 
@@ -294,13 +296,13 @@ def _change(scenario: "Scenario", words: list[str], change: Literal["add", "remo
 
 @word("transfer n1 [n3]")
 def transfer(scenario: "Scenario", words: list[str]) -> None:
-    """an operator asks n1 to hand its lead over, to n3 or to whom it likes"""
+    """ask node n1 to transfer leadership to n3, or to a node of its choice"""
     count(words, 1, 2)
     target = node_id(words[1]) if len(words) == 2 else None
     _ask(scenario, words[0], "the transfer", lambda asked: TransferArrived(asked, target))
 
 
 def _ask(scenario: "Scenario", at: str, told: str, item: Callable[[Asked], Input]) -> None:
-    """Ask this node, as the transcript tells it."""
+    """Send the request that `make_input` builds to a node. `label` identifies its response in the transcript."""
     [node] = scenario.running([at])
     scenario.world.act(node, [item(Asked(scenario, node, told))])

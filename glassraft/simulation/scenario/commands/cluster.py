@@ -1,4 +1,4 @@
-"""The word that makes a cluster, and its options: the paper's own elections unless it says otherwise."""
+"""The `cluster` command and its options. By default, elections follow the Raft paper without extensions."""
 
 from collections.abc import Callable
 from dataclasses import replace
@@ -30,21 +30,21 @@ if TYPE_CHECKING:
     from glassraft.simulation.scenario.interpreter import Scenario
 
 AS_PRINTED: Final = Settings(pre_vote=False, check_quorum=False)
-"""A candidate stands at once, and a leader leads until it hears of a newer term."""
+"""Raft settings for the basic algorithm of the paper: pre-vote and check-quorum are disabled."""
 
 
 class NoEmptyEntries(Server):
-    """The paper's figures show no empty entry at the start of a term."""
+    """A server that appends no no-op entry when it is elected, as in the figures of the Raft paper."""
 
     def append_noop(self) -> None:
-        """A leader waits for a client's."""
+        """Do nothing, so that the first entry of the term is a client's command."""
 
 
 class BacksUpOneByOne(Rules):
-    """Figure 2 alone: after a refusal nextIndex goes back by one (§5.3)."""
+    """Rules under which the leader decrements nextIndex by one per rejection, as in Figure 2 (§5.3)."""
 
     def conflict(self, log: Log, prev_log: LogPosition) -> LogPosition:
-        """A refusal tells nothing of the follower's log."""
+        """Return a conflict hint that reveals nothing about the follower's log."""
         return LogPosition(0, prev_log.index)
 
 
@@ -57,14 +57,14 @@ FIELDS: Final[dict[str, tuple[str, Callable[[str, str], Any]]]] = {
     "check_quorum": ("check_quorum", switch),
     "leases": ("lease_reads", switch),
 }
-"""Options that are a server's settings, as numbers or switches."""
+"""Cluster options that map to Raft settings: the name of the setting and the parser for its value."""
 
 OTHERS: Final = ("leader", "spare", "seed", "broken", "empty_entries", "back_up")
 
 
 @word("cluster 3 [OPTION=VALUE ...]")
 def cluster(scenario: "Scenario", words: list[str]) -> None:
-    """a new cluster of n1 to n3, all of them followers in term 0"""
+    """create a cluster of nodes n1 to n3, all of them followers in term 0"""
     count(words, 1)
     given = {current_path(key) if "." in key else key: value for key, value in options(words[1:]).items()}
     for key in given:
@@ -97,7 +97,7 @@ def _settings(given: dict[str, str]) -> Settings:
 
 
 def _parts(given: dict[str, str]) -> Components:
-    """The real parts, or a broken rule's; and what a figure leaves out, on top of them."""
+    """Return the real or mutant components, modified by the `empty_entries` and `back_up` options."""
     parts = ZOO[one_of(given["broken"], ZOO, "broken rule")].parts if "broken" in given else REAL
     if not switch(given.get("empty_entries", "on"), "empty_entries"):
         parts = replace(parts, server=type("Server", (NoEmptyEntries, parts.server), {}))
@@ -107,9 +107,10 @@ def _parts(given: dict[str, str]) -> Components:
 
 
 def _elect(scenario: "Scenario", name: str) -> None:
-    """Its election timer runs out, and everybody hears of what comes of it."""
+    """Make the named node the leader by firing its election timer and then its heartbeat timer."""
     [node] = scenario.running([name])
-    if scenario.world.settings.raft.lease_reads:  # who has just started votes for nobody (diss. §6.4.1)
+    # A node that has just started denies all votes (diss. §6.4.1).
+    if scenario.world.settings.raft.lease_reads:
         scenario.world.stand_still(scenario.world.settings.raft.election_shortest_s)
     for _ in range(2):
         scenario.world.fire_timer(node)

@@ -1,8 +1,7 @@
-"""Words that take over what a cluster was like elsewhere: terms, votes, logs and messages that were not played here.
+"""Scenario commands that set the initial terms, votes, logs and messages of a cluster directly.
 
-A moment of a real cluster becomes such lines (playground/state_import.py), and from there on only the rules count.
-What the
-entries said is not known: commands that do nothing stand for them. Next: world.py.
+playground/state_import.py generates these commands from the state of a real cluster. After `begin`, only the Raft
+rules change the state. The contents of the original entries are unknown, so Tick commands replace them.
 """
 
 import re
@@ -36,19 +35,19 @@ if TYPE_CHECKING:
 
 STATES: Final = ("leader", "candidate", "follower", "down")
 LEASE_MS: Final = 600_000
-"""A job that runs elsewhere is not lost while somebody thinks."""
+"""Job lease of an imported running job, long enough not to expire while the user explores the cluster."""
 
 STAMP_MS: Final = 1
-"""When all that was taken over is said to have happened: before everything else."""
+"""Timestamp of imported log entries, chosen to precede everything that happens in the scenario."""
 
 
 @dataclass(slots=True)
 class Given:
-    """A node as it was. Figure 2's names."""
+    """The initial state of one node, as declared by a `given` command. Fields follow Figure 2 of the paper."""
 
     state: str
     members: tuple[int, ...]
-    """The cluster's first ones unless it says otherwise."""
+    """IDs of the voting members. Defaults to the initial members of the cluster."""
     term: int = 0
     voted_for: int | None = None
     leader: int | None = None
@@ -61,26 +60,24 @@ class Given:
     match: dict[int, int] = field(default_factory=dict)
     learners: tuple[int, ...] = ()
     configured: int = 0
-    """The index of the entry that made these the members; 0: it is no longer in the log."""
+    """Index of the log entry that holds the node's configuration, or 0 if the log does not contain it."""
 
     @property
     def configuration(self) -> Configuration:
-        """Its members."""
         return Configuration(tuple(sorted(self.members)), tuple(sorted(self.learners)))
 
     @property
     def last_index(self) -> int:
-        """Where its log ends."""
         return self.log[-1][1] if self.log else self.base.index
 
     def term_at(self, index: int) -> int:
-        """The term of its entry there; 0 where it has none."""
+        """Return the term of the log entry at `index`, or 0 if the log has no such entry."""
         return self.base.term if index == self.base.index else term_in(self.log, index)
 
 
 @word("given n1 leader term=4 log=1*3,2*2 commit=3 [OPTION=VALUE ...]", "given n3 down")
 def given(scenario: "Scenario", words: list[str]) -> None:
-    """what a node is like once the cluster begins: leader, candidate, follower or down"""
+    """declare a node's initial state: leader, candidate, follower or down"""
     count(words, 2)
     [node] = scenario.nodes(words[:1])
     known = options(words[2:])
@@ -97,7 +94,7 @@ def given(scenario: "Scenario", words: list[str]) -> None:
 
 @word("holds primes nap [running=pi,nap]")
 def holds(scenario: "Scenario", words: list[str]) -> None:
-    """these jobs are in the queue when the cluster begins, ready or running"""
+    """declare the ready and running jobs that the queue initially contains"""
     count(words, 1)
     running = options(each for each in words if "=" in each)
     if running.keys() - {"running"}:
@@ -110,7 +107,7 @@ def holds(scenario: "Scenario", words: list[str]) -> None:
 
 @word("begin")
 def begin(scenario: "Scenario", words: list[str]) -> None:
-    """all nodes are what they were given, and go on from there"""
+    """start all nodes from the initial states declared with `given`"""
     count(words, 0, 0)
     if len(scenario.given) != len(scenario.world.nodes):
         missing = next(id for id in scenario.world.nodes if id not in scenario.given)
@@ -121,7 +118,7 @@ def begin(scenario: "Scenario", words: list[str]) -> None:
 
 @word("sent n1 -> n3 Kind term=4 [...]")
 def sent(scenario: "Scenario", words: list[str]) -> None:
-    """a message is on its way, as if it had been sent"""
+    """put a message in flight, as if node n1 had sent it"""
     count(words, 4)
     if words[1] != "->":
         raise ScenarioError("write sent n1 -> n3 Kind")
@@ -134,7 +131,7 @@ def sent(scenario: "Scenario", words: list[str]) -> None:
     scenario.world.is_under_way(sender, message)
 
 
-# What stands behind an equals sign
+# Parsers for option values
 
 
 def _ids(text: str) -> tuple[int, ...]:
@@ -148,13 +145,13 @@ def _whole(text: str) -> int:
 
 
 def position(text: str) -> LogPosition:
-    """9@4: index 9, term 4."""
+    """Parse a log position written as index@term, such as "9@4"."""
     index, _, term = text.partition("@")
     return LogPosition(_whole(term), _whole(index))
 
 
 def _runs(taken: Given, text: str) -> None:
-    """1*3,2: three entries of term 1, then one of term 2."""
+    """Parse a run-length encoded log into `state`: "1*3,2" is three entries of term 1 and one of term 2."""
     first = taken.base.index + 1
     for run in text.split(","):
         term_text, _, length = run.partition("*")
@@ -166,7 +163,7 @@ def _runs(taken: Given, text: str) -> None:
 
 
 def _by_node(text: str) -> dict[int, int]:
-    """n2:13,n3:5."""
+    """Parse a log index for each node, written as "n2:13,n3:5"."""
     pairs = [each.partition(":") for each in text.split(",")]
     return {node_id(name): _whole(value) for name, _, value in pairs}
 
@@ -190,7 +187,7 @@ READERS: Final[Mapping[str, Callable[[Given, str], None]]] = {
     "learners": _set("learners", _ids),
     "configured": _set("configured", _whole),
 }
-"""`base` stands before `log`."""
+"""Parsers for the options of the `given` command. A script must put `base` before `log`."""
 
 
 def _request_vote(sender: "Node", to: int, given: dict[str, str]) -> Message:
@@ -234,30 +231,30 @@ MESSAGES: Final[Mapping[str, Callable[["Node", int, dict[str, str]], Message]]] 
 
 
 class _Beginning:
-    """Makes all nodes what they were given."""
+    """Installs the declared initial states in the nodes of a scenario."""
 
     def __init__(
         self, scenario: "Scenario", given: Mapping[int, Given], jobs: tuple[Sequence[str], Sequence[str]]
     ) -> None:
-        """`jobs`: the tasks of those that run, and of those that are ready."""
+        """Prepare the installation. `jobs` holds the task names of the running jobs and of the ready jobs."""
         self._world, self._given, self._jobs = scenario.world, given, jobs
         self._configured = {
             (taken.configured, taken.term_at(taken.configured)): taken.configuration
             for taken in given.values()
             if taken.configured
         }
-        """By index and term of their entries."""
+        """Declared configurations, by the index and term of their log entries."""
         founders = Configuration(self._world.founders)
         self._first = next(
             (taken.configuration for taken in given.values() if not taken.configured), founders
         )
-        """What counts for who has no entry of a configuration, and where one's is removed."""
+        """Configuration that applies if a log has no configuration entry, or if that entry is truncated."""
 
     def _text(self, configuration: Configuration) -> str:
         return encode_configuration(configuration, self._world.addresses, STAMP_MS)
 
     def begin(self) -> None:
-        """Disks first, then the processes, then what only they knew; who was down ends at last."""
+        """Write the disks, then start each node, restore its volatile state, and stop it if it was declared down."""
         images = self._queues()
         for id, taken in self._given.items():
             self._put(self._world.nodes[id], taken, images[taken.commit])
@@ -277,7 +274,7 @@ class _Beginning:
                 self._world.end(node, power=False)
 
     def _entry(self, index: int, term: int) -> Entry:
-        """What stands for an entry: the same wherever the same one was."""
+        """Return a placeholder log entry that is identical on all nodes for the same index and term."""
         configuration = self._configured.get((index, term))
         if configuration is not None:
             return Entry(index, term, "configuration", self._text(configuration))
@@ -285,7 +282,7 @@ class _Beginning:
         return Entry(index, term, "command", text)
 
     def _queues(self) -> Mapping[int, Image]:
-        """The queue after each node's commit index, as one machine came to it."""
+        """Return the queue's state at each declared commit index, by applying entries to one state machine."""
         wanted = sorted({taken.commit for taken in self._given.values()})
         queue = QueueDisk(
             lambda name: None, self._world.parts.store, RaftDisk(lambda name: None), self._text(self._first)
@@ -306,7 +303,7 @@ class _Beginning:
         return images
 
     def _fill(self, queue: QueueDisk, before: int, running: Sequence[str], ready: Sequence[str]) -> None:
-        """Submit the jobs, and let a worker elsewhere take those that run."""
+        """Apply entries that submit the initial jobs and let an external worker claim the running ones."""
         if not (running or ready):
             return
         stamp_ms = next(iter(self._world.nodes.values())).clock.wall_ms()
@@ -322,13 +319,13 @@ class _Beginning:
         queue.commit()
 
     def _committed_term(self, index: int) -> int:
-        """The term of a committed entry; of one that every log has forgotten, the one after it."""
+        """Return the term of a committed entry. If every log has compacted it, use the lowest base term."""
         having = [taken for taken in self._given.values() if taken.commit >= index]
         terms = [term for taken in having if (term := taken.term_at(index))]
         return terms[0] if terms else min(taken.base.term for taken in having)
 
     def _put(self, node: "Node", taken: Given, image: Image) -> None:
-        """On its disks."""
+        """Stop a node and overwrite its Raft disk and queue disk with the declared state."""
         if node.replica is not None:
             node.stop(power=False)
         entries = [
@@ -344,7 +341,7 @@ class _Beginning:
         self._world.checks.saved(node, entries)
 
     def _promise(self) -> None:
-        """What was told and committed before binds everybody from here on."""
+        """Register the declared terms, votes, leaders and commits with the invariant checks."""
         checks, newest = self._world.checks, max(taken.term for taken in self._given.values())
         checks.begun_terms.update(range(newest + 1))
         checks.commit_index = max(taken.commit for taken in self._given.values())
@@ -358,7 +355,7 @@ class _Beginning:
                 checks.leaders[taken.term] = (id, 1)
 
     def _remember(self, node: "Node", taken: Given) -> None:
-        """What no disk has: its role, and what came with that."""
+        """Restore the state that a server does not persist: its role, leader, votes and follower progress."""
         server = node.server
         server.leader_id = taken.leader
         if taken.state == "candidate":

@@ -1,4 +1,4 @@
-"""Words that look, and change nothing: what is written down, and what the nodes are like."""
+"""Scenario commands that filter the transcript and print the state of nodes."""
 
 from typing import TYPE_CHECKING
 
@@ -13,21 +13,21 @@ MOST_JOBS = 1_000
 
 @word("quiet")
 def quiet(scenario: "Scenario", words: list[str]) -> None:
-    """write down nothing of what happens, but for a property that breaks"""
+    """suppress transcript output, except for property violations"""
     count(words, 0, 0)
     scenario.is_quiet = True
 
 
 @word("show [n1 n3]")
 def show(scenario: "Scenario", words: list[str]) -> None:
-    """write it down again: all of it, or what is among these nodes"""
+    """resume transcript output, for all nodes or only the given ones"""
     scenario.is_quiet = False
     scenario.shown = {node.id for node in scenario.nodes(words)}
 
 
 @word("logs [n1 n3]")
 def logs(scenario: "Scenario", words: list[str]) -> None:
-    """role, term, commit index, and the log as terms, behind (index@term) where it is cut"""
+    """print each node's role, term, commit index and entry terms, after (index@term) if compacted"""
     for node in _those(scenario, words):
         log = node.disk.open()
         terms = [str(log.term_at(index)) for index in range(log.first_index, log.last_index + 1)]
@@ -46,7 +46,7 @@ def _state(node: "Node") -> str:
 
 @word("jobs [n1 n3]")
 def jobs(scenario: "Scenario", words: list[str]) -> None:
-    """the jobs that each running node has applied, in their order, and their states"""
+    """print the jobs on each running node, oldest first, with their states"""
     for node in _those(scenario, words):
         if node.replica is not None:
             scenario.world.look(node)
@@ -60,7 +60,7 @@ def _jobs(node: "Node") -> list[str]:
 
 @word("refusals")
 def refusals(scenario: "Scenario", words: list[str]) -> None:
-    """how often each node refused entries for lack of the one before them"""
+    """print how often each node rejected AppendEntries in the consistency check"""
     count(words, 0, 0)
     each = ", ".join(f"n{id} {count}" for id, count in sorted(scenario.refusals.items()))
     scenario.lines.append(f"{scenario.refusals.total()} refusals: {each}")
@@ -68,7 +68,7 @@ def refusals(scenario: "Scenario", words: list[str]) -> None:
 
 @word("goal broken 12", "goal leaderless 6")
 def goal(scenario: "Scenario", words: list[str]) -> None:
-    """a playground asks for that, in so many moves: a broken invariant, or three terms in a row without a leader"""
+    """set a playground goal and move limit: violate an invariant, or reach three leaderless terms in a row"""
     count(words, 2, 2)
     one_of(words[0], ("broken", "leaderless"), "goal")
     whole(words[1], "the number of moves")

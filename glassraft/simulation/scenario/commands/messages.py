@@ -1,4 +1,4 @@
-"""Words about messages: links that are cut, and messages that are held, released, dropped, doubled, turned around."""
+"""Scenario commands that cut links and that hold, release, drop, duplicate or reorder messages."""
 
 import itertools
 from typing import TYPE_CHECKING
@@ -16,7 +16,7 @@ ANY = "*"
 
 @word("cut n1", "cut n1 n2 | n3 n4 n5", "cut n1 -> n3")
 def cut(scenario: "Scenario", words: list[str]) -> None:
-    """lose what goes between these groups, or one and all others, or one way"""
+    """isolate a node, partition the network into groups, or cut one direction of a link"""
     count(words, 1)
     network = scenario.world.network
     if "->" in words:
@@ -31,7 +31,7 @@ def cut(scenario: "Scenario", words: list[str]) -> None:
 
 @word("heal [n1 n2 | n3]")
 def heal(scenario: "Scenario", words: list[str]) -> None:
-    """all links carry messages again, or those between these groups"""
+    """restore all network links, or only those between the given groups"""
     network = scenario.world.network
     if words:
         for link in _links_between(scenario, words):
@@ -42,7 +42,7 @@ def heal(scenario: "Scenario", words: list[str]) -> None:
 
 
 def _links_between(scenario: "Scenario", words: list[str]) -> list[tuple[int, int]]:
-    """Both ways between any two of these groups; or between one, and all others."""
+    """Return both directions of every link between the groups. A single group is paired with all other nodes."""
     groups = [_ids(scenario, group.split()) for group in " ".join(words).split("|")]
     if not all(groups):
         raise ScenarioError("there is a node missing beside |")
@@ -54,14 +54,14 @@ def _links_between(scenario: "Scenario", words: list[str]) -> list[tuple[int, in
 
 @word("hold n1 -> n3 [Kind]")
 def hold(scenario: "Scenario", words: list[str]) -> None:
-    """keep such messages back from now on; * is any node"""
+    """hold back matching messages from now on; * matches any node"""
     count(words, 1)
     scenario.world.network.keep_back(" ".join(words), pick(scenario, words))
 
 
 @word("release [n1 -> n3 [Kind [2]]]")
 def release(scenario: "Scenario", words: list[str]) -> None:
-    """send what is held on its way, and hold such messages no longer; 2: the second alone"""
+    """deliver held messages and stop holding such messages; 2 selects only the second match"""
     network = scenario.world.network
     chosen = _held(scenario, words)
     for name in [" ".join(words)] if words else list(network.holding):
@@ -71,39 +71,39 @@ def release(scenario: "Scenario", words: list[str]) -> None:
 
 @word("drop [n1 -> n3 [Kind [2]]]")
 def drop(scenario: "Scenario", words: list[str]) -> None:
-    """lose what is held"""
+    """drop the matching held messages"""
     with scenario.silence():
         scenario.world.network.drop(_held(scenario, words))
 
 
 @word("duplicate [n1 -> n3 [Kind [2]]]")
 def duplicate(scenario: "Scenario", words: list[str]) -> None:
-    """double what is held"""
+    """duplicate the matching held messages"""
     scenario.world.network.duplicate(_held(scenario, words))
 
 
 @word("aside n1 -> n3 [Kind [2]]")
 def aside(scenario: "Scenario", words: list[str]) -> None:
-    """what is held stays so while all others flow"""
+    """set held messages aside, so that `flow` does not deliver them"""
     count(words, 1)
     scenario.world.network.put_aside(_held(scenario, words))
 
 
 @word("flow")
 def flow(scenario: "Scenario", words: list[str]) -> None:
-    """all that is held arrives, and what comes of it, but for what was put aside"""
+    """deliver all held messages and those that they cause, except for messages set aside"""
     count(words, 0, 0)
     scenario.world.network.flow()
 
 
 @word("reorder [n1 -> n3 [Kind]]")
 def reorder(scenario: "Scenario", words: list[str]) -> None:
-    """turn what is held around: the last that was sent will arrive first"""
+    """reverse the order of the matching held messages"""
     scenario.world.network.reorder(pick(scenario, words))
 
 
 def pick(scenario: "Scenario", words: list[str]) -> Pick:
-    """`n1 -> n3 Kind` chooses messages; * is any node, no kind is every kind, nothing is everything."""
+    """Parse `n1 -> n3 Kind` into a message filter. `*` matches any node, and omitted parts match everything."""
     if not words:
         return every
     sender, receiver = _ends(scenario, words)
@@ -121,7 +121,7 @@ def pick(scenario: "Scenario", words: list[str]) -> Pick:
 
 
 def _held(scenario: "Scenario", words: list[str]) -> Pick:
-    """Chooses among the messages that are held; a number behind the kind, the one in that place among those alike."""
+    """Parse a filter for held messages, in which a number N after the kind selects only the Nth match."""
     if len(words) != 5:
         return pick(scenario, words)
     alike, which = pick(scenario, words[:4]), whole(words[4], "which of them")

@@ -1,4 +1,4 @@
-"""Words about nodes: timers, time, processes that end, begin, stand still, and clocks."""
+"""Scenario commands that control timers, clocks, processes and disks."""
 
 from typing import TYPE_CHECKING
 
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 @word("timeout n1 n2")
 def timeout(scenario: "Scenario", words: list[str]) -> None:
-    """their election timers run out"""
+    """fire the election timers of the given nodes"""
     count(words, 1)
     for node in scenario.running(words):
         if node.server.role == "leader":
@@ -25,7 +25,7 @@ def timeout(scenario: "Scenario", words: list[str]) -> None:
 
 @word("heartbeat n1")
 def heartbeat(scenario: "Scenario", words: list[str]) -> None:
-    """its heartbeat is due"""
+    """fire the leader's heartbeat timer"""
     count(words, 1)
     for node in scenario.running(words):
         if node.server.role != "leader":
@@ -35,21 +35,21 @@ def heartbeat(scenario: "Scenario", words: list[str]) -> None:
 
 @word("wait 0.5")
 def wait(scenario: "Scenario", words: list[str]) -> None:
-    """so many seconds pass; a timer that is due runs out with its node's next turn"""
+    """advance time by the given seconds; a due timer fires only when its node next runs"""
     count(words, 1, 1)
     scenario.world.stand_still(positive(words[0], "the time to wait"))
 
 
 @word("run 5")
 def run(scenario: "Scenario", words: list[str]) -> None:
-    """so many seconds pass, and each timer runs out when it is due"""
+    """advance time by the given seconds, firing each timer when it is due"""
     count(words, 1, 1)
     scenario.world.let_run(positive(words[0], "the time to run"))
 
 
 @word("crash n1 n2", "crash n1 before send [3]")
 def crash(scenario: "Scenario", words: list[str]) -> None:
-    """their processes end: at once, or before the next (the third) such effect"""
+    """kill nodes immediately, or one node just before its next (here third) such effect"""
     count(words, 1)
     if "before" in words:
         return _crash_before(scenario, words)
@@ -68,7 +68,7 @@ def _crash_before(scenario: "Scenario", words: list[str]) -> None:
 
 @word("unplug n1 n2")
 def unplug(scenario: "Scenario", words: list[str]) -> None:
-    """their power fails: what was not synced is lost, too"""
+    """cut the power to the given nodes, which also loses their unsynced writes"""
     count(words, 1)
     for node in scenario.running(words):
         scenario.world.end(node, power=True)
@@ -76,7 +76,7 @@ def unplug(scenario: "Scenario", words: list[str]) -> None:
 
 @word("restart n1 n2")
 def restart(scenario: "Scenario", words: list[str]) -> None:
-    """they start from what their disks have"""
+    """restart the given nodes from the state on their disks"""
     count(words, 1)
     for node in scenario.nodes(words):
         if node.replica is not None:
@@ -89,14 +89,14 @@ def restart(scenario: "Scenario", words: list[str]) -> None:
 
 @word("machine")
 def machine(scenario: "Scenario", words: list[str]) -> None:
-    """one more machine starts, and belongs to no cluster yet"""
+    """start an additional node that is not yet a cluster member"""
     count(words, 0, 0)
     scenario.world.add_machine()
 
 
 @word("pause n1")
 def pause(scenario: "Scenario", words: list[str]) -> None:
-    """its process stands still, and its connections stay open"""
+    """suspend the node's process, leaving its connections open"""
     count(words, 1)
     for node in scenario.running(words):
         node.paused = True
@@ -104,7 +104,7 @@ def pause(scenario: "Scenario", words: list[str]) -> None:
 
 @word("resume n1")
 def resume(scenario: "Scenario", words: list[str]) -> None:
-    """it goes on, with all that arrived meanwhile"""
+    """resume a paused node, which then processes everything that arrived during the pause"""
     count(words, 1)
     for node in scenario.running(words):
         if not node.paused:
@@ -114,14 +114,14 @@ def resume(scenario: "Scenario", words: list[str]) -> None:
 
 @word("rate n1 0.5")
 def rate(scenario: "Scenario", words: list[str]) -> None:
-    """its clocks show so many seconds in one"""
+    """set the speed of the node's clocks; 0.5 is half speed"""
     count(words, 2, 2)
     scenario.nodes(words[:1])[0].clock.set_rate(positive(words[1], "a clock's rate"))
 
 
 @word("stall n1")
 def stall(scenario: "Scenario", words: list[str]) -> None:
-    """its disk gets nowhere with the queue: syncing it, and making and checking snapshots, waits"""
+    """stall the node's queue disk, which blocks queue syncs and making or verifying snapshots"""
     count(words, 1)
     for node in scenario.running(words):
         node.queue_stands = True
@@ -129,7 +129,7 @@ def stall(scenario: "Scenario", words: list[str]) -> None:
 
 @word("unstall n1")
 def unstall(scenario: "Scenario", words: list[str]) -> None:
-    """its disk goes on, and what has waited is done"""
+    """end the node's disk stall and finish the blocked work"""
     count(words, 1)
     for node in scenario.running(words):
         node.queue_stands = False
@@ -138,7 +138,7 @@ def unstall(scenario: "Scenario", words: list[str]) -> None:
 
 @word("empty n1")
 def empty(scenario: "Scenario", words: list[str]) -> None:
-    """its disk is lost, and its process starts as a new node, unless another knows better"""
+    """wipe the node's disk and start it as a new node, unless a peer rejects it"""
     count(words, 1, 1)
     [node] = scenario.running(words)
     scenario.world.end(node, power=True)
@@ -146,7 +146,7 @@ def empty(scenario: "Scenario", words: list[str]) -> None:
 
 
 def _start_as_new(scenario: "Scenario", node: "Node") -> None:
-    """It asks whoever runs, and stays down where one of them knows that the cluster has begun."""
+    """Start a wiped node as a newcomer. It stays down if a running node knows that bootstrap is complete."""
     world = scenario.world
     met = [answer(other, world.founders) for other in world.nodes.values() if other.replica is not None]
     if any(world.parts.rules.newcomer_is_refused(*each, str(node.id), SEED) for each in met):
