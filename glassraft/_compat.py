@@ -22,6 +22,15 @@ if TYPE_CHECKING:
 
 PREFIX = "glassraft."
 
+_COMMANDS = {
+    "evaluation.competitors.cli": "peers",
+    "evaluation.job_trace": "job-trace",
+    "evaluation.nemesis.cli": "faults",
+    "evaluation.power_loss.cli": "power-loss",
+    "evaluation.report.cli": "all",
+}
+"""The evaluation commands other than benchmarks. Like the benchmarks, each was released with its own `main`."""
+
 
 def current_path(path: str) -> str:
     """Translate the path of a module-level name, such as "replica.turn.LONG_TURN_S". A current path is unchanged."""
@@ -29,6 +38,12 @@ def current_path(path: str) -> str:
     module = MODULES.get(module, module)
     other_module, _, name = _renamed_in(module).get(name, name).rpartition(":")
     return f"{other_module or module}.{name}"
+
+
+def _evaluation_command(module: str) -> "str | None":
+    """Return the NAME in `python -m glassraft.evaluation NAME` if a current module implements such a command."""
+    package, _, name = module.rpartition(".")
+    return name.replace("_", "-") if package == "evaluation.benchmarks" else _COMMANDS.get(module)
 
 
 def _renamed_in(module: str) -> "dict[str, str]":
@@ -49,7 +64,7 @@ class AliasFinder:
         module = fullname[len(PREFIX) :]
         if module in MODULES:
             return ModuleSpec(fullname, _OldPathLoader(PREFIX + MODULES[module]))  # type: ignore[arg-type]
-        if module in NAMES or module in self._moved_packages:
+        if module in NAMES or module in self._moved_packages or _evaluation_command(module):
             for finder in sys.meta_path:
                 if type(finder).__module__ == __name__ or not hasattr(finder, "find_spec"):
                     continue
@@ -75,7 +90,12 @@ class _OldPathLoader:
 
     def get_code(self, fullname: str) -> "CodeType":
         """Return the code that `python -m OLD_PATH` runs."""
-        source = f"import runpy; runpy.run_module({self._current!r}, run_name=__name__, alter_sys=True)"
+        command = _evaluation_command(self._current[len(PREFIX) :])
+        module, arguments = (PREFIX + "evaluation", [command]) if command else (self._current, [])
+        source = (
+            f"import runpy, sys; sys.argv[1:1] = {arguments!r}; "
+            f"runpy.run_module({module!r}, run_name=__name__, alter_sys=True)"
+        )
         return compile(source, __file__, "exec")
 
 
@@ -99,8 +119,15 @@ def _add_old_names(module: ModuleType) -> None:
     path = module.__name__[len(PREFIX) :]
     namespace = vars(module)
     own_getattr = namespace.get("__getattr__")
+    command = _evaluation_command(path)
+
+    def old_main(arguments: "Sequence[str] | None" = None) -> "Any":
+        dispatcher = import_module(PREFIX + "evaluation.__main__")
+        return dispatcher.main([command, *(sys.argv[1:] if arguments is None else arguments)])
 
     def get_old_name(name: str) -> object:
+        if name == "main" and command:
+            return old_main
         renamed = _renamed_in(path)
         if name in renamed:
             other_module, _, current = renamed[name].rpartition(":")
@@ -146,7 +173,7 @@ MODULES = {
     "evaluation.latency": "evaluation.benchmarks.latency",
     "evaluation.life": "evaluation.job_trace",
     "evaluation.local_cluster": "supervisor.local_cluster",
-    "evaluation.marks": "evaluation.harness.marker_task",
+    "evaluation.marks": "evaluation.benchmarks.kill_loop",
     "evaluation.nemesis.arena": "evaluation.nemesis.cluster",
     "evaluation.nemesis.command": "evaluation.nemesis.cli",
     "evaluation.nemesis.control": "evaluation.nemesis.fault_control",
@@ -156,7 +183,7 @@ MODULES = {
     "evaluation.nemesis.timeline": "evaluation.nemesis.report",
     "evaluation.nemesis.verdict": "evaluation.nemesis.checker",
     "evaluation.outage": "evaluation.benchmarks.outage",
-    "evaluation.outputs": "evaluation.harness.output_files",
+    "evaluation.outputs": "evaluation.harness.options",
     "evaluation.peers": "evaluation.competitors",
     "evaluation.peers.command": "evaluation.competitors.cli",
     "evaluation.peers.etcd": "evaluation.competitors.etcd",
@@ -170,13 +197,14 @@ MODULES = {
     "evaluation.peers.rq": "evaluation.competitors.rq",
     "evaluation.peers.work": "evaluation.competitors.workload",
     "evaluation.plots": "evaluation.harness.plots",
+    "evaluation.power_loss.__main__": "evaluation.power_loss.cli",
     "evaluation.power_loss.disk": "evaluation.power_loss.disk_model",
     "evaluation.power_loss.lives": "evaluation.power_loss.lifecycle_workload",
     "evaluation.power_loss.promises": "evaluation.power_loss.durability_checks",
     "evaluation.power_loss.real": "evaluation.power_loss.node_workload",
     "evaluation.power_loss.recording": "evaluation.power_loss.strace",
     "evaluation.power_loss.simulated": "evaluation.power_loss.simulated_workload",
-    "evaluation.program": "evaluation.harness.entry_point",
+    "evaluation.program": "evaluation.__main__",
     "evaluation.real_elections": "evaluation.benchmarks.real_elections",
     "evaluation.results": "evaluation.harness.results",
     "evaluation.scenarios": "evaluation.benchmarks.load_and_payload",
@@ -569,6 +597,13 @@ NAMES = {
     "client.session_calls": "NumberedCalls=SessionClient",
     "client.transport": "Calls=Transport",
     "embedded.transport": "EmbeddedCalls=EmbeddedTransport",
+    "evaluation.__main__": "DEFAULT_OUT=evaluation.benchmarks.load_and_payload:DEFAULT_OUT "
+    "QUICK_OUT=evaluation.benchmarks.load_and_payload:QUICK_OUT "
+    "CSV_NAME=evaluation.benchmarks.load_and_payload:CSV_NAME SIGNALS=STOP_SIGNALS",
+    "evaluation.benchmarks.kill_loop": "NAME=MARK_TASK mark=return_mark KNOWN=WORKER_TASKS",
+    "evaluation.harness.options": "check=check_writable picture=parse_plot_path",
+    "evaluation.power_loss.cli": "MOST_SECONDS=MAX_SECONDS MOST_WAYS=MAX_DISK_STATES "
+    "SHOWN=MAX_REPORTED_VIOLATIONS",
     "evaluation.report": "Section=evaluation.harness.report_document:Section "
     "machine=evaluation.harness.report_document:machine paths=evaluation.harness.report_document:paths "
     "write=evaluation.harness.report_document:write "

@@ -1,100 +1,108 @@
-"""Runs the two comparisons and writes a CSV and two plots: `python -m glassraft.evaluation`.
+"""The command line of the package: `python -m glassraft.evaluation [NAME] [options]`.
 
-`python -m glassraft.evaluation all` measures everything and writes a report (whole/), `... peers` compares with others
-(peers/), `... faults` is the nemesis (nemesis/).
+A command is a module that defines `add_options(parser)` and `run_command(options)`, which returns the exit status.
+The module's docstring is its help text. Every module in `benchmarks` is a command, named with hyphens.
 """
 
 import argparse
+import contextlib
+import pkgutil
+import signal
 import sys
-from collections.abc import Callable, Mapping, Sequence
-from pathlib import Path
-from typing import Final
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from importlib import import_module
+from types import ModuleType
+from typing import Final, NoReturn, ParamSpec
 
 from glassraft.errors import GlassraftError
-from glassraft.evaluation.benchmarks import load_and_payload
-from glassraft.evaluation.competitors import cli as peers
-from glassraft.evaluation.harness import output_files, plots
-from glassraft.evaluation.harness.entry_point import program
-from glassraft.evaluation.harness.results import Point, Result, table, write_csv
-from glassraft.evaluation.nemesis import cli as nemesis
-from glassraft.evaluation.report import cli as whole
+from glassraft.evaluation import benchmarks
 from glassraft.util import console
-from glassraft.util.argparse_types import at_least
-from glassraft.util.progress_bar import Progress
 
-DEFAULT_OUT = Path("docs") / "evaluation"
-QUICK_OUT = Path("evaluation-report")
-"""A tenth of the work takes no place among the figures of the docs."""
+PROGRAM: Final = "python -m glassraft.evaluation"
+DEFAULT_COMMAND: Final = "load-and-payload"
 
-CSV_NAME = "evaluation.csv"
-
-COMMANDS: Final[Mapping[str, Callable[[Sequence[str]], int]]] = {
-    "all": whole.main,
-    "faults": nemesis.main,
-    "peers": peers.main,
+COMMANDS: Final[Mapping[str, str]] = {
+    "all": "report.cli",
+    "faults": "nemesis.cli",
+    "job-trace": "job_trace",
+    "peers": "competitors.cli",
+    "power-loss": "power_loss.cli",
+    **{
+        module.name.replace("_", "-"): f"benchmarks.{module.name}"
+        for module in pkgutil.iter_modules(benchmarks.__path__)
+    },
 }
+"""The module of each command, relative to this package. A run imports only the command that it needs."""
+
+STOP_SIGNALS: Final = [
+    number for name in ("SIGTERM", "SIGHUP", "SIGBREAK") if (number := getattr(signal, name, None))
+]
+"""A kill, and a terminal that is closed."""
+
+_P = ParamSpec("_P")
+
+
+def program(main: Callable[_P, int]) -> Callable[_P, int]:
+    """As console.program; what asks it to stop ends it by an exception, so that it clears up."""
+    return console.program(_ended_by_signals()(main))
+
+
+@contextlib.contextmanager
+def _ended_by_signals() -> Iterator[None]:
+    """Under nohup, SIGHUP is ignored, and stays so."""
+    usual = {number: signal.getsignal(number) for number in STOP_SIGNALS}
+    taken = [number for number, handler in usual.items() if handler is not signal.SIG_IGN]
+    for number in taken:
+        signal.signal(number, _end)
+    try:
+        yield
+    finally:
+        for number in taken:
+            signal.signal(number, usual[number])
+
+
+def _end(number: int, _frame: object) -> NoReturn:
+    """Only once: a closed terminal is often told twice, and the second would end the clearing up."""
+    for each in STOP_SIGNALS:
+        signal.signal(each, signal.SIG_IGN)
+    raise SystemExit(128 + number)
+
+
+def _import_command(name: str) -> ModuleType:
+    return import_module(f"glassraft.evaluation.{COMMANDS[name]}")
+
+
+class _TopLevelParser(argparse.ArgumentParser):
+    """The parser for a command line without a NAME. Its help also lists the commands."""
+
+    def format_help(self) -> str:
+        summaries = {name: (_import_command(name).__doc__ or "").partition("\n")[0] for name in COMMANDS}
+        listing = "".join(f"  {name:<21}{summary}\n" for name, summary in summaries.items())
+        return f"{super().format_help()}\ncommands (see NAME --help for their options):\n{listing}"
 
 
 @program
 def main(arguments: Sequence[str] | None = None) -> int:
-    """0 when everything was measured, written and drawn; 1 else, with a line that says why."""
-    arguments = sys.argv[1:] if arguments is None else arguments
-    if arguments and arguments[0] in COMMANDS:
-        return COMMANDS[arguments[0]](arguments[1:])
-    options = _parse(arguments)
-    points = load_and_payload.points(options.quick)
-    out = options.out or (QUICK_OUT if options.quick else DEFAULT_OUT)
-    numbers = out / CSV_NAME
-    pictures = {point.scenario: out / f"{point.scenario}.png" for point in points}
+    """Run a command and return its exit status. An error is printed in one line, with status 1."""
+    arguments = list(sys.argv[1:] if arguments is None else arguments)
+    name = arguments.pop(0) if arguments and arguments[0] in COMMANDS else None
+    command = _import_command(name or DEFAULT_COMMAND)
+    if name:
+        parser = argparse.ArgumentParser(prog=f"{PROGRAM} {name}", description=command.__doc__)
+    else:
+        description = (
+            f"Run a benchmark or a fault test. Without a NAME, run {DEFAULT_COMMAND} with these options."
+        )
+        parser = _TopLevelParser(prog=PROGRAM, usage="%(prog)s [NAME] [options]", description=description)
+    command.add_options(parser)
+    options = parser.parse_args(arguments)
     try:
-        out.mkdir(parents=True, exist_ok=True)
-        output_files.check(numbers, *pictures.values())
-        results = _run(points, options)
-        console.print_line(table(results))
-        write_csv(results, numbers)
-        console.print_line(f"wrote {numbers}")
-        for path in pictures.values():
-            path.unlink(missing_ok=True)  # it would be of other numbers
-        for scenario, path in pictures.items():
-            plots.draw(results, scenario, path)
-            console.print_line(f"wrote {path}")
+        return int(command.run_command(options))
+    except BrokenPipeError:
+        raise  # console.program exits quietly.
     except (GlassraftError, OSError) as error:
-        print(f"evaluation: {error}", file=sys.stderr)
+        print(f"{name or 'evaluation'}: {error}", file=sys.stderr)
         return 1
-    except KeyboardInterrupt:
-        print("evaluation: interrupted, nothing was written", file=sys.stderr)
-        return console.INTERRUPTED
-    return 0
-
-
-def _run(points: Sequence[Point], options: argparse.Namespace) -> list[Result]:
-    with Progress("submissions", sum(point.submissions for point in points)) as progress:
-        return [
-            load_and_payload.run(point, options.nodes, options.seed, progress.advance) for point in points
-        ]
-
-
-def _parse(arguments: Sequence[str]) -> argparse.Namespace:
-    parser = argparse.ArgumentParser(
-        prog="python -m glassraft.evaluation",
-        description="Measure real clusters: few and many submissions, small and large payloads, a kill.",
-        epilog="The command `all` measures everything and writes a report, `peers` measures other queues, "
-        "`faults` breaks clusters: python -m glassraft.evaluation COMMAND --help",
-    )
-    parser.add_argument(
-        "--out",
-        type=Path,
-        help=f"folder for what is written (default {DEFAULT_OUT}; {QUICK_OUT} with --quick)",
-    )
-    parser.add_argument("--quick", action="store_true", help="a tenth of the work")
-    parser.add_argument(
-        "--nodes",
-        type=at_least(3),
-        default=3,
-        help="of each cluster, 3 or more: a leader is killed (default 3)",
-    )
-    parser.add_argument("--seed", type=int, default=1, help="from which the payloads follow (default 1)")
-    return parser.parse_args(arguments)
 
 
 if __name__ == "__main__":

@@ -1,4 +1,4 @@
-"""A job's whole life, from the nodes' log files: `python -m glassraft.evaluation.job_trace JOB`.
+"""Print the history of one job from the nodes' event logs.
 
 From the log entry that its id names: who appended and committed it and when its client had its answer; then each
 step of the job, as each node applied it. In an order that never shows an effect before its cause.
@@ -12,7 +12,6 @@ from pathlib import Path
 from typing import Any, Final
 
 from glassraft.errors import GlassraftError
-from glassraft.evaluation.harness.entry_point import program
 from glassraft.events.merge import read_all
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.initial_state import first_entry
@@ -39,11 +38,7 @@ def life(events: Iterable[Mapping[str, Any]], job: str) -> Iterator[Line]:
             entry = number // ids.POSITIONS - first_entry(event["cluster_id"])
         try:
             said = list(_said(event, name, entry))
-        except (
-            LookupError,
-            TypeError,
-            ValueError,
-        ):  # it is not whole, and python -m glassraft.events names it
+        except (LookupError, TypeError, ValueError):  # it is not whole; glassraft.events names it
             continue
         for text in said:
             if last is not None and last.text == text and event["node"] not in last.nodes:
@@ -85,32 +80,24 @@ def report(lines: Sequence[Line]) -> str:
     )
 
 
-@program
-def main(arguments: Sequence[str] | None = None) -> int:
-    """0 where the logs know of the job, 1 where they do not, 2 where they cannot be read."""
-    parser = argparse.ArgumentParser(
-        prog="python -m glassraft.evaluation.job_trace",
-        description="A job's life, from the nodes' log files.",
-    )
+def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("job", metavar="JOB", help="its id, such as m2d17bgg7esc00")
     parser.add_argument("--logs", type=Path, default=Path("logs"), metavar="DIR", help="(logs)")
-    options = parser.parse_args(arguments)
+
+
+def run_command(options: argparse.Namespace) -> int:
+    """0 where the logs know of the job, 1 where they do not, 2 where they cannot be read."""
     unread: list[str] = []
     try:
         lines = list(life(read_all(options.logs, unread=unread), options.job))
     except (GlassraftError, OSError) as error:
-        print(f"life: {error}", file=sys.stderr)
+        print(f"job-trace: {error}", file=sys.stderr)
         return 2
     for what in unread:
-        print(f"life: not read: {what}", file=sys.stderr)
-    if not any(
-        line.text.startswith(APPLIED) for line in lines
-    ):  # its entry's number may have carried another
-        print(f"life: the log files in {options.logs} say nothing of {options.job}", file=sys.stderr)
+        print(f"job-trace: not read: {what}", file=sys.stderr)
+    # Its entry's number may have carried another.
+    if not any(line.text.startswith(APPLIED) for line in lines):
+        print(f"job-trace: the log files in {options.logs} say nothing of {options.job}", file=sys.stderr)
         return 1
     print(report(lines))
     return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

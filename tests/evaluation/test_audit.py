@@ -2,6 +2,7 @@
 
 import pytest
 
+from glassraft.errors import NoQuorum, OutcomeUnknown
 from glassraft.evaluation.harness.audit import Promises, audit
 
 
@@ -39,3 +40,14 @@ def test_a_broken_promise_is_named_by_its_kind_and_mark(jobs, name, marks):
     assert not found.kept
     assert getattr(found, name) == marks
     assert found.sentences() == [f"1 {name}: {marks[0]}"]
+
+
+def test_submission_is_recorded_by_its_outcome():
+    def fail(error):
+        raise error
+
+    recorded = Promises()
+    assert recorded.submit([1, 2], lambda: ["j1", "j2"])
+    assert not recorded.submit([3], lambda: fail(OutcomeUnknown("no response")))
+    assert not recorded.submit([4], lambda: fail(NoQuorum("no leader")))
+    assert recorded == promises()

@@ -4,6 +4,7 @@ import sys
 
 import pytest
 
+from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.benchmarks import backlog, end_to_end, exactly_once, outage
 from glassraft.evaluation.harness.effect_store import ALREADY, RECORDED, REFUSED, Sink
 
@@ -49,7 +50,7 @@ def test_leases_that_overlap_or_tokens_that_do_not_rise_are_seen():
 def test_effects_are_kept_while_workers_and_nodes_are_killed(monkeypatch, capsys):
     monkeypatch.setattr(exactly_once, "KILL_EVERY_S", 0.5)
     monkeypatch.setattr(exactly_once, "LEASE_S", 1)
-    assert exactly_once.main(["--jobs", "300", "--seed", "4"]) == 0
+    assert main(["exactly-once", "--jobs", "300", "--seed", "4"]) == 0
     said = capsys.readouterr().out
     assert "300 jobs acknowledged, 0 in doubt" in said
     assert "each effect is there exactly once" in said
@@ -59,7 +60,7 @@ def test_effects_are_kept_while_workers_and_nodes_are_killed(monkeypatch, capsys
 def test_an_outage_longer_than_the_leases_costs_no_attempt(monkeypatch, capsys):
     monkeypatch.setattr(outage, "LEASE_S", 2)
     monkeypatch.setattr(outage, "LAST_S", 3.0)
-    assert outage.main(["--down", "4"]) == 0
+    assert main(["outage", "--down", "4"]) == 0
     assert "8 succeeded in their first attempt" in capsys.readouterr().out
 
 
@@ -67,7 +68,7 @@ def test_a_job_that_lost_its_attempt_is_told(monkeypatch, capsys):
     history_of = [{"event": "taken"}, {"event": "lease_expired"}]
     lost = {"id": "c1j00", "state": "succeeded", "attempt": 2, "failures": 1, "history": history_of}
     monkeypatch.setattr(outage, "run", lambda down_s, advance: [lost])
-    assert outage.main([]) == 1
+    assert main(["outage"]) == 1
     assert "c1j00 is succeeded in attempt 2: taken, lease_expired" in capsys.readouterr().out
 
 
@@ -77,7 +78,7 @@ def test_the_cycle_prints_its_figures(monkeypatch, capsys):
     monkeypatch.setattr(end_to_end, "WARM_UP", 1)
     monkeypatch.setattr(end_to_end, "THROUGHPUT", ("--slots", "2"))
     monkeypatch.setattr(end_to_end, "BATCH", 20)
-    assert end_to_end.main(["--runs", "1", "--jobs", "60"]) == 0
+    assert main(["end-to-end", "--runs", "1", "--jobs", "60"]) == 0
     said = capsys.readouterr().out
     assert "no-op jobs a second" in said
     assert "from submission to start" in said
@@ -90,7 +91,7 @@ def test_a_crowd_is_measured_beside_an_empty_queue(monkeypatch, capsys):
     monkeypatch.setattr(backlog, "TURNS", 2)
     monkeypatch.setattr(backlog, "RESTING_S", 0.0)
     monkeypatch.setattr(backlog, "BUSY_S", 0.2)
-    assert backlog.main(["--jobs", "200"]) == 0
+    assert main(["backlog", "--jobs", "200"]) == 0
     said = capsys.readouterr().out
     assert "200 waiting" in said
     assert "jobs a second" in said

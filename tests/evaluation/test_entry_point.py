@@ -1,14 +1,16 @@
-"""Who stops a program that measures finds nothing of it afterwards."""
+"""The dispatcher lists the commands, reports errors in one line and cleans up after a signal."""
 
 import signal
 
 import pytest
 
-from glassraft.evaluation.harness.entry_point import SIGNALS, program
+from glassraft.errors import GlassraftError
+from glassraft.evaluation.__main__ import COMMANDS, STOP_SIGNALS, main, program
+from glassraft.evaluation.benchmarks import latency
 
 
 @program
-def main(number, cleared):
+def raise_signal_twice(number, cleared):
     try:
         signal.raise_signal(number)
         return 3
@@ -20,22 +22,61 @@ def main(number, cleared):
 @pytest.fixture(autouse=True)
 def usual_signals():
     """Whatever the tests were started under."""
-    before = {number: signal.signal(number, signal.SIG_DFL) for number in SIGNALS}
+    before = {number: signal.signal(number, signal.SIG_DFL) for number in STOP_SIGNALS}
     yield
     for number, handler in before.items():
         signal.signal(number, handler)
 
 
-@pytest.mark.parametrize("number", SIGNALS)
+@pytest.mark.parametrize("number", STOP_SIGNALS)
 def test_a_signal_ends_it_once_it_has_cleared_up(number):
     cleared = []
     with pytest.raises(SystemExit) as end:
-        main(number, cleared)
+        raise_signal_twice(number, cleared)
     assert (end.value.code, cleared) == (128 + number, [number])
     assert signal.getsignal(number) is signal.SIG_DFL
 
 
 def test_an_ignored_signal_stays_ignored():
-    signal.signal(SIGNALS[-1], signal.SIG_IGN)
-    assert main(SIGNALS[-1], []) == 3
-    assert signal.getsignal(SIGNALS[-1]) is signal.SIG_IGN
+    signal.signal(STOP_SIGNALS[-1], signal.SIG_IGN)
+    assert raise_signal_twice(STOP_SIGNALS[-1], []) == 3
+    assert signal.getsignal(STOP_SIGNALS[-1]) is signal.SIG_IGN
+
+
+def test_help_lists_every_command_with_its_summary(capsys):
+    with pytest.raises(SystemExit, match="0"):
+        main(["--help"])
+    listing = capsys.readouterr().out.partition("\ncommands")[2].splitlines()[1:]
+    summaries = dict(line.split(maxsplit=1) for line in listing)
+    assert list(summaries) == list(COMMANDS)
+    assert {"all", "job-trace", "latency-breakdown", "power-loss"} <= set(summaries)
+    assert all(summary.endswith(".") for summary in summaries.values())
+
+
+@pytest.mark.parametrize("name", COMMANDS)
+def test_every_command_has_help(name, capsys):
+    with pytest.raises(SystemExit, match="0"):
+        main([name, "--help"])
+    assert capsys.readouterr().out.startswith(f"usage: python -m glassraft.evaluation {name}")
+
+
+def test_unknown_command_is_rejected(capsys):
+    with pytest.raises(SystemExit, match="2"):
+        main(["latencies"])
+    assert "latencies" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("error", "status", "message"),
+    [
+        (GlassraftError("no leader"), 1, "latency: no leader\n"),
+        (OSError("disk full"), 1, "latency: disk full\n"),
+        (BrokenPipeError(), 0, ""),
+    ],
+)
+def test_error_becomes_an_exit_status_without_a_traceback(error, status, message, monkeypatch, capsys):
+    def fail(runs):
+        raise error
+
+    monkeypatch.setattr(latency, "measure", fail)
+    assert (main(["latency"]), capsys.readouterr().err) == (status, message)

@@ -3,6 +3,7 @@
 import pytest
 
 from glassraft.errors import GlassraftError
+from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.benchmarks import gui_overhead
 from glassraft.evaluation.benchmarks.gui_overhead import LOADS, USUAL, Pace, Turn, compared
 from glassraft.gui.event_sources.poll_policy import GLANCE_S
@@ -29,7 +30,7 @@ def test_without_a_display_it_says_what_is_needed(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.delenv("DISPLAY", raising=False)
-    assert gui_overhead.main([]) == 1
+    assert main(["gui-overhead"]) == 1
     assert "with Tk and a display" in capsys.readouterr().err
 
 

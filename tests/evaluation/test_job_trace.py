@@ -6,6 +6,7 @@ import pytest
 
 from glassraft.client.client import JobQueue
 from glassraft.evaluation import job_trace
+from glassraft.evaluation.__main__ import main
 from glassraft.supervisor.local_cluster import LocalCluster
 
 
@@ -42,7 +43,7 @@ def test_a_job_of_a_real_cluster_is_followed_to_its_end(capsys):
             queue.complete(taken["id"], taken["token"], None, ())
             queue.purge(job)
         cluster.stop()
-        assert job_trace.main([job, "--logs", str(cluster.logs)]) == 0
+        assert main(["job-trace", job, "--logs", str(cluster.logs)]) == 0
         told = capsys.readouterr().out
         steps = [
             "appended",
@@ -55,14 +56,14 @@ def test_a_job_of_a_real_cluster_is_followed_to_its_end(capsys):
         places = [told.index(step) for step in steps]
         assert places == sorted(places)
         assert "answered Submit after" in told
-        assert job_trace.main(["c16j00", "--logs", str(cluster.logs)]) == 1
+        assert main(["job-trace", "c16j00", "--logs", str(cluster.logs)]) == 1
         assert (
-            job_trace.main([f"{job[:-1]}5", "--logs", str(cluster.logs)]) == 1
+            main(["job-trace", f"{job[:-1]}5", "--logs", str(cluster.logs)]) == 1
         )  # of the same entry, which had one job
 
 
 @pytest.mark.parametrize("job", ["nonsense", "a3"])
 def test_what_is_no_id_is_refused(job, tmp_path, capsys):
     (tmp_path / "node-1.jsonl").write_text(json.dumps({"v": 1}) + "\n")
-    assert job_trace.main([job, "--logs", str(tmp_path)]) == 2
+    assert main(["job-trace", job, "--logs", str(tmp_path)]) == 2
     assert "is not a job's id" in capsys.readouterr().err

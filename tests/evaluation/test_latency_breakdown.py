@@ -2,6 +2,7 @@
 
 import pytest
 
+from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.benchmarks import latency_breakdown
 from glassraft.evaluation.benchmarks.latency_breakdown import Call, entries, hops_s, middle
 
@@ -50,7 +51,7 @@ def test_the_slowest_and_the_quickest_quarter_do_not_count():
 
 @pytest.mark.thorough
 def test_the_hops_of_a_real_cluster_are_told(capsys):
-    assert latency_breakdown.main(["--submissions", "40"]) == 0
+    assert main(["latency-breakdown", "--submissions", "40"]) == 0
     *hops, whole = capsys.readouterr().out.splitlines()
     told = [float(line.split()[0]) for line in hops]
     assert len(told) == len(latency_breakdown.HOPS)

@@ -5,6 +5,7 @@ from pathlib import Path
 
 import pytest
 
+from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.nemesis import checker, cli, plan
 from glassraft.evaluation.nemesis.cluster import in_force
 from glassraft.evaluation.nemesis.fault_control import WELL, Control, SkewedClock, tell
@@ -145,7 +146,7 @@ def test_the_table_has_each_kind_with_its_longest_wait():
 )
 def test_what_cannot_be_played_is_refused(wrong, capsys):
     with pytest.raises(SystemExit):
-        cli.main(wrong)
+        main(["faults", *wrong])
     assert wrong[0] in capsys.readouterr().err
 
 
@@ -164,7 +165,7 @@ def no_cluster(monkeypatch):
 
 def test_a_broken_promise_ends_with_status_1_and_the_files_are_kept(no_cluster, capsys):
     no_cluster += [checker.Finding(None, "jobs: 1 lost: 7"), checker.Finding(3.25, "n2 ended by itself")]
-    assert cli.main(["--seed", "4"]) == 1
+    assert main(["faults", "--seed", "4"]) == 1
     said = capsys.readouterr()
     *_, first, second, how = said.out.splitlines()
     assert (first, second) == ("after 3.2 s: n2 ended by itself", "jobs: 1 lost: 7")
@@ -174,7 +175,7 @@ def test_a_broken_promise_ends_with_status_1_and_the_files_are_kept(no_cluster, 
 
 
 def test_where_all_is_well_nothing_is_left(no_cluster, capsys):
-    assert cli.main(["--seed", "4"]) == 0
+    assert main(["faults", "--seed", "4"]) == 0
     said = capsys.readouterr()
     assert "all invariants held" in said.out
     assert not Path(said.err.split()[-1]).exists()
@@ -184,6 +185,8 @@ def test_where_all_is_well_nothing_is_left(no_cluster, capsys):
 def test_a_short_run_on_real_nodes_keeps_every_promise(tmp_path, capsys):
     pytest.importorskip("matplotlib")
     picture = tmp_path / "run.png"
-    assert cli.main(["--minutes", "0.1", "--seed", "1", "--plot", str(picture)]) == 0, capsys.readouterr().out
+    assert main(["faults", "--minutes", "0.1", "--seed", "1", "--plot", str(picture)]) == 0, (
+        capsys.readouterr().out
+    )
     assert "every acknowledged job has its effect once" in capsys.readouterr().out
     assert picture.stat().st_size > 10_000

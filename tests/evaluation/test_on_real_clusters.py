@@ -8,7 +8,7 @@ import sys
 
 import pytest
 
-from glassraft.evaluation import __main__ as program
+from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.benchmarks import catch_up, latency, load_and_payload
 from glassraft.evaluation.harness import plots
 from glassraft.evaluation.harness.results import Point
@@ -40,7 +40,7 @@ def test_a_payload_has_exactly_its_size_and_follows_from_the_seed(count):
 @pytest.mark.thorough
 def test_the_program_measures_writes_and_draws(few_points, tmp_path, capsys):
     pytest.importorskip("matplotlib")
-    assert program.main(["--quick", "--seed", "7", "--out", str(tmp_path / "new" / "folder")]) == 0
+    assert main(["--quick", "--seed", "7", "--out", str(tmp_path / "new" / "folder")]) == 0
     with (tmp_path / "new" / "folder" / "evaluation.csv").open(newline="") as file:
         rows = list(csv.DictReader(file))
     assert [int(row["acknowledged"]) for row in rows] == [12, 30, 6]
@@ -62,7 +62,7 @@ def test_without_matplotlib_the_csv_is_written_all_the_same(monkeypatch, tmp_pat
 
     monkeypatch.setattr(load_and_payload, "points", lambda quick: FEW[:1])
     monkeypatch.setattr(plots, "pyplot", none)
-    assert program.main(["--out", str(tmp_path)]) == 1
+    assert main(["--out", str(tmp_path)]) == 1
     assert (tmp_path / "evaluation.csv").stat().st_size > 0
     assert "matplotlib is not installed" in capsys.readouterr().err
 
@@ -70,7 +70,7 @@ def test_without_matplotlib_the_csv_is_written_all_the_same(monkeypatch, tmp_pat
 @pytest.mark.thorough
 def test_latency_prints_every_figure_with_its_floor(monkeypatch, capsys):
     monkeypatch.setattr(latency, "WHOLE", latency.QUICK)
-    assert latency.main(["--runs", "1", "--json"]) == 0
+    assert main(["latency", "--runs", "1", "--json"]) == 0
     figures = json.loads(capsys.readouterr().out)
     assert figures["sqlite_commit_p50_ms"] > 0
     for each in ("with_event_files", "without_event_files"):

@@ -2,9 +2,9 @@
 
 import pytest
 
-from glassraft.evaluation import __main__ as program
+from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.benchmarks import load_and_payload, machine_baseline, simulated_elections
-from glassraft.evaluation.harness import output_files
+from glassraft.evaluation.harness import options
 from glassraft.evaluation.nemesis import cli as nemesis
 
 
@@ -14,7 +14,7 @@ def never(*_, **__):
 
 def test_looking_at_files_changes_none(tmp_path):
     (tmp_path / "old").write_text("kept")
-    output_files.check(tmp_path / "old", tmp_path / "new")
+    options.check_writable(tmp_path / "old", tmp_path / "new")
     assert [each.name for each in tmp_path.iterdir()] == ["old"]
     assert (tmp_path / "old").read_text() == "kept"
 
@@ -23,14 +23,14 @@ def test_looking_at_files_changes_none(tmp_path):
 def test_files_that_cannot_be_written_are_told_before_the_comparisons(monkeypatch, tmp_path, capsys, name):
     monkeypatch.setattr(load_and_payload, "run", never)
     (tmp_path / name).mkdir()
-    assert program.main(["--out", str(tmp_path)]) == 1
+    assert main(["--out", str(tmp_path)]) == 1
     assert name in capsys.readouterr().err
 
 
 def test_a_report_that_cannot_be_written_is_told_before_it_all(monkeypatch, tmp_path, capsys):
     monkeypatch.setattr(machine_baseline, "measure", never)
     (tmp_path / "report.html").mkdir()
-    assert program.main(["all", "--out", str(tmp_path)]) == 1
+    assert main(["all", "--out", str(tmp_path)]) == 1
     assert "report.html" in capsys.readouterr().err
 
 
@@ -40,14 +40,14 @@ def test_a_plot_that_cannot_be_drawn_is_refused(monkeypatch, tmp_path, capsys, n
     (tmp_path / "folder.png").mkdir()
     monkeypatch.setattr(simulated_elections, "measure_halves", never)
     monkeypatch.setattr(nemesis, "Run", never)
-    for main in (simulated_elections.main, nemesis.main):
+    for command in ("simulated-elections", "faults"):
         with pytest.raises(SystemExit):
-            main(["--plot", str(tmp_path / name)])
+            main([command, "--plot", str(tmp_path / name)])
         assert name in capsys.readouterr().err
     assert [each.name for each in tmp_path.iterdir()] == ["folder.png"]
 
 
 def test_a_plot_without_an_ending_is_a_png(tmp_path):
     pytest.importorskip("matplotlib")
-    assert output_files.picture(str(tmp_path / "plot")) == tmp_path / "plot.png"
-    assert output_files.picture(str(tmp_path / "plot.SVG")) == tmp_path / "plot.SVG"
+    assert options.parse_plot_path(str(tmp_path / "plot")) == tmp_path / "plot.png"
+    assert options.parse_plot_path(str(tmp_path / "plot.SVG")) == tmp_path / "plot.SVG"

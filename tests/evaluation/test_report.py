@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from glassraft.errors import GlassraftError
-from glassraft.evaluation import __main__ as program
+from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.benchmarks import load_and_payload, machine_baseline
 from glassraft.evaluation.benchmarks.machine_baseline import Floors
 from glassraft.evaluation.harness import plots, report_document
@@ -73,7 +73,7 @@ def test_what_fails_is_told_and_the_rest_is_measured(
             Part("good", 4, 60.0, works),
         ],
     )
-    assert program.main(["all", "--out", str(tmp_path / "new")]) == 1
+    assert main(["all", "--out", str(tmp_path / "new")]) == 1
     told = (tmp_path / "new" / "report.md").read_text("utf-8")
     assert [line for line in told.splitlines() if line.startswith("## ")] == [
         "## Glassraft, measured",
@@ -93,13 +93,13 @@ def test_who_interrupts_has_what_was_measured_until_then(
 
     monkeypatch.setattr(machine_baseline, "measure", lambda: FLOORS)
     monkeypatch.setattr(cli, "parts", lambda setting: [Part("long", 1, 30.0, interrupted)])
-    assert program.main(["all", "--out", str(tmp_path)]) == 130
+    assert main(["all", "--out", str(tmp_path)]) == 130
     assert f"{tmp_path} has what was measured" in capsys.readouterr().err
     assert "0.400 ms (p50)" in (tmp_path / "report.md").read_text("utf-8")
 
     monkeypatch.setattr(machine_baseline, "measure", interrupted)
     monkeypatch.setattr(sys, "excepthook", sys.__excepthook__)
-    assert program.main(["all", "--out", str(tmp_path / "nothing")]) == 130
+    assert main(["all", "--out", str(tmp_path / "nothing")]) == 130
     assert capsys.readouterr().err == "interrupted\n"
 
 
@@ -128,7 +128,7 @@ def test_comparisons_disturb_links_and_tell_what_came_of_it(
         raise plots.NoMatplotlib("matplotlib is not installed")
 
     monkeypatch.setattr(plots, "pyplot", none)
-    assert program.main(["all", "--quick", "--out", str(tmp_path)]) == 0
+    assert main(["all", "--quick", "--out", str(tmp_path)]) == 0
     assert "matplotlib is not installed" in capsys.readouterr().err
     assert sorted(path.name for path in tmp_path.iterdir()) == ["report.html", "report.md"]
     rows = {

@@ -6,6 +6,7 @@ from random import Random
 
 import pytest
 
+from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.benchmarks import simulated_elections
 from glassraft.evaluation.benchmarks.simulated_elections import Line
 from tests.util.test_console import unread
@@ -34,13 +35,13 @@ def test_with_pre_vote_timeouts_that_are_much_alike_split_few_votes() -> None:
 
 
 def test_the_command_tells_each_line(capsys: pytest.CaptureFixture[str]) -> None:
-    assert simulated_elections.main(["--trials", "1"]) == 0
+    assert main(["simulated-elections", "--trials", "1"]) == 0
     told = capsys.readouterr().out
     assert all(
         told.count(f"{line} ") == 1 + (line == Line(150, 300)) for line in simulated_elections.MORE_RANDOM
     )
     with pytest.raises(SystemExit):
-        simulated_elections.main(["--trials", "0"])
+        main(["simulated-elections", "--trials", "0"])
 
 
 def test_a_trial_that_was_given_up_is_not_told_as_over() -> None:
@@ -65,14 +66,7 @@ def test_a_line_ends_at_the_share_of_trials_that_were_over() -> None:
 def test_the_plot_is_drawn_though_nobody_reads_the_table(tmp_path: Path) -> None:
     pytest.importorskip("matplotlib")
     plot = tmp_path / "elections.png"
-    command = [
-        "-m",
-        "glassraft.evaluation.benchmarks.simulated_elections",
-        "--trials",
-        "1",
-        "--plot",
-        str(plot),
-    ]
+    command = ["-m", "glassraft.evaluation", "simulated-elections", "--trials", "1", "--plot", str(plot)]
     done = unread(command, PYTHONUNBUFFERED="1")
     assert (done.returncode, b"Broken pipe" in done.stderr) == (0, False)
     assert plot.stat().st_size > 0

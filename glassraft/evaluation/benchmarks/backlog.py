@@ -1,4 +1,4 @@
-"""A million waiting jobs: `python -m glassraft.evaluation.benchmarks.backlog`.
+"""Measure the cost of a million waiting jobs.
 
 Three nodes on this machine, all of them syncing. Measured are a Take of one job, `list` and `stats`, and how many jobs
 a second eight threads submit, take and complete, on an empty cluster and beside a million ready jobs, the first
@@ -9,7 +9,6 @@ Linux only: memory is read from /proc.
 
 import argparse
 import statistics
-import sys
 import time
 from collections.abc import Sequence
 from dataclasses import astuple, dataclass
@@ -19,9 +18,8 @@ from glassraft.errors import GlassraftError
 from glassraft.evaluation.benchmarks.footprint import memory_mb
 from glassraft.evaluation.benchmarks.machine_baseline import times_ms
 from glassraft.evaluation.harness.clients import Clients
-from glassraft.evaluation.harness.entry_point import program
+from glassraft.evaluation.harness.options import add_count, check_linux
 from glassraft.supervisor.local_cluster import LocalCluster
-from glassraft.util.argparse_types import at_least
 from glassraft.util.progress_bar import Progress
 
 NODES = 3
@@ -144,24 +142,12 @@ def report(jobs: int, empty: Figures, crowded: Figures, memory: Sequence[float])
     return "\n".join(lines)
 
 
-@program
-def main(arguments: Sequence[str] | None = None) -> int:
-    """0 once the figures are printed."""
-    parser = argparse.ArgumentParser(
-        prog="python -m glassraft.evaluation.benchmarks.backlog",
-        description="What a million waiting jobs cost.",
-    )
-    parser.add_argument(
-        "--jobs", type=at_least(BLOCKED_SHARE), default=JOBS, metavar="N", help=f"(default {JOBS:,})"
-    )
-    jobs = parser.parse_args(arguments).jobs
-    if sys.platform != "linux":
-        print("crowd: only Linux tells a process's memory in /proc", file=sys.stderr)
+def add_options(parser: argparse.ArgumentParser) -> None:
+    add_count(parser, "--jobs", JOBS, "waiting jobs", minimum=BLOCKED_SHARE)
+
+
+def run_command(options: argparse.Namespace) -> int:
+    if not check_linux("backlog"):
         return 2
-    measured = measure(jobs)
-    print(report(jobs, *measured))
+    print(report(options.jobs, *measure(options.jobs)))
     return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,4 +1,4 @@
-"""A node comes back, by the log or by a snapshot: `python -m glassraft.evaluation.benchmarks.catch_up`.
+"""Measure how fast a restarted follower catches up.
 
 Three nodes hold a queue of many jobs. A follower is killed; the others go on until their log is
 compacted beyond its end, or, where they keep it all, as many entries came in; then it is started again,
@@ -9,7 +9,6 @@ beside the longest before. Exit status 1 if it comes back any other way.
 
 import argparse
 import contextlib
-import sys
 import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
@@ -23,13 +22,12 @@ from glassraft.client.client import JobQueue
 from glassraft.config import Config, NodeAddress
 from glassraft.errors import GlassraftError
 from glassraft.evaluation.harness.clients import Clients
-from glassraft.evaluation.harness.entry_point import program
+from glassraft.evaluation.harness.cluster_control import find_roles, poll_until
+from glassraft.evaluation.harness.options import add_count
 from glassraft.events.reader import read_node
 from glassraft.rpc.client import Connection
-from glassraft.supervisor import wait_for_leader
 from glassraft.supervisor.leader_probe import ask_state
 from glassraft.supervisor.local_cluster import LocalCluster
-from glassraft.util.argparse_types import at_least
 from glassraft.util.progress_bar import Advance, Progress
 
 NODES = 3
@@ -170,8 +168,7 @@ class CatchUp:
 
     def run(self, advance: Advance) -> Figures:
         """Everything, in order; a step a job that is there before. GlassraftError where it comes back otherwise."""
-        leader = wait_for_leader(self._cluster.config, TIMEOUT_S).id
-        follower = next(node for node in self._cluster.config.members() if node != leader)
+        leader, (follower, *_) = find_roles(self._cluster, TIMEOUT_S)
         with JobQueue(self._cluster.config.path) as queue:
             self._fill(queue, advance)
             end = self._state(follower)["last_log_index"]
@@ -227,15 +224,8 @@ class CatchUp:
         return bool(applied >= max(committed, self._state(leader)["commit_index"] - NEAR_ENTRIES))
 
     def _wait(self, condition: Callable[[], bool], otherwise: str) -> None:
-        deadline = time.monotonic() + TIMEOUT_S
-        while time.monotonic() < deadline:
-            try:
-                if condition():
-                    return
-            except GlassraftError:  # it is starting
-                pass
-            time.sleep(ASK_S)
-        raise GlassraftError(f"{otherwise} within {TIMEOUT_S:g} s")
+        if not poll_until(condition, TIMEOUT_S, ASK_S):
+            raise GlassraftError(f"{otherwise} within {TIMEOUT_S:g} s")
 
     def _snapshot_mb(self, node: int) -> float:
         self._cluster.stop()
@@ -289,25 +279,15 @@ NAMES: Final = (
 )
 
 
-@program
-def main(arguments: Sequence[str] | None = None) -> int:
-    """0 when the follower came back as it should; 1 else, with a line that says why."""
-    parser = argparse.ArgumentParser(
-        prog="python -m glassraft.evaluation.benchmarks.catch_up",
-        description="Measure how a node comes back while the others go on.",
-    )
-    parser.add_argument(
-        "--jobs", type=at_least(0), default=JOBS, metavar="N", help=f"jobs in the queue (default {JOBS:,})"
-    )
+def add_options(parser: argparse.ArgumentParser) -> None:
+    add_count(parser, "--jobs", JOBS, "jobs in the queue", minimum=0)
     parser.add_argument("--by", choices=KEPT, action="append", help="how it comes back (default: both ways)")
-    options = parser.parse_args(arguments)
+
+
+def run_command(options: argparse.Namespace) -> int:
     ways = options.by or [*KEPT]
     with Progress("catching up", options.jobs * len(ways)) as progress:
         found = {by: measure(by, options.jobs, progress.advance) for by in ways}
     for name, *figures in rows(found):
         print(f"{name:<30}{''.join(f'{figure:>14}' for figure in figures)}")
     return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,4 +1,4 @@
-"""What the whole life of a job costs: `python -m glassraft.evaluation.benchmarks.end_to_end`.
+"""Measure job throughput and the delay until a job starts.
 
 Three nodes on this machine, all of them syncing, and four workers. Measured are no-op jobs a second from the first
 submission to the last completion, with submissions, takes and completions in batches; and, on a cluster
@@ -7,7 +7,6 @@ that has nothing else to do, how long after its submission began a job starts.
 
 import argparse
 import statistics
-import sys
 import time
 from collections.abc import Sequence
 
@@ -15,11 +14,11 @@ from glassraft.client.client import JobQueue
 from glassraft.errors import GlassraftError
 from glassraft.evaluation.harness.analysis import Percentiles, percentiles
 from glassraft.evaluation.harness.clients import Clients
+from glassraft.evaluation.harness.cluster_control import count_jobs
 from glassraft.evaluation.harness.effect_store import NO_OP, NOW
-from glassraft.evaluation.harness.entry_point import program
-from glassraft.evaluation.harness.workers import WorkerProcesses
+from glassraft.evaluation.harness.options import add_count
+from glassraft.evaluation.harness.workers import cluster_with_workers
 from glassraft.jobqueue.states import SUCCEEDED
-from glassraft.supervisor.local_cluster import LocalCluster
 from glassraft.util.argparse_types import at_least
 from glassraft.util.progress_bar import Advance, Progress
 
@@ -45,35 +44,23 @@ def jobs_a_second(runs: int, jobs: int, advance: Advance, workers: int = WORKERS
     """Each run's figure, on one cluster; a step a job."""
     specs: list[tuple[str, list[object]]] = [(NO_OP, [])] * BATCH
     figures = []
-    with (
-        LocalCluster(NODES) as cluster,
-        JobQueue(cluster.config.path) as queue,
-        WorkerProcesses(cluster, workers, THROUGHPUT),
-    ):
+    with cluster_with_workers(NODES, workers, THROUGHPUT) as (_, queue):
         warm_up(queue)
         for _ in range(runs):
             began = time.monotonic()
-            before = _succeeded(queue)
+            before = count_jobs(queue, SUCCEEDED, stale=True)
             Clients(CLIENTS, range(jobs // BATCH), lambda _: queue.submit_many(specs)).join()
-            while _succeeded(queue) < before + jobs:
+            while count_jobs(queue, SUCCEEDED, stale=True) < before + jobs:
                 time.sleep(LOOK_S)
             figures.append(jobs / (time.monotonic() - began))
             advance(jobs, "jobs that do nothing")
     return figures
 
 
-def _succeeded(queue: JobQueue) -> int:
-    return int(queue.stats(stale=True)["states"][SUCCEEDED])
-
-
 def start_times_ms(samples: int, advance: Advance, workers: int = WORKERS) -> list[float]:
     """From the call of submit to the job's first line, one job and one step at a time."""
     times = []
-    with (
-        LocalCluster(NODES) as cluster,
-        JobQueue(cluster.config.path) as queue,
-        WorkerProcesses(cluster, workers, IDLE),
-    ):
+    with cluster_with_workers(NODES, workers, IDLE) as (_, queue):
         warm_up(queue)
         for _ in range(samples):
             began = time.time()
@@ -103,25 +90,21 @@ def report(figures: Sequence[float], start_ms: Percentiles) -> str:
     )
 
 
-@program
-def main(arguments: Sequence[str] | None = None) -> int:
-    """0 once the figures are printed."""
-    parser = argparse.ArgumentParser(
-        prog="python -m glassraft.evaluation.benchmarks.end_to_end",
-        description="What the whole life of a job costs here.",
-    )
-    parser.add_argument("--runs", type=at_least(1), default=RUNS, help=f"(default {RUNS})")
-    parser.add_argument("--jobs", type=at_least(BATCH), default=JOBS, help=f"in each run (default {JOBS:,})")
-    options = parser.parse_args(arguments)
-    if options.jobs % BATCH:
-        parser.error(f"--jobs {options.jobs}: a multiple of {BATCH}")
+def _parse_job_count(text: str) -> int:
+    if (jobs := at_least(BATCH)(text)) % BATCH:
+        raise argparse.ArgumentTypeError(f"a multiple of {BATCH}, not {text!r}")
+    return jobs
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    add_count(parser, "--runs", RUNS, "runs")
+    parser.add_argument("--jobs", type=_parse_job_count, default=JOBS, help=f"per run (default {JOBS:,})")
+
+
+def run_command(options: argparse.Namespace) -> int:
     with Progress("no-op jobs", options.runs * options.jobs) as progress:
         figures = jobs_a_second(options.runs, options.jobs, progress.advance)
     with Progress("single jobs", SINGLE) as progress:
         start_ms = percentiles(start_times_ms(SINGLE, progress.advance))
     print(report(figures, start_ms))
     return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,4 +1,4 @@
-"""Every effect once, whatever is killed: `python -m glassraft.evaluation.benchmarks.exactly_once`.
+"""Check that effects happen once while processes are killed.
 
 Three nodes and four workers do 50,000 jobs, while every two seconds a worker or a node, the leader
 among them, is killed with -9 and started again. Each job writes to an outside store that records an effect with the
@@ -10,24 +10,22 @@ was over. Exit status 1 on any broken promise.
 import argparse
 import contextlib
 import random
-import sys
 import threading
 import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from glassraft.client.client import JobQueue, OutcomeUnknown
+from glassraft.client.client import JobQueue
 from glassraft.errors import GlassraftError
 from glassraft.evaluation.harness.audit import Audit, Promises, audit
 from glassraft.evaluation.harness.clients import Clients
+from glassraft.evaluation.harness.cluster_control import count_jobs, find_roles, poll_until
 from glassraft.evaluation.harness.effect_store import ALREADY, RECORD, REFUSED, Sink
-from glassraft.evaluation.harness.entry_point import program
+from glassraft.evaluation.harness.options import add_count, add_seed
 from glassraft.evaluation.harness.workers import WorkerProcesses
 from glassraft.jobqueue.states import READY, RUNNING, SCHEDULED, UNFINISHED
-from glassraft.supervisor import wait_for_leader
 from glassraft.supervisor.local_cluster import LocalCluster
-from glassraft.util.argparse_types import at_least
 from glassraft.util.progress_bar import Progress
 
 NODES = 3
@@ -96,8 +94,7 @@ class Killer:
             setattr(self.kills, kind, getattr(self.kills, kind) + 1)
 
     def _kill_node(self, kind: str) -> None:
-        leader = wait_for_leader(self._cluster.config, LEADER_TIMEOUT_S).id
-        followers = [node for node in self._cluster.config.members() if node != leader]
+        leader, followers = find_roles(self._cluster, LEADER_TIMEOUT_S)
         victim = leader if kind == "leader" else self._chance.choice(followers)
         self._cluster.supervisor.kill(victim)
         self._cluster.restart(victim)
@@ -110,45 +107,25 @@ class Submitter:
         self.promises = Promises()
         self._queue = queue
         self._sink = sink
-        self._lock = threading.Lock()
         self._batches = [range(first, min(first + BATCH, jobs + 1)) for first in range(1, jobs + 1, BATCH)]
 
     def run(self, progress: Progress) -> None:
         """Submit them all."""
 
         def submit(marks: Sequence[int]) -> None:
-            self._wait_for_room()
-            self._submit(marks)
+            while self._count_waiting() > READY_AT_MOST:
+                time.sleep(LOOK_S)
+            specs = ({"task": RECORD, "args": [self._sink, mark], "lease": LEASE_S} for mark in marks)
+            self.promises.submit(marks, lambda: self._queue.submit_many(specs))
             progress.advance(len(marks))
 
         Clients(CLIENTS, self._batches, submit).join()
 
-    def _submit(self, marks: Sequence[int]) -> None:
-        try:
-            jobs = self._queue.submit_many(
-                {"task": RECORD, "args": [self._sink, mark], "lease": LEASE_S} for mark in marks
-            )
-        except OutcomeUnknown:
-            with self._lock:
-                self.promises.unknown.update(marks)
-        except GlassraftError:
-            with self._lock:
-                self.promises.refused.update(marks)
-        else:
-            with self._lock:
-                self.promises.acknowledged.update(zip(marks, map(str, jobs), strict=True))
-
-    def _wait_for_room(self) -> None:
-        while _count(self._queue, READY, SCHEDULED) > READY_AT_MOST:
-            time.sleep(LOOK_S)
-
-
-def _count(queue: JobQueue, *states: str) -> int:
-    """How many jobs are in these states, by the word of any node; not known, it is none."""
-    with contextlib.suppress(GlassraftError):
-        counts = queue.stats(stale=True)["states"]
-        return sum(counts[state] for state in states)
-    return 0
+    def _count_waiting(self) -> int:
+        """How many jobs wait, by the word of any node; not known, it is none."""
+        with contextlib.suppress(GlassraftError):
+            return count_jobs(self._queue, READY, SCHEDULED, stale=True)
+        return 0
 
 
 def overlaps(history: Iterable[Mapping[str, Any]]) -> list[int]:
@@ -223,19 +200,11 @@ def run(jobs: int, seed: int) -> Outcome:
         with Killer(cluster, workers, random.Random(seed)) as killer:
             with Progress("jobs submitted", jobs) as progress:
                 submitter.run(progress)
-            _wait_until_finished(queue, killer)
+            poll_until(
+                lambda: killer.has_failed or not count_jobs(queue, *UNFINISHED), FINISH_TIMEOUT_S, LOOK_S
+            )
             done_s = time.monotonic() - began
         return look(submitter.promises, queue, sink, killer.kills, done_s)
-
-
-def _wait_until_finished(queue: JobQueue, killer: Killer) -> None:
-    deadline = time.monotonic() + FINISH_TIMEOUT_S
-    while not killer.has_failed and time.monotonic() < deadline:
-        with contextlib.suppress(GlassraftError):
-            counts = queue.stats()["states"]
-            if not any(counts[state] for state in UNFINISHED):
-                return
-        time.sleep(LOOK_S)
 
 
 def all_jobs(queue: JobQueue) -> Iterator[dict[str, Any]]:
@@ -276,20 +245,12 @@ def look(promises: Promises, queue: JobQueue, sink: Sink, kills: Kills, done_s: 
     )  # fmt: skip
 
 
-@program
-def main(arguments: Sequence[str] | None = None) -> int:
-    """0 where every promise was kept; 1 where one was broken, or the cluster did not go on."""
-    parser = argparse.ArgumentParser(
-        prog="python -m glassraft.evaluation.benchmarks.exactly_once",
-        description="Kill workers and nodes while jobs run, and count what became of their effects.",
-    )
-    parser.add_argument("--jobs", type=at_least(1), default=JOBS, metavar="N", help=f"(default {JOBS:,})")
-    parser.add_argument("--seed", type=int, default=1, help="decides who is killed (default 1)")
-    options = parser.parse_args(arguments)
+def add_options(parser: argparse.ArgumentParser) -> None:
+    add_count(parser, "--jobs", JOBS, "jobs to run")
+    add_seed(parser, "the kills")
+
+
+def run_command(options: argparse.Namespace) -> int:
     outcome = run(options.jobs, options.seed)
     print("\n".join(outcome.sentences()))
     return 0 if outcome.kept else 1
-
-
-if __name__ == "__main__":
-    sys.exit(main())

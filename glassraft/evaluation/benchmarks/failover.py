@@ -1,4 +1,4 @@
-"""What clients notice when their leader goes: `python -m glassraft.evaluation.benchmarks.failover`.
+"""Measure how long clients wait when the leader fails.
 
 Three nodes under load from several threads, each of which submits one job after the other. The leader is killed with
 -9, paused, cut off from the others, told to hand its lead over, or stopped, which does that too (diss. §3.10); each so
@@ -8,24 +8,22 @@ call took, beside an ordinary one. Exit status 1 where a submission failed.
 
 import argparse
 import statistics
-import sys
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager
+from contextlib import AbstractContextManager, ExitStack, contextmanager
 from itertools import pairwise, permutations
 from pathlib import Path
 from typing import Final, NamedTuple
 
 from glassraft.client.client import JobQueue
-from glassraft.evaluation.harness.clients import Clients, UntilTold
+from glassraft.evaluation.harness.clients import background_clients
 from glassraft.evaluation.harness.effect_store import NO_OP
-from glassraft.evaluation.harness.entry_point import program
-from glassraft.evaluation.harness.plots import BLUE, ORANGE, drawing
+from glassraft.evaluation.harness.options import add_count
+from glassraft.evaluation.harness.plots import BLUE, ORANGE, drawing, format_log_axis
 from glassraft.supervisor import wait_for_leader
 from glassraft.supervisor.admin_client import set_links
 from glassraft.supervisor.child import CAN_PAUSE
 from glassraft.supervisor.local_cluster import LEADER_TIMEOUT_S, LocalCluster
-from glassraft.util.argparse_types import at_least
 from glassraft.util.progress_bar import Advance, Progress
 
 NODES: Final = 3
@@ -136,27 +134,22 @@ def measure(faults: Sequence[str], trials: int, advance: Advance, calm_s: float 
 
 def _trial(cluster: LocalCluster, queue: JobQueue, fault: str, calm_s: float) -> Gap:
     calls: list[Call] = []
-    work = UntilTold()
 
-    def submit(_: None) -> None:
+    def submit() -> None:
         began = time.monotonic()
         queue.submit(NO_OP)
         calls.append(Call(began, time.monotonic()))
 
     leader = wait_for_leader(cluster.config, LEADER_TIMEOUT_S).id
-    clients = Clients(CLIENTS, work, submit)
-    try:
+    # The fault is undone after the clients have stopped, so the old leader's return is not measured.
+    with ExitStack() as undo, background_clients(CLIENTS, submit) as clients:
         time.sleep(calm_s)
         began = time.monotonic()
-        with FAULTS[fault](cluster, leader):
-            ended = time.monotonic()
-            while not clients.failed and not any(call.began > ended for call in calls[-CLIENTS:]):
-                time.sleep(LOOK_S)
-            time.sleep(calm_s)
-            work.stop()
-            clients.join()
-    finally:
-        work.stop()
+        undo.enter_context(FAULTS[fault](cluster, leader))
+        ended = time.monotonic()
+        while not clients.failed and not any(call.began > ended for call in calls[-CLIENTS:]):
+            time.sleep(LOOK_S)
+        time.sleep(calm_s)
     return noticed(calls, began, ended)
 
 
@@ -185,35 +178,20 @@ def draw(gaps: Gaps, path: Path) -> None:
         axes.set_xticks(range(len(gaps)), labels)
         axes.set_xlim(-0.5, len(gaps) - 0.5)
         axes.set_yscale("log")
-        axes.yaxis.get_major_locator().set_params(subs=(1, 2, 5))
-        axes.yaxis.set_major_formatter(lambda value, _position: f"{value:,.0f}")
-        axes.yaxis.set_minor_formatter("")
+        format_log_axis(axes.yaxis)
         axes.set_ylabel("milliseconds without an answer (log)")
         axes.set_title("The longest time without an answer when the leader is ...")
-        axes.grid(axis="y", color="#E3E6EA", linewidth=0.8)
+        axes.grid(axis="y")
 
 
-@program
-def main(arguments: Sequence[str] | None = None) -> int:
-    """0 where every submission was answered."""
-    parser = argparse.ArgumentParser(
-        prog="python -m glassraft.evaluation.benchmarks.failover",
-        description="What clients notice when their leader goes.",
-    )
-    parser.add_argument("--trials", type=at_least(1), default=TRIALS, help=f"of each (default {TRIALS})")
-    parser.add_argument(
-        "--leader",
-        choices=POSSIBLE,
-        action="append",
-        help="what befalls it; may be given again (default: all)",
-    )
-    options = parser.parse_args(arguments)
+def add_options(parser: argparse.ArgumentParser) -> None:
+    add_count(parser, "--trials", TRIALS, "trials per fault")
+    parser.add_argument("--leader", choices=POSSIBLE, action="append", help="repeatable (default: all)")
+
+
+def run_command(options: argparse.Namespace) -> int:
     faults = options.leader or POSSIBLE
     with Progress("gaps", options.trials * len(faults)) as progress:
         gaps = measure(faults, options.trials, progress.advance)
     print(report(gaps))
     return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,4 +1,4 @@
-"""What a long history costs a node: `python -m glassraft.evaluation.benchmarks.footprint`.
+"""Measure a node's memory and startup time with a long history.
 
 A lone node gets a log in which so many jobs were submitted, taken and completed, an entry
 each, written through the node's own storage; then its process is started on these files, and
@@ -7,14 +7,13 @@ its time to serve and its memory are measured. Linux only: memory is read from /
 
 import argparse
 import os
-import sys
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from pathlib import Path
 
 from glassraft.client.client import JobQueue
 from glassraft.errors import GlassraftError
-from glassraft.evaluation.harness.entry_point import program
+from glassraft.evaluation.harness.options import add_count, check_linux
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine.initial_state import first_entry
@@ -25,7 +24,6 @@ from glassraft.storage.node_files import open_files
 from glassraft.supervisor import wait_for_leader
 from glassraft.supervisor.leader_probe import ask_state
 from glassraft.supervisor.local_cluster import LocalCluster
-from glassraft.util.argparse_types import at_least
 from glassraft.util.progress_bar import Progress
 
 JOBS = 100_000
@@ -84,20 +82,16 @@ def processor_s(pid: int) -> float:
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 
 
-@program
-def main(arguments: Sequence[str] | None = None) -> int:
-    """Fill, start, measure, print."""
-    parser = argparse.ArgumentParser(description="Measure a node's memory and start with a long history.")
-    parser.add_argument(
-        "--jobs", type=at_least(0), default=JOBS, metavar="N", help=f"finished jobs (default {JOBS:,})"
-    )
-    jobs = parser.parse_args(arguments).jobs
-    if sys.platform != "linux":
-        print("footprint: only Linux tells a process's memory in /proc", file=sys.stderr)
+def add_options(parser: argparse.ArgumentParser) -> None:
+    add_count(parser, "--jobs", JOBS, "finished jobs", minimum=0)
+
+
+def run_command(options: argparse.Namespace) -> int:
+    if not check_linux("footprint"):
         return 2
     with LocalCluster(1) as cluster:
         cluster.kill_leader()
-        entries = fill(cluster, jobs)
+        entries = fill(cluster, options.jobs)
         began = time.perf_counter()
         cluster.restart(1)
         serves_s = time.perf_counter() - began
@@ -111,7 +105,3 @@ def main(arguments: Sequence[str] | None = None) -> int:
         print(f"start until serving  {serves_s:>10.2f} s")
         print(f"memory               {memory_mb(ask_state(cluster.config, 1)['pid']):>10.1f} MB")
     return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,5 +1,4 @@
-"""What a window costs the cluster that it watches: `python -m glassraft.evaluation.benchmarks.gui_overhead` (needs
-a display).
+"""Measure how much the GUI slows down the cluster that it shows.
 
 Three nodes, the clients and the window share this machine. The load goes on, and the window's process is stopped and
 continued by turns; each turn with it is compared with the two around it without. So what else the machine does meets
@@ -15,7 +14,7 @@ import statistics
 import subprocess
 import sys
 import time
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from itertools import product
 from typing import Final, NamedTuple
 
@@ -25,11 +24,10 @@ from glassraft.errors import GlassraftError
 from glassraft.evaluation.benchmarks.footprint import processor_s
 from glassraft.evaluation.benchmarks.latency import BATCH, NODES, THREADS
 from glassraft.evaluation.harness.analysis import middle_half
-from glassraft.evaluation.harness.clients import Clients, UntilTold
-from glassraft.evaluation.harness.entry_point import program
+from glassraft.evaluation.harness.clients import background_clients
+from glassraft.evaluation.harness.options import add_count
 from glassraft.evaluation.harness.report_document import Section, to_markdown
 from glassraft.supervisor.local_cluster import LocalCluster
-from glassraft.util.argparse_types import at_least
 from glassraft.util.paths import PROGRAMS
 from glassraft.util.progress_bar import Advance, Progress
 
@@ -114,10 +112,12 @@ def compared(turns: Sequence[Turn]) -> Cost:
 
 def measure(load: Load, options: Sequence[str], pace: Pace, advance: Advance) -> Cost:
     """With a cluster and a window of its own. Raises GlassraftError where none opens."""
+    took_ms: list[float] = []
     with (
         LocalCluster(NODES) as cluster,
         _window(cluster.config, options) as window,
-        _submitting(cluster.config, load) as took_ms,
+        JobQueue(cluster.config.path) as queue,
+        background_clients(load.threads, lambda: _submit(queue, load.jobs, took_ms)) as clients,
     ):
 
         def turn(told: signal.Signals, waits_s: float) -> Turn:
@@ -125,11 +125,13 @@ def measure(load: Load, options: Sequence[str], pace: Pace, advance: Advance) ->
             time.sleep(waits_s)
             if window.poll() is not None:
                 raise GlassraftError("no window is open: its own message says why")
-            began, calls, worked_s = time.monotonic(), len(took_ms()), processor_s(window.pid)
+            began, calls, worked_s = time.monotonic(), len(took_ms), processor_s(window.pid)
             time.sleep(pace.turn_s)
-            while len(took_ms()) == calls:
+            while len(took_ms) == calls and not clients.failed:
                 time.sleep(pace.turn_s)
-            times, took_s = took_ms()[calls:], time.monotonic() - began
+            if clients.failed:
+                clients.join()  # Raises the client's error.
+            times, took_s = took_ms[calls:], time.monotonic() - began
             share = (processor_s(window.pid) - worked_s) / took_s
             return Turn(statistics.median(times), len(times) * load.jobs / took_s, share)
 
@@ -151,32 +153,14 @@ def _window(config: Config, options: Sequence[str]) -> Iterator[subprocess.Popen
             process.kill()  # it may be stopped
 
 
-@contextlib.contextmanager
-def _submitting(config: Config, load: Load) -> Iterator[Callable[[], Sequence[float]]]:
-    """Clients that go on meanwhile, and what tells how long each of their calls took, or raises why they failed."""
-    took_ms: list[float] = []
-    with JobQueue(config.path) as queue:
-
-        def submit(_: None) -> None:
-            began, name = time.perf_counter(), f"q{len(took_ms) * load.jobs // 100_000}"  # none gets full
-            if load.jobs == 1:
-                queue.submit("measured", 0, queue=name)
-            else:
-                queue.submit_many([{"task": "measured", "args": [0], "queue": name}] * load.jobs)
-            took_ms.append((time.perf_counter() - began) * 1000)
-
-        def so_far() -> Sequence[float]:
-            if clients.failed:
-                clients.join()
-            return took_ms
-
-        work = UntilTold()
-        clients = Clients(load.threads, work, submit)
-        try:
-            yield so_far
-        finally:
-            work.stop()
-            clients.join()
+def _submit(queue: JobQueue, jobs: int, took_ms: list[float]) -> None:
+    """Submit `jobs` jobs in one call, and append its duration to `took_ms`."""
+    began, name = time.perf_counter(), f"q{len(took_ms) * jobs // 100_000}"  # none gets full
+    if jobs == 1:
+        queue.submit("measured", 0, queue=name)
+    else:
+        queue.submit_many([{"task": "measured", "args": [0], "queue": name}] * jobs)
+    took_ms.append((time.perf_counter() - began) * 1000)
 
 
 def steps(turns: int) -> int:
@@ -212,23 +196,16 @@ def _middle(ratios: Sequence[float]) -> str:
     return f"{statistics.median(ratios):.2f} ({least:.2f} to {most:.2f})"
 
 
-@program
-def main(arguments: Sequence[str] | None = None) -> int:
-    """0 where everything was measured."""
-    parser = argparse.ArgumentParser(description="Measure what a window costs the cluster that it watches.")
-    parser.add_argument(
-        "--turns", type=at_least(1), default=USUAL.turns, metavar="N", help=f"(default {USUAL.turns})"
-    )
-    turns = parser.parse_args(arguments).turns
+def add_options(parser: argparse.ArgumentParser) -> None:
+    add_count(parser, "--turns", USUAL.turns, "intervals with the GUI running")
+
+
+def run_command(options: argparse.Namespace) -> int:
     if not can_watch():
         raise GlassraftError(
             "a window is measured on Linux, with Tk and a display: xvfb-run -a python -m ..."
         )
-    with Progress("watching", steps(turns)) as progress:
-        found = section(Pace(turns), progress.advance)
+    with Progress("watching", steps(options.turns)) as progress:
+        found = section(Pace(options.turns), progress.advance)
     print(to_markdown([found._replace(raw="")]))
     return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,4 +1,4 @@
-"""A hundred rounds of killed nodes, and what became of the jobs: `python -m glassraft.evaluation.benchmarks.kill_loop`.
+"""Check that no job is lost while nodes are killed repeatedly.
 
 A round is 20 jobs from 4 clients while a node, more often than not the leader, is killed with -9
 and started again; a worker runs all the while. At the end every acknowledged job must be there
@@ -8,22 +8,19 @@ exactly once and have succeeded with its own result (audit.py). Exit status 1 on
 import argparse
 import contextlib
 import random
-import sys
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
-from glassraft.client.client import JobQueue, OutcomeUnknown
-from glassraft.errors import GlassraftError
+from glassraft.client.client import JobQueue
 from glassraft.evaluation.benchmarks.exactly_once import all_jobs
-from glassraft.evaluation.harness import marker_task
-from glassraft.evaluation.harness.analysis import Percentiles, percentiles
+from glassraft.evaluation.harness.analysis import percentiles
 from glassraft.evaluation.harness.audit import Audit, Promises, audit
 from glassraft.evaluation.harness.clients import Clients
-from glassraft.evaluation.harness.entry_point import program
-from glassraft.supervisor import wait_for_leader
+from glassraft.evaluation.harness.cluster_control import find_roles
+from glassraft.evaluation.harness.options import add_count, add_nodes, add_seed
 from glassraft.supervisor.local_cluster import LocalCluster
-from glassraft.util.argparse_types import at_least
+from glassraft.tasks.registry import TASKS, task
 from glassraft.util.progress_bar import Advance, Progress
 from glassraft.worker import Worker
 
@@ -43,6 +40,17 @@ LEASE_S = 10.0
 FINISH_TIMEOUT_S = 120.0
 STOP_GRACE_S = 5.0
 
+MARK_TASK = "evaluation.mark"
+
+
+@task(name=MARK_TASK)
+def return_mark(mark: int) -> int:
+    """Gives its mark back, so that each job can be told from every other by its result."""
+    return mark
+
+
+WORKER_TASKS = {MARK_TASK: TASKS[MARK_TASK]}
+
 
 class Endurance:
     """One run: a cluster, its clients, and what they were promised."""
@@ -55,59 +63,33 @@ class Endurance:
         self._cluster = cluster
         self._queue = queue
         self._chance = chance
-        self._lock = threading.Lock()
         self._last_mark = 0
 
     def round(self) -> str:
         """Submit while a node is killed, then start it again. Who was killed, in a few words."""
         first = self._last_mark + 1
         self._last_mark += JOBS_A_ROUND
-        leader = wait_for_leader(self._cluster.config, SUBMIT_TIMEOUT_S).id
+        leader, followers = find_roles(self._cluster, SUBMIT_TIMEOUT_S)
         clients = Clients(CLIENTS, range(first, self._last_mark + 1), self._submit)
         time.sleep(self._chance.uniform(0, MOST_DELAY_S))
-        killed = self._kill(leader)
+        killed = leader if self._chance.random() < LEADER_SHARE else self._chance.choice(followers)
+        self._cluster.supervisor.kill(killed)
+        self.leaders_killed += killed == leader
+        self.others_killed += killed != leader
         clients.join()
         self._cluster.restart(killed)
         return f"n{killed} killed" + (", the leader" if killed == leader else "")
 
-    def wait_until_finished(self, timeout_s: float) -> None:
-        """Wait until every acknowledged job is finished, or the time is over; the audit tells."""
-        self._queue.wait(self.promises.acknowledged.values(), timeout_s)
-
-    def audit(self) -> Audit:
-        """Compare what was promised with every job that the queue has."""
-        return audit(self.promises, all_jobs(self._queue))
-
     def _submit(self, mark: int) -> None:
         began = time.monotonic()
-        try:
-            job = self._queue.submit(marker_task.NAME, mark)
-        except OutcomeUnknown:
-            with self._lock:
-                self.promises.unknown.add(mark)
-        except GlassraftError:
-            with self._lock:
-                self.promises.refused.add(mark)
-        else:
-            with self._lock:
-                self.promises.acknowledged[mark] = job
-                self.times_ms.append((time.monotonic() - began) * 1000)
-
-    def _kill(self, leader: int) -> int:
-        victim = leader
-        if self._chance.random() < LEADER_SHARE:
-            self.leaders_killed += 1
-        else:
-            victim = self._chance.choice([node for node in self._cluster.config.members() if node != leader])
-            self.others_killed += 1
-        self._cluster.supervisor.kill(victim)
-        return victim
+        if self.promises.submit([mark], lambda: [self._queue.submit(MARK_TASK, mark)]):
+            self.times_ms.append((time.monotonic() - began) * 1000)
 
 
 @contextlib.contextmanager
 def working(queue: JobQueue) -> Iterator[None]:
     """A worker with its own processes, for as long as the block lasts."""
-    worker = Worker(queue, marker_task.KNOWN, slots=SLOTS, lease_s=LEASE_S)
+    worker = Worker(queue, WORKER_TASKS, slots=SLOTS, lease_s=LEASE_S)
     thread = threading.Thread(target=worker.run, args=(STOP_GRACE_S,), name="worker", daemon=True)
     thread.start()
     try:
@@ -127,8 +109,8 @@ def run(rounds: int, nodes: int, seed: int, advance: Advance) -> tuple[Endurance
         with working(queue):
             for _ in range(rounds):
                 advance(1, endurance.round())
-            endurance.wait_until_finished(FINISH_TIMEOUT_S)
-        return endurance, endurance.audit()
+            queue.wait(endurance.promises.acknowledged.values(), FINISH_TIMEOUT_S)
+        return endurance, audit(endurance.promises, all_jobs(queue))
 
 
 def summary(endurance: Endurance, found: Audit, seconds: float) -> str:
@@ -139,41 +121,22 @@ def summary(endurance: Endurance, found: Audit, seconds: float) -> str:
         f"{kills} nodes killed with -9 and restarted ({endurance.leaders_killed} leaders) in {seconds:.0f} s",
         f"{len(promises.acknowledged)} jobs acknowledged, {len(promises.unknown)} in doubt, "
         f"{len(promises.refused)} refused",
-        _times(times),
+        f"a submission took {times.p50:.1f} ms (p50), {times.p95:.0f} ms (p95), {times.p99:.0f} ms (p99)",
         *found.sentences(),
         "every acknowledged job is there exactly once and has succeeded" if found.kept else "BROKEN PROMISES",
     ]
     return "\n".join(lines)
 
 
-def _times(times: Percentiles) -> str:
-    return f"a submission took {times.p50:.1f} ms (p50), {times.p95:.0f} ms (p95), {times.p99:.0f} ms (p99)"
+def add_options(parser: argparse.ArgumentParser) -> None:
+    add_count(parser, "--rounds", ROUNDS, "rounds, with one kill each")
+    add_nodes(parser, NODES)
+    add_seed(parser, "the kills")
 
 
-@program
-def main(arguments: Sequence[str] | None = None) -> int:
-    """0 where every promise was kept; 1 where one was broken, or the cluster did not go on."""
-    parser = argparse.ArgumentParser(
-        prog="python -m glassraft.evaluation.benchmarks.kill_loop",
-        description="Kill nodes while jobs are submitted, and count what became of the jobs.",
-    )
-    parser.add_argument(
-        "--rounds", type=at_least(1), default=ROUNDS, help=f"one kill each (default {ROUNDS})"
-    )
-    parser.add_argument(
-        "--nodes",
-        type=at_least(3),
-        default=NODES,
-        help=f"3 or more: one is down at times (default {NODES})",
-    )
-    parser.add_argument("--seed", type=int, default=1, help="decides who is killed and when (default 1)")
-    options = parser.parse_args(arguments)
+def run_command(options: argparse.Namespace) -> int:
     began = time.monotonic()
     with Progress("rounds", options.rounds) as progress:
         endurance, found = run(options.rounds, options.nodes, options.seed, progress.advance)
     print(summary(endurance, found, time.monotonic() - began))
     return 0 if found.kept else 1
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,4 +1,4 @@
-"""What a durable submission costs, and its floor: `python -m glassraft.evaluation.benchmarks.latency`.
+"""Measure the latency and throughput of durable submissions.
 
 Three nodes on this machine, all of them syncing. Each figure is the median of several short
 runs; the floor, a bare SQLite commit and an empty call, is measured in the same folder and on the same node.
@@ -8,9 +8,6 @@ import argparse
 import contextlib
 import json
 import statistics
-import sys
-import time
-from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
@@ -19,11 +16,10 @@ from glassraft.client.client import JobQueue
 from glassraft.evaluation.benchmarks.machine_baseline import SAMPLES, sqlite_commits_ms, times_ms
 from glassraft.evaluation.harness.analysis import Percentiles, percentiles
 from glassraft.evaluation.harness.clients import Clients
-from glassraft.evaluation.harness.entry_point import program
+from glassraft.evaluation.harness.options import add_count
 from glassraft.rpc.client import Connection
 from glassraft.supervisor import wait_for_leader
 from glassraft.supervisor.local_cluster import LocalCluster
-from glassraft.util.argparse_types import at_least
 from glassraft.util.progress_bar import Progress
 
 NODES = 3
@@ -78,25 +74,18 @@ class Bench:
         connection.close()
         self._sequential.append(percentiles(times_ms(self._submit, self._amount.sequential)))
         concurrent, batches = self._amount.concurrent, self._amount.batches
-        concurrent_s = _took_s(lambda: Clients(THREADS, range(concurrent), self._submit).join())
-        self._concurrent.append(concurrent / concurrent_s)
+        [concurrent_ms] = times_ms(lambda _: Clients(THREADS, range(concurrent), self._submit).join(), 1)
+        self._concurrent.append(1000 * concurrent / concurrent_ms)
         jobs = [{"task": "measured", "args": [number]} for number in range(BATCH)]
-        batches_s = _took_s(lambda: [self._queue.submit_many(jobs) for _ in range(batches)])
-        self._batches.append(BATCH * batches / batches_s)
+        batches_ms = sum(times_ms(lambda _: self._queue.submit_many(jobs), batches))
+        self._batches.append(1000 * BATCH * batches / batches_ms)
 
     def figures(self) -> Figures:
         """The medians."""
-        return Figures(
-            statistics.median(self._pings),
-            Percentiles(
-                statistics.median(run.p50 for run in self._sequential),
-                statistics.median(run.p95 for run in self._sequential),
-                statistics.median(run.p99 for run in self._sequential),
-                sum(run.count for run in self._sequential),
-            ),
-            statistics.median(self._concurrent),
-            statistics.median(self._batches),
-        )
+        p50, p95, p99 = map(statistics.median, zip(*(run.levels for run in self._sequential), strict=True))
+        sequential = Percentiles(p50, p95, p99, sum(run.count for run in self._sequential))
+        ping, concurrent, batches = map(statistics.median, (self._pings, self._concurrent, self._batches))
+        return Figures(ping, sequential, concurrent, batches)
 
     def close(self) -> None:
         """End the client's connections."""
@@ -104,12 +93,6 @@ class Bench:
 
     def _submit(self, number: int) -> None:
         self._queue.submit("measured", number)
-
-
-def _took_s(do: Callable[[], object]) -> float:
-    began = time.perf_counter()
-    do()
-    return time.perf_counter() - began
 
 
 def measure(runs: int) -> tuple[Percentiles, Figures, Figures]:
@@ -185,20 +168,12 @@ def as_json(commit_ms: Percentiles, with_events: Figures, without: Figures) -> s
     return json.dumps(value, indent=2)
 
 
-@program
-def main(arguments: Sequence[str] | None = None) -> int:
-    """0 once the figures are printed; 1 where the cluster did not come up or broke."""
-    parser = argparse.ArgumentParser(
-        prog="python -m glassraft.evaluation.benchmarks.latency",
-        description="What a durable submission costs here.",
-    )
-    parser.add_argument("--runs", type=at_least(1), default=RUNS, help=f"short runs of each (default {RUNS})")
+def add_options(parser: argparse.ArgumentParser) -> None:
+    add_count(parser, "--runs", RUNS, "short runs per cluster")
     parser.add_argument("--json", action="store_true", help="print JSON instead of a table")
-    options = parser.parse_args(arguments)
+
+
+def run_command(options: argparse.Namespace) -> int:
     figures = measure(options.runs)
     print(as_json(*figures) if options.json else report(*figures))
     return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,4 +1,4 @@
-"""Where the time of one submission goes, hop by hop: `python -m glassraft.evaluation.benchmarks.latency_breakdown`.
+"""Break down the latency of a submission, step by step.
 
 One client submits to three nodes, one job after another. All of them read one clock, which the nodes' event files tell
 for each step of an entry, and the client for its call. So the hops add up to the whole. Shown is the mean of the
@@ -6,7 +6,6 @@ middle half of all calls. The event files cost some of the time: `.latency` says
 """
 
 import argparse
-import sys
 import time
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
@@ -15,12 +14,11 @@ from statistics import fmean
 from typing import Any, Final, NamedTuple
 
 from glassraft.client.client import JobQueue
-from glassraft.evaluation.harness.entry_point import program
+from glassraft.evaluation.harness.options import add_count
 from glassraft.events.merge import read_all
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.initial_state import first_entry
 from glassraft.supervisor.local_cluster import LocalCluster
-from glassraft.util.argparse_types import at_least
 from glassraft.util.progress_bar import Progress
 
 NODES: Final = 3
@@ -157,20 +155,10 @@ def report(hops: Sequence[float]) -> str:
     return "\n".join((*lines, f"{whole * 1000:8.3f} ms in all"))
 
 
-@program
-def main(arguments: Sequence[str] | None = None) -> int:
-    """0 once the hops are printed; 1 where the cluster did not come up or broke."""
-    parser = argparse.ArgumentParser(
-        prog="python -m glassraft.evaluation.benchmarks.latency_breakdown",
-        description="Where the time of one submission goes, hop by hop.",
-    )
-    parser.add_argument(
-        "--submissions", type=at_least(4), default=SUBMISSIONS, metavar="N", help=f"(default {SUBMISSIONS})"
-    )
-    options = parser.parse_args(arguments)
+def add_options(parser: argparse.ArgumentParser) -> None:
+    add_count(parser, "--submissions", SUBMISSIONS, "submissions to measure", minimum=4)
+
+
+def run_command(options: argparse.Namespace) -> int:
     print(report(measure(options.submissions)))
     return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,23 +1,34 @@
-"""The comparisons, on real clusters: few against many submissions, small against large, and more for the whole report.
+"""Compare numbers of submissions and payload sizes; write CSV and plots.
 
 Each point is a cluster of its own, so that none inherits another's queue or files. Here they are
 only run; the numbers come from the nodes' event files alone (analysis.py).
 """
 
+import argparse
 import random
+import sys
 import threading
 import time
 from contextlib import ExitStack
 from itertools import combinations
+from pathlib import Path
 
 from glassraft.client.client import JobQueue
+from glassraft.evaluation.harness import plots
 from glassraft.evaluation.harness.analysis import measure_folder
 from glassraft.evaluation.harness.clients import Clients
-from glassraft.evaluation.harness.results import Point, Result
+from glassraft.evaluation.harness.options import add_nodes, add_quick, add_seed, check_writable
+from glassraft.evaluation.harness.results import Point, Result, table, write_csv
 from glassraft.supervisor.admin_client import set_links
 from glassraft.supervisor.local_cluster import LocalCluster
-from glassraft.util.progress_bar import Advance
+from glassraft.util import console
+from glassraft.util.progress_bar import Advance, Progress
 
+DEFAULT_OUT = Path("docs") / "evaluation"
+QUICK_OUT = Path("evaluation-report")
+"""A tenth of the work takes no place among the figures of the docs."""
+
+CSV_NAME = "evaluation.csv"
 SMALL_BYTES = 64
 KILL_PAYLOAD_BYTES = 10 * 1024
 SUBMIT_TIMEOUT_S = 30.0
@@ -118,3 +129,35 @@ class _Count:
         with self._changed:
             while self.value < value and not clients.failed:
                 self._changed.wait(0.1)
+
+
+def add_options(parser: argparse.ArgumentParser) -> None:
+    default = f"default {DEFAULT_OUT}; {QUICK_OUT} with --quick"
+    parser.add_argument("--out", type=Path, help=f"output directory ({default})")
+    add_quick(parser)
+    add_nodes(parser)
+    add_seed(parser, "the payloads")
+
+
+def run_command(options: argparse.Namespace) -> int:
+    planned = points(options.quick)
+    out = options.out or (QUICK_OUT if options.quick else DEFAULT_OUT)
+    numbers = out / CSV_NAME
+    pictures = {point.scenario: out / f"{point.scenario}.png" for point in planned}
+    out.mkdir(parents=True, exist_ok=True)
+    check_writable(numbers, *pictures.values())
+    try:
+        with Progress("submissions", sum(point.submissions for point in planned)) as progress:
+            results = [run(point, options.nodes, options.seed, progress.advance) for point in planned]
+    except KeyboardInterrupt:
+        print("evaluation: interrupted, nothing was written", file=sys.stderr)
+        return console.INTERRUPTED
+    console.print_line(table(results))
+    write_csv(results, numbers)
+    console.print_line(f"wrote {numbers}")
+    for path in pictures.values():
+        path.unlink(missing_ok=True)  # it would be of other numbers
+    for scenario, path in pictures.items():
+        plots.draw(results, scenario, path)
+        console.print_line(f"wrote {path}")
+    return 0

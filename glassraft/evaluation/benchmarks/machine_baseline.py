@@ -1,15 +1,14 @@
-"""What this machine's parts cost, below which no durable call can be: `python -m
-glassraft.evaluation.benchmarks.machine_baseline`.
+"""Measure the host's fsync, SQLite commit and empty RPC times.
 
 An fsync, a commit of SQLite and an empty call by the standard library's XML-RPC. Whatever is measured in the same run
 is told in multiples of them, too, since those say more about the code than milliseconds do.
 """
 
+import argparse
 import contextlib
 import multiprocessing
 import os
 import sqlite3
-import sys
 import time
 import xmlrpc.client
 from collections.abc import Callable, Iterator, Sequence
@@ -21,7 +20,6 @@ from typing import Final, NamedTuple
 from xmlrpc.server import SimpleXMLRPCRequestHandler, SimpleXMLRPCServer
 
 from glassraft.evaluation.harness.analysis import Percentiles, percentiles
-from glassraft.evaluation.harness.entry_point import program
 
 SAMPLES: Final = 300
 ROW: Final = "x" * 200
@@ -138,17 +136,15 @@ def _serve(tell: Connection) -> None:
 def rows(floors: Floors) -> Iterator[Sequence[str]]:
     """A line for each, without a head."""
     for name, times in zip(NAMES, floors, strict=True):
-        yield name, *(f"{level:.3f} ms" for level in (times.p50, times.p95, times.p99))
+        yield name, *(f"{level:.3f} ms" for level in times.levels)
 
 
-@program
-def main() -> int:
-    """0 once they are printed."""
+def add_options(parser: argparse.ArgumentParser) -> None:
+    """Add nothing: this benchmark has no options."""
+
+
+def run_command(options: argparse.Namespace) -> int:
     print(f"{'':<28}{'p50':>12}{'p95':>12}{'p99':>12}")
     for name, *levels in rows(measure()):
         print(f"{name:<28}{''.join(f'{level:>12}' for level in levels)}")
     return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,4 +1,4 @@
-"""Elections of real processes, by their timeouts: `python -m glassraft.evaluation.benchmarks.real_elections`.
+"""Measure election times of real nodes, by election timeout.
 
 As elections.py, which simulates it, and the paper's Figure 16: of five nodes the leader is killed with -9, within a
 heartbeat, and started again once another leads; so many times. That nodes stand for election as soon as they see the
@@ -6,22 +6,20 @@ process end is off (`raft.quick_elections`). When another leads is read from the
 """
 
 import argparse
-import sys
 import time
 from collections.abc import Iterable, Mapping, Sequence
-from itertools import pairwise
+from itertools import chain, pairwise
 from pathlib import Path
 from random import Random
 from typing import Final
 
 from glassraft.evaluation.benchmarks import simulated_elections
 from glassraft.evaluation.benchmarks.simulated_elections import Line
-from glassraft.evaluation.harness.entry_point import program
+from glassraft.evaluation.harness.options import add_count
 from glassraft.evaluation.harness.plots import BLUE, GREEN, ORANGE, PINK, drawing
 from glassraft.events import nodes, read_node
 from glassraft.supervisor import wait_for_leader
 from glassraft.supervisor.local_cluster import LEADER_TIMEOUT_S, LocalCluster
-from glassraft.util.argparse_types import at_least
 from glassraft.util.progress_bar import Advance, Progress
 
 TRIALS: Final = 100
@@ -93,28 +91,12 @@ def rows(real: Found, alike: Found, plain: Found) -> Iterable[Sequence[str]]:
 
     `alike` is simulated with all that real nodes have, `plain` with as little as the paper's cluster, which is last.
     """
-    levels = ("median", "99 %", "longest")
-    yield (
-        "timeouts",
-        "trials",
-        *levels,
-        "simulated alike: median",
-        *levels[1:],
-        "simulated plain: median",
-        *levels[1:],
-        "the paper's cluster",
-    )
+    tail = ("99 %", "longest")
+    simulated = ("simulated alike: median", *tail, "simulated plain: median", *tail)
+    yield "timeouts", "trials", "median", *tail, *simulated, "the paper's cluster"
     for line, times in real.items():
-        yield (
-            str(line),
-            str(len(times)),
-            *(
-                text
-                for each in (times, alike[line], plain[line])
-                for text in simulated_elections.levels(each)
-            ),
-            line.paper,
-        )
+        cells = map(simulated_elections.levels, (times, alike[line], plain[line]))
+        yield str(line), str(len(times)), *chain.from_iterable(cells), line.paper
 
 
 def draw(real: Found, alike: Found, path: Path) -> None:
@@ -126,17 +108,11 @@ def draw(real: Found, alike: Found, path: Path) -> None:
         simulated_elections.label(axes, "Real processes, and the same timeouts simulated")
 
 
-@program
-def main(arguments: Sequence[str] | None = None) -> int:
-    """0 where everything was measured."""
-    parser = argparse.ArgumentParser(
-        prog="python -m glassraft.evaluation.benchmarks.real_elections",
-        description="How long real clusters are without a leader after a kill, by their election timeouts.",
-    )
-    parser.add_argument(
-        "--trials", type=at_least(1), default=TRIALS, metavar="N", help=f"a line (default {TRIALS})"
-    )
-    options = parser.parse_args(arguments)
+def add_options(parser: argparse.ArgumentParser) -> None:
+    add_count(parser, "--trials", TRIALS, "trials per timeout range")
+
+
+def run_command(options: argparse.Namespace) -> int:
     with Progress("real elections", options.trials * len(LINES)) as progress:
         real = measure(LINES, options.trials, progress.advance)
     with Progress("simulated ones", 2 * len(LINES)) as progress:
@@ -148,7 +124,3 @@ def main(arguments: Sequence[str] | None = None) -> int:
     for cells in (head, *lines):
         print("  ".join(f"{cell:>{max(len(name), 8)}}" for cell, name in zip(cells, head, strict=True)))
     return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,4 +1,4 @@
-"""What some settings cost: `python -m glassraft.evaluation.benchmarks.settings_overhead`.
+"""Measure the cost of event logs, authentication and other settings.
 
 Event files, entries for all at once, secrets and TLS. Clusters of the same kind, one after the other in short
 turns, so that whatever else the machine does meets all of them alike. Certificates need the program openssl.
@@ -6,14 +6,12 @@ turns, so that whatever else the machine does meets all of them alike. Certifica
 
 import argparse
 import contextlib
-import sys
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from glassraft.evaluation.benchmarks.latency import Amount, Bench, Figures
-from glassraft.evaluation.harness.entry_point import program
+from glassraft.evaluation.harness.options import add_count
 from glassraft.supervisor.local_cluster import LocalCluster
-from glassraft.util.argparse_types import at_least
 from glassraft.util.progress_bar import Advance, Progress
 
 NODES: Final = 3
@@ -75,16 +73,11 @@ def report(found: Mapping[str, Figures]) -> str:
     )
 
 
-@program
-def main(arguments: Sequence[str] | None = None) -> int:
-    """0 where everything was measured."""
-    parser = argparse.ArgumentParser(description="Measure what some settings cost.")
-    parser.add_argument("--runs", type=at_least(1), default=RUNS, metavar="N", help=f"(default {RUNS})")
-    runs = parser.parse_args(arguments).runs
-    with Progress("costs", steps(runs)) as progress:
-        print(report(measure(runs, progress.advance)))
+def add_options(parser: argparse.ArgumentParser) -> None:
+    add_count(parser, "--runs", RUNS, "runs per configuration")
+
+
+def run_command(options: argparse.Namespace) -> int:
+    with Progress("costs", steps(options.runs)) as progress:
+        print(report(measure(options.runs, progress.advance)))
     return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,5 +1,4 @@
-"""How long a cluster is without a leader, by its election timeouts: `python -m
-glassraft.evaluation.benchmarks.simulated_elections`.
+"""Simulate election times by timeout, as in the paper's Figure 16.
 
 The paper's Figure 16, with this project's own servers in simulated time: five servers of different logs have all just
 heard their leader, and it crashes within a heartbeat. A round of messages takes some 15 ms, most of it the disk's. The
@@ -9,18 +8,15 @@ is off.
 
 import argparse
 import heapq
-import sys
 from collections.abc import Iterator, Sequence
 from itertools import count
 from pathlib import Path
 from random import Random
 from typing import Any, Final, NamedTuple
 
-from glassraft.errors import GlassraftError
-from glassraft.evaluation.harness import output_files
 from glassraft.evaluation.harness.analysis import percentiles
-from glassraft.evaluation.harness.entry_point import program
-from glassraft.evaluation.harness.plots import BLUE, GREEN, GREY, ORANGE, PINK, drawing
+from glassraft.evaluation.harness.options import add_count, add_plot
+from glassraft.evaluation.harness.plots import BLUE, GREEN, GREY, ORANGE, PINK, drawing, format_log_axis
 from glassraft.raft.inputs import Persisted, RaftInput, TimerTick
 from glassraft.raft.log import Log
 from glassraft.raft.messages import AppendEntries
@@ -28,7 +24,6 @@ from glassraft.raft.ready import HardState
 from glassraft.raft.server import Server
 from glassraft.raft.settings import Settings
 from glassraft.util import console
-from glassraft.util.argparse_types import at_least
 from glassraft.util.progress_bar import Advance, Progress
 
 SERVERS: Final = 5
@@ -192,43 +187,27 @@ def steps(times: Sequence[float]) -> tuple[list[float], list[float]]:
 def label(axes: Any, title: str) -> None:
     """What both axes are, and a legend beside them."""
     axes.set_xscale("log")
-    axes.xaxis.get_major_locator().set_params(subs=(1, 2, 5))
-    axes.xaxis.set_major_formatter(lambda value, _position: f"{value:,.0f}")
-    axes.xaxis.set_minor_formatter("")
+    format_log_axis(axes.xaxis)
     axes.set_xlabel("milliseconds without a leader (log)")
     axes.set_ylabel("% of trials")
     axes.set_title(title)
-    axes.grid(color="#E3E6EA", linewidth=0.8)
+    axes.grid()
     axes.legend(loc="upper left", bbox_to_anchor=(1.0, 1.0))
 
 
-@program
-def main(arguments: Sequence[str] | None = None) -> int:
-    """0 where everything was measured."""
-    parser = argparse.ArgumentParser(
-        prog="python -m glassraft.evaluation.benchmarks.simulated_elections",
-        description="How long clusters are without a leader after a crash, by their election timeouts.",
-    )
-    parser.add_argument(
-        "--trials", type=at_least(1), default=TRIALS, metavar="N", help=f"a line (default {TRIALS:,})"
-    )
-    parser.add_argument("--plot", type=output_files.picture, metavar="FILE.png", help="draw them, too")
-    options = parser.parse_args(arguments)
+def add_options(parser: argparse.ArgumentParser) -> None:
+    add_count(parser, "--trials", TRIALS, "trials per timeout range")
+    add_plot(parser, "the distributions")
+
+
+def run_command(options: argparse.Namespace) -> int:
     with Progress("elections", sum(len(lines) for _, lines in HALVES)) as progress:
         found = measure_halves(options.trials, progress.advance)
     for title, each in found:
         console.print_line(title)
         for line, *levels, paper in rows(each):
             console.print_line(f"{line:<14}{''.join(f'{level:>16}' for level in levels)}   {paper}")
-    try:
-        if options.plot is not None:
-            draw(found, options.plot)
-            console.print_line(f"wrote {options.plot}")
-    except (GlassraftError, OSError) as error:
-        print(f"elections: {error}", file=sys.stderr)
-        return 1
+    if options.plot is not None:
+        draw(found, options.plot)
+        console.print_line(f"wrote {options.plot}")
     return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,4 +1,4 @@
-"""The same load for long, and whether anything grows or slows down: `python -m glassraft.evaluation.benchmarks.soak`.
+"""Run a steady load for a long time, to find leaks and slowdowns.
 
 Three nodes and four workers. Clients submit batches of jobs that do nothing and wait until they are done, all the
 time. Counted are the jobs of each minute, the processor time that the nodes spent on each, and the memory of each node
@@ -9,7 +9,6 @@ new ones: that tells what age has cost it. Linux only: time and memory are read 
 import argparse
 import math
 import statistics
-import sys
 import time
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -22,11 +21,10 @@ from glassraft.errors import GlassraftError
 from glassraft.evaluation.benchmarks.end_to_end import NODES, THROUGHPUT, WORKERS, warm_up
 from glassraft.evaluation.benchmarks.footprint import memory_mb, processor_s
 from glassraft.evaluation.harness.analysis import middle_half
-from glassraft.evaluation.harness.clients import Clients, UntilTold
+from glassraft.evaluation.harness.clients import Clients, background_clients
 from glassraft.evaluation.harness.effect_store import NO_OP
-from glassraft.evaluation.harness.entry_point import program
 from glassraft.evaluation.harness.plots import BLUE, GREEN, ORANGE, PINK, drawing
-from glassraft.evaluation.harness.workers import WorkerProcesses
+from glassraft.evaluation.harness.workers import cluster_with_workers
 from glassraft.supervisor.local_cluster import LocalCluster
 from glassraft.util.argparse_types import above_0
 from glassraft.util.progress_bar import Advance, Progress
@@ -96,11 +94,7 @@ def measure(minutes: float, advance: Advance, workers: int = WORKERS) -> Steady:
 @contextmanager
 def _at_work(workers: int) -> Iterator[tuple[LocalCluster, JobQueue]]:
     limits = {"event_file_bytes": Limits().event_file_bytes}  # as users have it: it goes on for long
-    with (
-        LocalCluster(NODES, limits=limits) as cluster,
-        JobQueue(cluster.config.path) as queue,
-        WorkerProcesses(cluster, workers, THROUGHPUT),
-    ):
+    with cluster_with_workers(NODES, workers, THROUGHPUT, limits) as (cluster, queue):
         warm_up(queue)
         yield cluster, queue
 
@@ -109,21 +103,16 @@ def _at_work(workers: int) -> Iterator[tuple[LocalCluster, JobQueue]]:
 def _load(queue: JobQueue) -> Iterator[tuple[Clients, Sequence[int]]]:
     """Its clients, and the sizes of the batches that are done so far. All that were begun are, after the block."""
     done: list[int] = []
-    work = UntilTold()
 
-    def submit(_: None) -> None:
+    def submit() -> None:
         jobs = queue.submit_many([(NO_OP, [])] * BATCH)
         queue.wait(jobs[-1:], FINISH_TIMEOUT_S)  # then hardly one is left, and one call asks for all
         if len(queue.wait(jobs, FINISH_TIMEOUT_S)) < BATCH:
             raise GlassraftError(f"{BATCH} jobs were not done within {FINISH_TIMEOUT_S:g} s")
         done.append(BATCH)
 
-    clients = Clients(CLIENTS, work, submit)
-    try:
+    with background_clients(CLIENTS, submit) as clients:
         yield clients, done
-    finally:
-        work.stop()
-    clients.join()
 
 
 def _turn(queue: JobQueue, advance: Advance) -> float:
@@ -182,19 +171,11 @@ def _ratio(later: float, first: float) -> float:
 
 def rows(slices: Sequence[Slice]) -> Sequence[Sequence[str]]:
     """A line a slice, after a head."""
-    nodes = [f"n{id}, MB" for id in slices[0].memory_mb]
-    return [
-        ("until", "jobs/s", "ms a job", *nodes),
-        *(
-            (
-                _clock(each.ended_s),
-                f"{each.jobs_per_s:,.0f}",
-                f"{each.processor_ms:.2f}",
-                *(f"{mb:.1f}" for mb in each.memory_mb.values()),
-            )
-            for each in slices
-        ),
-    ]
+    table = [("until", "jobs/s", "ms a job", *(f"n{id}, MB" for id in slices[0].memory_mb))]
+    for each in slices:
+        memory = (f"{mb:.1f}" for mb in each.memory_mb.values())
+        table.append((_clock(each.ended_s), f"{each.jobs_per_s:,.0f}", f"{each.processor_ms:.2f}", *memory))
+    return table
 
 
 def _clock(seconds: float) -> str:
@@ -209,21 +190,15 @@ def draw(slices: Sequence[Slice], path: Path) -> None:
         rate.plot(at, [each.jobs_per_s for each in slices], "o-", color=GREEN, markersize=4)
         rate.set_title("Jobs submitted, taken and completed a second")
         for id, colour in zip(slices[0].memory_mb, (BLUE, ORANGE, PINK), strict=False):
-            memory.plot(
-                at,
-                [each.memory_mb[id] for each in slices],
-                "o-",
-                color=colour,
-                markersize=4,
-                label=f"n{id}",
-            )
+            sizes = [each.memory_mb[id] for each in slices]
+            memory.plot(at, sizes, "o-", color=colour, markersize=4, label=f"n{id}")
         memory.set_title("Memory of each node, MB")
         memory.set_xlabel("minutes" if is_long else "seconds")
         memory.legend(loc="upper left", bbox_to_anchor=(1.0, 1.0))
         for axes in (rate, memory):
             axes.set_ylim(0, 1.1 * axes.get_ylim()[1])
             axes.yaxis.set_major_formatter(lambda value, _position: f"{value:,.0f}")
-            axes.grid(axis="y", color="#E3E6EA", linewidth=0.8)
+            axes.grid(axis="y")
 
 
 def minutes(text: str) -> float:
@@ -234,21 +209,14 @@ def minutes(text: str) -> float:
     return number
 
 
-@program
-def main(arguments: Sequence[str] | None = None) -> int:
-    """0 where every job was done."""
-    parser = argparse.ArgumentParser(
-        prog="python -m glassraft.evaluation.benchmarks.soak", description="The same load for long."
-    )
+def add_options(parser: argparse.ArgumentParser) -> None:
     parser.add_argument("--minutes", type=minutes, default=MINUTES, help=f"(default {MINUTES:g})")
-    options = parser.parse_args(arguments)
+
+
+def run_command(options: argparse.Namespace) -> int:
     with Progress("steady load", steps(options.minutes)) as progress:
         measured = measure(options.minutes, progress.advance)
     for row in rows(measured.slices):
         print("".join(f"{cell:>10}" for cell in row))
     print(told(measured))
     return 0
-
-
-if __name__ == "__main__":
-    sys.exit(main())

@@ -1,4 +1,4 @@
-"""The table of all peers that are installed, by turns in one run: `python -m glassraft.evaluation peers`."""
+"""Compare Glassraft with the other queues and logs that are installed."""
 
 import argparse
 import statistics
@@ -20,10 +20,9 @@ from glassraft.evaluation.competitors.rabbitmq import RabbitMq
 from glassraft.evaluation.competitors.rq import Rq
 from glassraft.evaluation.competitors.workload import Amount, Figures
 from glassraft.evaluation.harness import report_document
-from glassraft.evaluation.harness.entry_point import program
+from glassraft.evaluation.harness.options import add_count, add_quick
 from glassraft.evaluation.harness.plots import BLUE, GREY, drawing
 from glassraft.evaluation.harness.report_document import Section
-from glassraft.util.argparse_types import at_least
 from glassraft.util.progress_bar import Advance, Progress
 
 PEERS: Final[Sequence[type[Peer]]] = (Glassraft, OneQueue, Etcd, RabbitMq, PySyncObj, Rq, Huey)
@@ -58,9 +57,7 @@ def measure(
                 with peer() as running:
                     its.version = running.version
                     its.rounds.append(workload.measure(running, amount))
-            except (
-                Exception
-            ) as error:  # whatever a peer's client raises: the others are measured all the same
+            except Exception as error:  # whatever a peer's client raises: the others are measured
                 its.failure = f"{type(error).__name__}: {error}"
             advance(1, peer.name)
     return found
@@ -148,18 +145,12 @@ def _figure(value: float | None) -> str:
     return f"{value:.2f}" if value < 10 else f"{value:,.0f}"
 
 
-@program
-def main(arguments: Sequence[str]) -> int:
-    """0 where all that are installed were measured."""
-    parser = argparse.ArgumentParser(
-        prog="python -m glassraft.evaluation peers",
-        description="Measure Glassraft and, where they are installed, other queues and logs by the same work.",
-    )
-    parser.add_argument(
-        "--rounds", type=at_least(1), default=ROUNDS, metavar="N", help=f"by turns (default {ROUNDS})"
-    )
-    parser.add_argument("--quick", action="store_true", help="little of each, to see that all works")
-    options = parser.parse_args(arguments)
+def add_options(parser: argparse.ArgumentParser) -> None:
+    add_count(parser, "--rounds", ROUNDS, "rounds per competitor")
+    add_quick(parser)
+
+
+def run_command(options: argparse.Namespace) -> int:
     peers = installed()
     machine = machine_baseline.measure()
     with Progress("peers", options.rounds * len(peers)) as progress:

@@ -30,6 +30,10 @@ class Percentiles:
     p99: float
     count: int
 
+    @property
+    def levels(self) -> tuple[float, float, float]:
+        return self.p50, self.p95, self.p99
+
 
 @dataclass(frozen=True, slots=True)
 class MessageCount:

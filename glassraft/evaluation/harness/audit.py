@@ -5,9 +5,11 @@ a job can be told apart from every other without trusting its id. Next: effects.
 """
 
 from collections import Counter
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
+
+from glassraft.errors import GlassraftError, OutcomeUnknown
 
 
 @dataclass(slots=True)
@@ -19,6 +21,22 @@ class Promises:
     """Their fate was never learnt: such a job may be there or not, once at most."""
     refused: set[int] = field(default_factory=set)
     """Surely not submitted: such a job must not be there."""
+
+    def submit(self, marks: Sequence[int], send: Callable[[], Iterable[str]]) -> bool:
+        """Call `send`, which submits a job for each mark, and record the outcome. Return True if acknowledged.
+
+        Threads may call this concurrently, with different marks.
+        """
+        try:
+            jobs = send()
+        except OutcomeUnknown:
+            self.unknown.update(marks)
+        except GlassraftError:
+            self.refused.update(marks)
+        else:
+            self.acknowledged.update(dict(zip(marks, map(str, jobs), strict=True)))
+            return True
+        return False
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,6 +7,7 @@ effects.py).
 import itertools
 import threading
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import contextmanager
 from typing import TypeVar
 
 Work = TypeVar("Work")
@@ -66,3 +67,18 @@ class Clients:
             thread.join()
         if self._failure is not None:
             raise self._failure
+
+
+@contextmanager
+def background_clients(count: int, do: Callable[[], object]) -> Iterator[Clients]:
+    """Call `do` repeatedly in `count` threads until the block ends, then wait for the calls in progress.
+
+    If the block raises, the threads are stopped but not waited for, because the cluster may not respond.
+    """
+    work = UntilTold()
+    clients = Clients(count, work, lambda _: do())
+    try:
+        yield clients
+    finally:
+        work.stop()
+    clients.join()

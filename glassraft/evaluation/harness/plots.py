@@ -54,7 +54,7 @@ def draw(results: Sequence[Result], scenario: Scenario, path: Path) -> None:
         for axes in (latency, throughput, messages):
             axes.set_xticks(range(len(runs)), labels, fontsize=8.5)
             axes.set_xlabel(X_LABELS[scenario])
-            axes.grid(axis="y", color="#E3E6EA", linewidth=0.8)
+            axes.grid(axis="y")
             axes.set_axisbelow(True)
         title = f"{TITLES[scenario]}: {_setting(runs)}"
         figure.suptitle(title, x=0.01, ha="left", fontsize=12, weight="bold")
@@ -70,6 +70,13 @@ def drawing(path: Path, *shape: int, **how: object) -> Iterator[tuple[Any, Any]]
         yield figure, axes
         figure.savefig(path, dpi=130)
         plt.close(figure)
+
+
+def format_log_axis(axis: Any) -> None:
+    """Label a logarithmic axis with whole numbers, at 1, 2 and 5 times each power of ten."""
+    axis.get_major_locator().set_params(subs=(1, 2, 5))
+    axis.set_major_formatter(lambda value, _position: f"{value:,.0f}")
+    axis.set_minor_formatter("")
 
 
 def pyplot() -> Any:
@@ -99,6 +106,8 @@ STYLE: dict[str, object] = {
     "axes.spines.top": False,
     "axes.spines.right": False,
     "axes.edgecolor": GREY,
+    "grid.color": "#E3E6EA",
+    "grid.linewidth": 0.8,
     "legend.frameon": False,
     "legend.fontsize": 8.5,
 }

@@ -117,10 +117,7 @@ def _row(result: Result) -> dict[str, object]:
 
 
 def _columns(name: str, times: Percentiles) -> dict[str, object]:
-    return {
-        f"{name}_{level}_ms": f"{value:.3f}"
-        for level, value in (("p50", times.p50), ("p95", times.p95), ("p99", times.p99))
-    }
+    return {f"{name}_{level}_ms": f"{getattr(times, level):.3f}" for level in ("p50", "p95", "p99")}
 
 
 def table(results: Sequence[Result]) -> str:

@@ -6,11 +6,12 @@ Each is `python -m glassraft.evaluation.harness.effect_store worker`: the worker
 import contextlib
 import subprocess
 import sys
-from collections.abc import Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Self
 
-from glassraft.supervisor.local_cluster import LocalCluster
+from glassraft.client.client import JobQueue
+from glassraft.supervisor.local_cluster import NO_LIMITS, LocalCluster
 
 STOP_TIMEOUT_S = 10.0
 
@@ -45,15 +46,9 @@ class WorkerProcesses:
         self._start(number)
 
     def _start(self, number: int) -> None:
-        command = [
-            sys.executable,
-            "-m",
-            "glassraft.evaluation.harness.effect_store",
-            "worker",
-            "--supervised",
-        ]
+        command = [sys.executable, "-m", "glassraft.evaluation.harness.effect_store", "worker"]
         nodes = ",".join(map(str, self._cluster.supervisor.config.nodes))  # those that have joined, too
-        command += ["--cluster", nodes, "--name", f"w{number}", *self._options]
+        command += ["--supervised", "--cluster", nodes, "--name", f"w{number}", *self._options]
         with self._output.open("ab") as output:
             self._running[number] = subprocess.Popen(
                 command, cwd=_ROOT, stdin=subprocess.PIPE, stdout=output, stderr=output
@@ -64,6 +59,19 @@ class WorkerProcesses:
             _end_input(process)
         for process in self._running.values():
             _wait_for_end(process)
+
+
+@contextlib.contextmanager
+def cluster_with_workers(
+    nodes: int, workers: int, options: Sequence[str], limits: Mapping[str, int] = NO_LIMITS
+) -> Iterator[tuple[LocalCluster, JobQueue]]:
+    """Run a cluster and worker processes for the duration of the block. Yield the cluster and a client."""
+    with (
+        LocalCluster(nodes, limits=limits) as cluster,
+        JobQueue(cluster.config.path) as queue,
+        WorkerProcesses(cluster, workers, options),
+    ):
+        yield cluster, queue
 
 
 _ROOT = Path(__file__).parents[3]

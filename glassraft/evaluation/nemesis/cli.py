@@ -1,4 +1,4 @@
-"""The command: `python -m glassraft.evaluation faults`. One run, from the seed to the verdict."""
+"""Inject random faults into a loaded cluster and check its guarantees."""
 
 import argparse
 import random
@@ -7,16 +7,15 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Final
 
 from glassraft.client.client import JobQueue
 from glassraft.errors import GlassraftError
-from glassraft.evaluation.harness import output_files
 from glassraft.evaluation.harness.clients import Clients
 from glassraft.evaluation.harness.effect_store import Sink
-from glassraft.evaluation.harness.entry_point import program
+from glassraft.evaluation.harness.options import add_plot
 from glassraft.evaluation.nemesis import checker, plan
 from glassraft.evaluation.nemesis.checker import Finding
 from glassraft.evaluation.nemesis.cluster import Arena
@@ -122,13 +121,24 @@ class Run:
             self.faults.append(Happened(stroke.kind, who, began, self._now()))
 
 
-@program
-def main(arguments: Sequence[str] | None = None) -> int:
+def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--minutes", type=above_0, default=MINUTES, help=f"(default {MINUTES:g})")
+    parser.add_argument("--nodes", type=int, default=3, choices=(3, 5), help="(default 3)")
+    parser.add_argument("--seed", type=int, help="random seed for the faults (default: a new one each time)")
+    add_plot(parser, "the calls and faults over time")
+    parser.add_argument("--keep", action="store_true", help="keep the nodes' files also where all is well")
+    parser.add_argument(
+        "--broken", metavar="RULE", default="", choices=("", *BREAKABLE),
+        help="let all nodes break this rule, to see that it is found: " + ", ".join(BREAKABLE),
+    )  # fmt: skip
+
+
+def run_command(options: argparse.Namespace) -> int:
     """0 where every promise was kept, 1 where one was broken or the cluster did not start."""
-    options = _parse(arguments)
+    seed = random.SystemRandom().randrange(1_000_000) if options.seed is None else options.seed
     folder = Path(tempfile.mkdtemp(prefix="glassraft-faults-"))
-    run = Run(folder, options.nodes, options.seed, options.minutes * 60, options.broken)
-    print(f"seed {options.seed}, {options.nodes} nodes, files in {folder}", file=sys.stderr)
+    run = Run(folder, options.nodes, seed, options.minutes * 60, options.broken)
+    print(f"seed {seed}, {options.nodes} nodes, files in {folder}", file=sys.stderr)
     try:
         run.play()
         console.print_line("\n".join([table(run.faults, run.load.calls), *_said(run, folder)]))
@@ -158,27 +168,3 @@ def _said(run: Run, folder: Path) -> Iterator[str]:
     for finding in sorted(run.findings, key=lambda finding: finding.at_s or float("inf")):
         yield str(finding)
     yield f"To look at it: {command_line('python', 'visualizer.py', '--logs', folder / 'logs')}"
-
-
-def _parse(arguments: Sequence[str] | None) -> argparse.Namespace:
-    parser = argparse.ArgumentParser(
-        prog="python -m glassraft.evaluation faults",
-        description="Let everything go wrong that befalls servers, under load, and look for a broken promise.",
-    )
-    parser.add_argument("--minutes", type=above_0, default=MINUTES, help=f"(default {MINUTES:g})")
-    parser.add_argument("--nodes", type=int, default=3, choices=(3, 5), help="(default 3)")
-    parser.add_argument(
-        "--seed", type=int, help="from which it follows what happens when (default: another each time)"
-    )
-    parser.add_argument(
-        "--plot", type=output_files.picture, metavar="FILE.png", help="draw calls and faults over time"
-    )
-    parser.add_argument("--keep", action="store_true", help="keep the nodes' files also where all is well")
-    parser.add_argument(
-        "--broken", metavar="RULE", default="", choices=("", *BREAKABLE),
-        help="let all nodes break this rule, to see that it is found: " + ", ".join(BREAKABLE),
-    )  # fmt: skip
-    options = parser.parse_args(arguments)
-    if options.seed is None:
-        options.seed = random.SystemRandom().randrange(1_000_000)
-    return options

@@ -42,12 +42,12 @@ Recordings = Mapping[str, Recording]
 
 def record_cluster(folder: Path, seed: int, seconds: float) -> Recordings:
     """A cluster that runs for so many simulated seconds, in a new folder. Raises NotRecorded."""
-    return record(["-m", f"{PROGRAMS}.simulated", f"{folder}", f"{seed}", f"{seconds}"], folder)
+    return record(["-m", f"{PROGRAMS}.simulated_workload", f"{folder}", f"{seed}", f"{seconds}"], folder)
 
 
 def record_node(folder: Path) -> Recordings:
     """node.py under load, in a new folder. Raises NotRecorded."""
-    return record(["-m", f"{PROGRAMS}.real", f"{folder}"], folder)
+    return record(["-m", f"{PROGRAMS}.node_workload", f"{folder}"], folder)
 
 
 def record_lives(folder: Path, cluster: Recordings, random: Random) -> Recordings:
@@ -75,7 +75,9 @@ def record_lives(folder: Path, cluster: Recordings, random: Random) -> Recording
     backup = folder.with_name("backup")
     write(last, backup)
     file = _back_up(backup, cluster[name])
-    lives = record(["-m", f"{PROGRAMS}.lives", f"{folder}", f"{len(cluster)}", f"{file}"], folder, disks)
+    lives = record(
+        ["-m", f"{PROGRAMS}.lifecycle_workload", f"{folder}", f"{len(cluster)}", f"{file}"], folder, disks
+    )
     for name, life in lives.items():
         if name in kills:
             lives[name] = replace(life, promised=kills[name].promised)

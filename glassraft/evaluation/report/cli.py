@@ -1,4 +1,4 @@
-"""Runs every part under one bar, and writes the report: `python -m glassraft.evaluation all`."""
+"""Run the benchmarks in one go and write a report."""
 
 import argparse
 import sys
@@ -8,35 +8,43 @@ from typing import Final, Protocol
 
 from glassraft.errors import GlassraftError
 from glassraft.evaluation.benchmarks import machine_baseline, soak
-from glassraft.evaluation.harness import output_files, report_document
+from glassraft.evaluation.harness import report_document
+from glassraft.evaluation.harness.options import add_nodes, add_quick, add_seed, check_writable
 from glassraft.evaluation.harness.report_document import Section
 from glassraft.evaluation.report import comparison_sections, failure_sections, load_sections
 from glassraft.evaluation.report.section_runner import Part, Setting
 from glassraft.util import console
-from glassraft.util.argparse_types import at_least
 from glassraft.util.progress_bar import Progress
 
 OUT: Final = Path("evaluation-report")
 
 
-def main(arguments: Sequence[str]) -> int:
+def add_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--out", type=Path, default=OUT, help=f"output directory (default {OUT})")
+    add_quick(parser)
+    add_nodes(parser)
+    add_seed(parser, "the payloads and kills")
+    default = f"default {soak.MINUTES:g}; {soak.LEAST_MINUTES:g} with --quick"
+    parser.add_argument(
+        "--steady", type=soak.minutes, metavar="MINUTES", help=f"length of the soak test ({default})"
+    )
+    parser.add_argument(
+        "--peers", action="store_true", help="also measure the competitors that are installed"
+    )
+
+
+def run_command(options: argparse.Namespace) -> int:
     """0 when everything was measured; 1 else. What was measured until then is in the report."""
-    options = _parse(arguments)
+    options.out.mkdir(parents=True, exist_ok=True)
+    check_writable(*report_document.paths(options.out))
+    steady = options.steady or (soak.LEAST_MINUTES if options.quick else soak.MINUTES)
+    found = machine_baseline.measure()
+    setting = Setting(options.out, options.quick, options.nodes, options.seed, steady, options.peers, found)
     try:
-        options.out.mkdir(parents=True, exist_ok=True)
-        output_files.check(*report_document.paths(options.out))
-        found = machine_baseline.measure()
-        setting = Setting(
-            options.out, options.quick, options.nodes, options.seed, options.steady, options.peers, found
-        )
-        try:
-            missed = _run(parts(setting), setting)
-        except KeyboardInterrupt:
-            print(f"evaluation: interrupted; {options.out} has what was measured", file=sys.stderr)
-            return console.INTERRUPTED
-    except OSError as error:
-        print(f"evaluation: {error}", file=sys.stderr)
-        return 1
+        missed = _run(parts(setting), setting)
+    except KeyboardInterrupt:
+        print(f"evaluation: interrupted; {options.out} has what was measured", file=sys.stderr)
+        return console.INTERRUPTED
     for path in report_document.paths(options.out):
         console.print_line(f"wrote {path}")
     for why in missed:
@@ -95,37 +103,3 @@ class Steps:
         self._done = min(self._part.steps, self._done + steps)
         share = self._done / max(1, self._part.steps)
         self._progress.is_at(round(self._before_s + share * self._part.expected_s), note)
-
-
-def _parse(arguments: Sequence[str]) -> argparse.Namespace:
-    parser = argparse.ArgumentParser(
-        prog="python -m glassraft.evaluation all",
-        description="Measure everything, and write one report of it: few and many, small and large, disturbed, "
-        "broken, for long.",
-    )
-    parser.add_argument("--out", type=Path, default=OUT, help=f"folder for what is written (default {OUT})")
-    parser.add_argument("--quick", action="store_true", help="little of each, to see that all works")
-    parser.add_argument(
-        "--nodes",
-        type=at_least(3),
-        default=3,
-        help="of each cluster compared, 3 or more: a leader is killed (default 3)",
-    )
-    parser.add_argument(
-        "--seed", type=int, default=1, help="from which payloads and kills follow (default 1)"
-    )
-    parser.add_argument(
-        "--steady",
-        type=soak.minutes,
-        metavar="MINUTES",
-        help=f"how long the steady load goes on (default {soak.MINUTES:g}; {soak.LEAST_MINUTES:g} with --quick)",
-    )
-    parser.add_argument(
-        "--peers",
-        action="store_true",
-        help="measure other queues and replicated logs, too, where they are installed",
-    )
-    options = parser.parse_args(arguments)
-    if options.steady is None:
-        options.steady = soak.LEAST_MINUTES if options.quick else soak.MINUTES
-    return options

@@ -85,8 +85,7 @@ def multiples(results: Sequence[Result], floors: Floors) -> Section:
 
 
 def _times(result: Result) -> Sequence[float]:
-    kinds = (result.numbers.commit_ms, result.numbers.call_ms)
-    return [value for kind in kinds for value in (kind.p50, kind.p95, kind.p99)]
+    return (*result.numbers.commit_ms.levels, *result.numbers.call_ms.levels)
 
 
 def _row(result: Result) -> tuple[str, ...]:

@@ -77,22 +77,16 @@ def _elections(setting: Setting) -> Part:
 
 def _gaps(setting: Setting) -> Part:
     trials = QUICK_GAPS if setting.is_quick else failover.TRIALS
+    calm_s = QUICK_CALM_S if setting.is_quick else failover.CALM_S
     faults = failover.POSSIBLE
 
     def run(advance: Advance) -> Iterator[Section]:
-        found = failover.measure(
-            faults, trials, advance, QUICK_CALM_S if setting.is_quick else failover.CALM_S
-        )
-        head = (
-            "the leader is",
-            "trials",
-            "silence: median",
-            "worst",
-            "longest call: median",
-            "worst",
-            "ordinary call",
-        )
-        rows: list[Sequence[str]] = [head]
+        found = failover.measure(faults, trials, advance, calm_s)
+        silences = {
+            f"{fault}, silence, ms": [1000 * gap.silence_s for gap in found[fault]] for fault in faults
+        }
+        columns = ("silence: median", "worst", "longest call: median", "worst", "ordinary call")
+        rows: list[Sequence[str]] = [("the leader is", "trials", *columns)]
         for fault, each in found.items():
             silence, longest, ordinary = ([1000 * gap[at] for gap in each] for at in range(3))
             levels = (statistics.median(silence), max(silence), statistics.median(longest), max(longest))
@@ -101,16 +95,10 @@ def _gaps(setting: Setting) -> Part:
         yield Section(
             "A leader goes under its clients",
             f"Three nodes with the default settings, and {failover.CLIENTS} clients that submit one job "
-            "after another. The "
-            "silence is the longest time in which nobody is answered. No submission failed.",
+            "after another. The silence is the longest time in which nobody is answered. No submission failed.",
             rows,
             setting.draw("gaps", partial(failover.draw, found)),
-            raw(
-                {
-                    f"{fault}, silence, ms": [1000 * gap.silence_s for gap in each]
-                    for fault, each in found.items()
-                }
-            ),
+            raw(silences),
         )
 
     return Part("leaders that go", trials * len(faults), 3.0 * trials * len(faults), run)

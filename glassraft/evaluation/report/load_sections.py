@@ -3,6 +3,7 @@
 import statistics
 from collections.abc import Iterator, Sequence
 from functools import partial
+from itertools import chain
 from typing import Final
 
 from glassraft.evaluation.benchmarks import end_to_end, gui_overhead, latency, settings_overhead, soak
@@ -32,8 +33,7 @@ def _cycle(setting: Setting) -> Part:
     def run(advance: Advance) -> Iterator[Section]:
         rates = end_to_end.jobs_a_second(runs, jobs, advance, workers)
         starts = end_to_end.start_times_ms(singles, advance, workers)
-        times = percentiles(starts)
-        levels = (times.p50, times.p95, times.p99)
+        levels = percentiles(starts).levels
         rows = [
             ("", "median", "p95", "p99"),
             ("jobs a second, submitted, taken and completed", f"{statistics.median(rates):,.0f}", "", ""),
@@ -54,33 +54,21 @@ def _costs(setting: Setting) -> Part:
     runs = 1 if setting.is_quick else settings_overhead.RUNS
 
     def run(advance: Advance) -> Iterator[Section]:
-        found = settings_overhead.measure(
-            runs, advance, latency.QUICK if setting.is_quick else settings_overhead.SHORT
-        )
+        amount = latency.QUICK if setting.is_quick else settings_overhead.SHORT
+        found = settings_overhead.measure(runs, advance, amount)
         yield Section(
             "What some settings cost",
             f"Three nodes each, in short runs by turns; medians of {runs}. The ratios are to the first line.",
             (*settings_overhead.rows(found),),
         )
-        times = {name: each.sequential_ms for name, each in found.items()}
-        yield Section(
-            "",
-            "One client's latencies, with their multiples of an fsync / a commit of SQLite / an empty call.",
-            [
-                ("", "p50", "", "p95", "", "p99", ""),
-                *(
-                    (
-                        name,
-                        *(
-                            text
-                            for level in (each.p50, each.p95, each.p99)
-                            for text in (f"{level:.2f} ms", setting.floors.multiples(level))
-                        ),
-                    )
-                    for name, each in times.items()
-                ),
-            ],
+        rows: list[Sequence[str]] = [("", "p50", "", "p95", "", "p99", "")]
+        for name, each in found.items():
+            cells = ((f"{ms:.2f} ms", setting.floors.multiples(ms)) for ms in each.sequential_ms.levels)
+            rows.append((name, *chain.from_iterable(cells)))
+        text = (
+            "One client's latencies, with their multiples of an fsync / a commit of SQLite / an empty call."
         )
+        yield Section("", text, rows)
 
     return Part("costs", settings_overhead.steps(runs), 15.0 + 3.0 * runs, run)
 

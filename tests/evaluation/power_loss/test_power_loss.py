@@ -9,8 +9,8 @@ from random import Random
 
 import pytest
 
+from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.power_loss import durability_checks, trials
-from glassraft.evaluation.power_loss.__main__ import main
 from glassraft.evaluation.power_loss.disk_model import NAMES, Link, Sync
 from glassraft.evaluation.power_loss.strace import Recording
 from glassraft.evaluation.power_loss.trials import Recordings
@@ -101,5 +101,5 @@ def test_jobs_that_a_real_node_acknowledged_are_there_and_a_missing_sync_loses_t
 @pytest.mark.lengthy
 def test_the_command_records_a_run_and_tries_it(capsys: pytest.CaptureFixture[str]) -> None:
     """Starts after a power failure, a cluster that goes on alone and one that is restored among them."""
-    assert main(["--runs", "1", "--seconds", "0.1", "--ways", "0.05"]) == 0
+    assert main(["power-loss", "--runs", "1", "--seconds", "0.1", "--ways", "0.05"]) == 0
     assert "power failures: each node went on as promised" in capsys.readouterr().out

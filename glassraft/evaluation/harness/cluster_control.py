@@ -1,0 +1,37 @@
+"""Steps that several benchmarks take on a running cluster: find nodes to kill, count jobs and wait."""
+
+import time
+from collections.abc import Callable
+
+from glassraft.client.client import JobQueue
+from glassraft.errors import GlassraftError
+from glassraft.supervisor import wait_for_leader
+from glassraft.supervisor.local_cluster import LocalCluster
+
+
+def find_roles(cluster: LocalCluster, timeout_s: float) -> tuple[int, list[int]]:
+    """Wait for a leader, and return its ID and the IDs of the followers."""
+    leader = wait_for_leader(cluster.config, timeout_s).id
+    return leader, [node for node in cluster.config.members() if node != leader]
+
+
+def count_jobs(queue: JobQueue, *states: str, stale: bool = False) -> int:
+    """Return the number of jobs in any of `states`. With `stale`, any node may respond."""
+    counts = queue.stats(stale=stale)["states"]
+    return sum(counts[state] for state in states)
+
+
+def poll_until(condition: Callable[[], bool], timeout_s: float, interval_s: float) -> bool:
+    """Poll `condition` until it holds, and return False if the timeout expires first.
+
+    A `GlassraftError` counts as false, because nodes may be down or still starting.
+    """
+    deadline = time.monotonic() + timeout_s
+    while time.monotonic() < deadline:
+        try:
+            if condition():
+                return True
+        except GlassraftError:
+            pass
+        time.sleep(interval_s)
+    return False

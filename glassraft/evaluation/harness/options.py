@@ -1,0 +1,63 @@
+"""Command-line options that several commands share, and the checks that they make before they measure."""
+
+import argparse
+import os
+import sys
+from pathlib import Path
+
+from glassraft.evaluation.harness import plots
+from glassraft.util.argparse_types import at_least
+
+
+def add_count(parser: argparse.ArgumentParser, flag: str, default: int, help: str, minimum: int = 1) -> None:
+    """Add an option that takes an integer of at least `minimum`."""
+    help = f"{help} (default {default:,})"
+    parser.add_argument(flag, type=at_least(minimum), default=default, metavar="N", help=help)
+
+
+def add_nodes(parser: argparse.ArgumentParser, default: int = 3) -> None:
+    add_count(parser, "--nodes", default, "nodes per cluster; at least 3, because one is killed", minimum=3)
+
+
+def add_seed(parser: argparse.ArgumentParser, purpose: str) -> None:
+    parser.add_argument("--seed", type=int, default=1, help=f"random seed for {purpose} (default 1)")
+
+
+def add_quick(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--quick", action="store_true", help="do only enough to check that everything works")
+
+
+def add_plot(parser: argparse.ArgumentParser, subject: str) -> None:
+    parser.add_argument("--plot", type=parse_plot_path, metavar="FILE.png", help=f"also plot {subject}")
+
+
+def check_linux(command: str) -> bool:
+    """Return whether this system is Linux. If it is not, print why `command` needs Linux."""
+    if sys.platform != "linux":
+        print(f"{command}: only Linux tells a process's memory in /proc", file=sys.stderr)
+    return sys.platform == "linux"
+
+
+def check_writable(*files: Path) -> None:
+    """Raises OSError where one of them cannot be written. What is in them stays."""
+    for file in files:
+        is_new = not os.path.lexists(file)
+        with file.open("ab"):
+            pass
+        if is_new:
+            file.unlink()
+
+
+def parse_plot_path(text: str) -> Path:
+    """An argument that names a picture to draw, a PNG unless it says otherwise."""
+    file = Path(text) if Path(text).suffix else Path(f"{text}.png")
+    try:
+        kinds = plots.kinds()
+        check_writable(file)
+    except plots.NoMatplotlib as error:
+        raise argparse.ArgumentTypeError(str(error)) from None
+    except OSError as error:
+        raise argparse.ArgumentTypeError(f"{file} cannot be written: {error.strerror}") from None
+    if file.suffix[1:].lower() not in kinds:
+        raise argparse.ArgumentTypeError(f"{file} is no picture that can be drawn: {', '.join(kinds)}")
+    return file
