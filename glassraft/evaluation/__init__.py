@@ -1,7 +1,6 @@
-"""The measured scenarios: real clusters under load, and what their event logs say of it.
+"""Benchmarks and fault tests, most of which run real clusters. `python -m glassraft.evaluation --help` lists them.
 
-`python -m glassraft.evaluation` runs the two comparisons (many messages, large payloads) and
-writes a CSV and plots; with `all` it measures everything and writes one report (whole/); nemesis/
-lets everything go wrong, and looks for a broken promise. scenarios.py runs, analysis.py turns events into
-numbers, plots.py draws them. The other modules measure one thing each, and are programs of their own.
+Start with __main__.py, which dispatches the commands. benchmarks/ has one module per benchmark, harness/ has the
+code that they share, and report/ combines them into one report. competitors/ measures other systems, nemesis/
+injects random faults, power_loss/ replays power failures, and job_trace.py prints the history of one job.
 """

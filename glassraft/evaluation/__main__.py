@@ -37,19 +37,19 @@ COMMANDS: Final[Mapping[str, str]] = {
 STOP_SIGNALS: Final = [
     number for name in ("SIGTERM", "SIGHUP", "SIGBREAK") if (number := getattr(signal, name, None))
 ]
-"""A kill, and a terminal that is closed."""
+"""The signals that request termination: a plain `kill`, or a closed terminal."""
 
 _P = ParamSpec("_P")
 
 
 def program(main: Callable[_P, int]) -> Callable[_P, int]:
-    """As console.program; what asks it to stop ends it by an exception, so that it clears up."""
+    """Wrap a main function like `console.program`, and turn stop signals into `SystemExit` so that cleanup runs."""
     return console.program(_ended_by_signals()(main))
 
 
 @contextlib.contextmanager
 def _ended_by_signals() -> Iterator[None]:
-    """Under nohup, SIGHUP is ignored, and stays so."""
+    """Handle `STOP_SIGNALS` during the block. A signal that is ignored, as SIGHUP is under nohup, stays ignored."""
     usual = {number: signal.getsignal(number) for number in STOP_SIGNALS}
     taken = [number for number, handler in usual.items() if handler is not signal.SIG_IGN]
     for number in taken:
@@ -62,7 +62,7 @@ def _ended_by_signals() -> Iterator[None]:
 
 
 def _end(number: int, _frame: object) -> NoReturn:
-    """Only once: a closed terminal is often told twice, and the second would end the clearing up."""
+    """Raise `SystemExit` and ignore further signals: a closed terminal often sends two, which would abort cleanup."""
     for each in STOP_SIGNALS:
         signal.signal(each, signal.SIG_IGN)
     raise SystemExit(128 + number)

@@ -1,7 +1,7 @@
 """Print the history of one job from the nodes' event logs.
 
-From the log entry that its id names: who appended and committed it and when its client had its answer; then each
-step of the job, as each node applied it. In an order that never shows an effect before its cause.
+The trace shows which nodes appended and committed the log entry that created the job, when the client got its
+response, and when each node applied each change of the job's state. Causes always precede their effects.
 """
 
 import argparse
@@ -21,7 +21,7 @@ APPLIED: Final = "applied"
 
 @dataclass(slots=True)
 class Line:
-    """What happened, at whose nodes: those that did the same one after another share a line."""
+    """One step in a job's trace. Nodes that performed the same step consecutively share a line."""
 
     ts: float
     text: str
@@ -29,7 +29,7 @@ class Line:
 
 
 def life(events: Iterable[Mapping[str, Any]], job: str) -> Iterator[Line]:
-    """What the events say of the job. BadArgument where `job` is no id. Pure."""
+    """Yield the lines of a job's trace from the events of all nodes. Raise `BadArgument` if `job` is not a job ID."""
     number = ids.from_text(job)
     name, entry = ids.to_text(number), number // ids.POSITIONS
     last: Line | None = None
@@ -38,7 +38,7 @@ def life(events: Iterable[Mapping[str, Any]], job: str) -> Iterator[Line]:
             entry = number // ids.POSITIONS - first_entry(event["cluster_id"])
         try:
             said = list(_said(event, name, entry))
-        except (LookupError, TypeError, ValueError):  # it is not whole; glassraft.events names it
+        except (LookupError, TypeError, ValueError):  # A malformed event; glassraft.events reports these.
             continue
         for text in said:
             if last is not None and last.text == text and event["node"] not in last.nodes:
@@ -70,7 +70,7 @@ def _said(event: Mapping[str, Any], job: str, entry: int) -> Iterator[str]:
 
 
 def report(lines: Sequence[Line]) -> str:
-    """The lines for the terminal: seconds since the first, the nodes, and what they did."""
+    """Format a trace with one line per step: seconds since the first step, the nodes, and what they did."""
     began = lines[0].ts
     named = [", ".join(f"n{node}" for node in line.nodes) for line in lines]
     width = max(map(len, named))
@@ -86,7 +86,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def run_command(options: argparse.Namespace) -> int:
-    """0 where the logs know of the job, 1 where they do not, 2 where they cannot be read."""
+    """Print the trace. Return 1 if the logs do not mention the job, and 2 if the ID or the logs cannot be read."""
     unread: list[str] = []
     try:
         lines = list(life(read_all(options.logs, unread=unread), options.job))
@@ -95,7 +95,7 @@ def run_command(options: argparse.Namespace) -> int:
         return 2
     for what in unread:
         print(f"job-trace: not read: {what}", file=sys.stderr)
-    # Its entry's number may have carried another.
+    # The entry alone does not prove that the job existed: that index may have held a different command.
     if not any(line.text.startswith(APPLIED) for line in lines):
         print(f"job-trace: the log files in {options.logs} say nothing of {options.job}", file=sys.stderr)
         return 1

@@ -1,10 +1,10 @@
 """Measure the cost of a million waiting jobs.
 
-Three nodes on this machine, all of them syncing. Measured are a Take of one job, `list` and `stats`, and how many jobs
-a second eight threads submit, take and complete, on an empty cluster and beside a million ready jobs, the first
-hundred thousand of which belong to one customer who has as many running as he may; and the nodes' memory at the end.
-These are two clusters, measured in short turns, so that whatever else the machine does meets both alike.
-Linux only: memory is read from /proc.
+The benchmark compares an empty three-node cluster with one that holds the backlog. The first tenth of the backlog
+belongs to a queue partition that is at its concurrency limit. It measures the latency of Take, list and stats
+requests, the rate at which eight threads submit, take and complete jobs, and the nodes' final memory use. The two
+clusters alternate in short rounds, so that other load on the host affects both equally. Linux only: memory use is
+read from /proc.
 """
 
 import argparse
@@ -25,7 +25,7 @@ from glassraft.util.progress_bar import Progress
 NODES = 3
 JOBS = 1_000_000
 BLOCKED_SHARE = 10
-"""One job in so many is the customer's who is at his limit."""
+"""One in this many jobs of the backlog belongs to the customer that is at its concurrency limit."""
 
 BATCH = 1_000
 QUEUE = "crowd"
@@ -34,15 +34,15 @@ SAMPLES = 200
 THREADS = 8
 BUSY_S = 10.0
 TURNS = 20
-"""Among which SAMPLES and BUSY_S are divided."""
+"""Number of rounds per cluster. `SAMPLES` and `THROUGHPUT_DURATION_S` are divided among them."""
 
 RESTING_S = 1.0
-"""Until the nodes have written down what they were given."""
+"""Seconds to wait after filling the queue, so that the nodes finish writing."""
 
 
 @dataclass(frozen=True, slots=True)
 class Figures:
-    """Medians, in milliseconds; and jobs a second."""
+    """Median latencies of `take`, `list` and `stats` in milliseconds, and the throughput in jobs per second."""
 
     take: float
     list: float
@@ -51,7 +51,7 @@ class Figures:
 
 
 def figures(queue: JobQueue, turns: int = 1) -> Figures:
-    """One of so many turns; a job that is taken is completed, and another one is submitted for it."""
+    """Measure one of `rounds` rounds. A new job is submitted for each job that is taken and completed."""
 
     def take() -> None:
         taken = queue.take("w1", [QUEUE], 1, lease=30.0, wait=5.0)
@@ -75,7 +75,7 @@ def figures(queue: JobQueue, turns: int = 1) -> Figures:
 
 
 def _jobs_per_s(queue: JobQueue, busy_s: float) -> float:
-    """Threads that submit a job, take one and complete it, again and again."""
+    """Return the jobs per second that `THREADS` threads achieve when each submits, takes and completes in a loop."""
     done = [0] * THREADS
     began = time.monotonic()
     ends_at = began + busy_s
@@ -96,7 +96,7 @@ def _job(customer: int) -> dict[str, object]:
 
 
 def fill(queue: JobQueue, jobs: int) -> None:
-    """First the jobs of customer 0, who may have one running and has; then those of the others, by turns."""
+    """Submit the backlog: first the jobs of customer 0, then those of the other customers, round-robin."""
     blocked = jobs // BLOCKED_SHARE
     with Progress("waiting jobs", jobs) as progress:
         for first in range(0, jobs, BATCH):
@@ -106,7 +106,7 @@ def fill(queue: JobQueue, jobs: int) -> None:
 
 
 def measure(jobs: int) -> tuple[Figures, Figures, list[float]]:
-    """On an empty queue, with the crowd, and each node's memory in MB."""
+    """Return the results for an empty cluster and for one with a backlog, and the latter's memory per node in MB."""
     with (
         LocalCluster(NODES) as other,
         LocalCluster(NODES) as cluster,
@@ -116,7 +116,7 @@ def measure(jobs: int) -> tuple[Figures, Figures, list[float]]:
         for queue in (empty, crowded):
             queue.set_queue(QUEUE, partition_max_running=1)
         fill(crowded, jobs)
-        crowded.take("held up", [QUEUE], 1, lease=3600.0, wait=5.0)  # customer 0's first
+        crowded.take("held up", [QUEUE], 1, lease=3600.0, wait=5.0)  # Blocks customer 0.
         time.sleep(RESTING_S)
         without, beside = zip(
             *((figures(empty, TURNS), figures(crowded, TURNS)) for _ in range(TURNS)), strict=True
@@ -129,7 +129,6 @@ def _medians(turns: Sequence[Figures]) -> Figures:
 
 
 def report(jobs: int, empty: Figures, crowded: Figures, memory: Sequence[float]) -> str:
-    """The figures for the terminal."""
     lines = [f"{'medians of ' + str(SAMPLES):<24}{'empty':>12}{f'{jobs:,} waiting':>22}"]
     for what in ("take", "list", "stats"):
         before, after = getattr(empty, what), getattr(crowded, what)

@@ -1,10 +1,10 @@
 """Measure how fast a restarted follower catches up.
 
-Three nodes hold a queue of many jobs. A follower is killed; the others go on until their log is
-compacted beyond its end, or, where they keep it all, as many entries came in; then it is started again,
-while as many more come in as the cluster takes. Measured are how long it takes to have all that was
-committed since, how many entries a second that was, and the longest that any client waited meanwhile,
-beside the longest before. Exit status 1 if it comes back any other way.
+A follower of a three-node cluster with many jobs is killed. Clients keep the cluster saturated until the leader
+has compacted its log beyond the follower's last entry or, if compaction is disabled, has added as many entries.
+Then the follower is restarted under the same load. The benchmark reports the time until it has caught up, and the
+throughput and the longest client wait before and during that time. The exit status is 1 if the follower does not
+catch up by the expected method (snapshot or log).
 """
 
 import argparse
@@ -34,16 +34,16 @@ NODES = 3
 JOBS = 100_000
 BATCH = 500
 IN_FLIGHT = 64
-"""Submissions under way at a time: more would wait longer, and not be committed sooner."""
+"""Number of concurrent submissions. More would only wait longer, without raising the throughput."""
 
 THREADS = 2
 JOB = '{"task": "primes", "args": [1, 10]}'
 NO_SESSION = ("", 0, 0)
-"""Whether a submission whose answer is lost came to be is not asked here, and a session costs rows."""
+"""Request arguments for a client without a session. A session costs rows, and this load needs no deduplication."""
 
 CALL_TIMEOUT_S = 10.0
 NEAR_ENTRIES = 500
-"""A follower so close behind the leader's commit index has caught up: a fraction of a second of load."""
+"""Maximum number of entries by which a caught-up follower trails the commit index: under a second of load."""
 
 ASK_S = 0.02
 STATE_TIMEOUT_S = 5.0
@@ -53,39 +53,39 @@ By = Literal["snapshot", "log"]
 
 
 class Amount(NamedTuple):
-    """How much is measured."""
+    """The size of a catch-up run."""
 
     missed: int
-    """Entries that a follower misses at least before it comes back by the log."""
+    """Minimum number of entries that the follower misses before it catches up from the log."""
     before_s: float
-    """How long the leader is watched before the follower comes back, to compare with."""
+    """Seconds for which the load is measured before the follower restarts, as a baseline."""
     after_s: float
-    """How long it is watched when the follower has caught up."""
+    """Seconds for which the load continues after the follower has caught up."""
 
 
 WHOLE: Final = Amount(missed=11_000, before_s=5.0, after_s=2.0)
-"""As many entries as compaction takes from the others' logs."""
+"""The size of a full run. The follower misses about as many entries as it takes to need a snapshot."""
 
 QUICK: Final = Amount(missed=500, before_s=0.3, after_s=0.1)
 
 KEPT: Final[Mapping[By, Mapping[str, int]]] = MappingProxyType(
     {"snapshot": {}, "log": {"kept_log_entries": 100_000_000}}
 )
-"""The limits of a cluster whose nodes come back this way."""
+"""The cluster limits that force each catch-up method."""
 
 QUICK_KEPT: Final = MappingProxyType({"kept_log_entries": 100, "kept_for_snapshot_entries": 5_000})
 
 
 @dataclass(frozen=True, slots=True)
 class Submission:
-    """One acknowledged submission: when it was asked, and when it was answered (monotonic seconds)."""
+    """The send and response times of an acknowledged submission, in monotonic seconds."""
 
     asked_at: float
     answered_at: float
 
 
 class Load:
-    """Submissions to the leader, one job and so one entry each, IN_FLIGHT at a time until stopped."""
+    """Background load that keeps `MAX_IN_FLIGHT` single-job submissions in flight to the leader until stopped."""
 
     def __init__(self, config: Config, leader: NodeAddress) -> None:
         self.submissions: list[Submission] = []
@@ -96,7 +96,7 @@ class Load:
         self._clients = Clients(THREADS, groups, self._submit)
 
     def _submit(self, connections: Sequence[Connection]) -> None:
-        """Keep a submission under way on each connection: threads that wait for one each would be the bottleneck."""
+        """Keep one submission in flight on each connection. A thread per connection would be the bottleneck."""
         with contextlib.ExitStack() as stack:
             asked_at: dict[Connection, float] = {}
             for connection in connections:
@@ -115,50 +115,49 @@ class Load:
         return time.monotonic()
 
     def stop(self) -> None:
-        """Wait for the last answers. Raises what a client failed with."""
+        """Stop submitting and wait for the last responses. Raise the error of any client thread that failed."""
         self._stopped.set()
         self._clients.join()
 
     def between(self, begin: float, end: float) -> list[Submission]:
-        """Those that were answered in this time, in order."""
+        """Return the submissions that were acknowledged between two monotonic times, in order of acknowledgement."""
         answered = sorted(self.submissions, key=lambda each: each.answered_at)
         return [each for each in answered if begin <= each.answered_at <= end]
 
 
 def longest_wait_ms(submissions: Sequence[Submission]) -> float:
-    """The longest that a client waited for its answer."""
     return max(((each.answered_at - each.asked_at) * 1000 for each in submissions), default=0.0)
 
 
 def longest_pause_ms(submissions: Sequence[Submission]) -> float:
-    """The longest time in which the leader answered nobody at all."""
+    """Return the longest interval between two consecutive responses, in milliseconds."""
     answered = [each.answered_at for each in submissions]
     return max(((later - earlier) * 1000 for earlier, later in pairwise(answered)), default=0.0)
 
 
 class Figures(NamedTuple):
-    """What one node's return was like, for it and for the clients."""
+    """How long a follower took to catch up, and how that affected the clients."""
 
     behind: int
-    """Entries that it missed when it was started."""
+    """Number of committed entries that the follower lacked when it restarted."""
     jobs: int
-    """In the queue at the end."""
+    """Number of jobs in the queue at the end of the run."""
     snapshot_mb: float
-    """0 where it came back by the log."""
+    """Size of the installed snapshot in MB, or 0 if the follower caught up from the log."""
     took_s: float
-    """From its start until it had caught up."""
+    """Seconds from the follower's restart until it had caught up."""
     before_per_s: float
-    """Entries committed before its return, and meanwhile."""
+    """Entries committed per second before the follower restarted."""
     meanwhile_per_s: float
     longest_answer_before_ms: float
     longest_answer_ms: float
     longest_pause_before_ms: float
-    """In which nobody was answered."""
+    """Longest interval without a response to any client before the follower restarted, in milliseconds."""
     longest_pause_ms: float
 
 
 class CatchUp:
-    """One run, on a cluster with the limits that KEPT has for it."""
+    """One catch-up run, on a cluster that has the limits in `LIMITS_BY_METHOD` for the chosen method."""
 
     def __init__(self, cluster: LocalCluster, jobs: int, by: By = "snapshot", amount: Amount = WHOLE) -> None:
         self._cluster = cluster
@@ -167,7 +166,7 @@ class CatchUp:
         self._amount = amount
 
     def run(self, advance: Advance) -> Figures:
-        """Everything, in order; a step a job that is there before. GlassraftError where it comes back otherwise."""
+        """Fill the queue, kill a follower and time its catch-up. Report one progress step per initial job."""
         leader, (follower, *_) = find_roles(self._cluster, TIMEOUT_S)
         with JobQueue(self._cluster.config.path) as queue:
             self._fill(queue, advance)
@@ -203,7 +202,7 @@ class CatchUp:
         )
 
     def _is_far_behind(self, leader: int, end: int) -> bool:
-        """Whether a follower whose log ends there can come back only as it should."""
+        """Return whether a follower whose log ends at `last_index` is far enough behind for the chosen method."""
         state = self._state(leader)
         if self._by == "snapshot":
             return bool(state["first_log_index"] > end + 1)
@@ -219,7 +218,7 @@ class CatchUp:
         return ask_state(self._cluster.config, node, STATE_TIMEOUT_S)
 
     def _has_caught_up(self, follower: int, leader: int, committed: int) -> bool:
-        """Whether it has all that was committed when it was started, and nearly all that was since."""
+        """Return whether the follower has applied up to `committed`, and is at most `MAX_LAG_ENTRIES` behind."""
         applied = self._state(follower)["last_applied"]
         return bool(applied >= max(committed, self._state(leader)["commit_index"] - NEAR_ENTRIES))
 
@@ -236,9 +235,9 @@ class CatchUp:
 
 
 def measure(by: By, jobs: int, advance: Advance, *, is_quick: bool = False) -> Figures:
-    """One run on a cluster of its own. Raises GlassraftError where the node comes back otherwise, or not at all.
+    """Run the benchmark on a new cluster. A quick run retains few log entries, so the follower has to miss fewer.
 
-    A quick one has nodes that keep little, so that little has to be missed.
+    Raises `GlassraftError` if the follower does not catch up, or does so by the other method.
     """
     limits = QUICK_KEPT if is_quick and by == "snapshot" else KEPT[by]
     with LocalCluster(NODES, limits=limits) as cluster:
@@ -246,7 +245,7 @@ def measure(by: By, jobs: int, advance: Advance, *, is_quick: bool = False) -> F
 
 
 def rows(found: Mapping[By, Figures]) -> Sequence[Sequence[str]]:
-    """A line a figure, a column a way to come back, after a head."""
+    """Return a table with a header row, one row per metric and one column per catch-up method."""
     figures = [
         (
             f"{each.behind:,}",

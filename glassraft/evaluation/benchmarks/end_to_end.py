@@ -1,8 +1,8 @@
 """Measure job throughput and the delay until a job starts.
 
-Three nodes on this machine, all of them syncing, and four workers. Measured are no-op jobs a second from the first
-submission to the last completion, with submissions, takes and completions in batches; and, on a cluster
-that has nothing else to do, how long after its submission began a job starts.
+The benchmark runs three nodes and four workers on this host. Throughput is the rate of no-op jobs from the first
+submission to the last completion, with submissions, Take requests and completions in batches. The start delay is
+measured from the call of submit, on an otherwise idle cluster.
 """
 
 import argparse
@@ -34,14 +34,14 @@ START_TIMEOUT_S = 60.0
 LOOK_S = 0.05
 
 THROUGHPUT = ("--executor", "threads", "--slots", "64")
-"""A job that does nothing costs a thread less than a process; and a Take may then bring 64 of them."""
+"""Worker options for throughput. Threads run no-op jobs faster than processes, and one Take request can claim 64."""
 
 IDLE = ("--slots", "1")
-"""Processes, as is the default."""
+"""Worker options for measuring the start delay: one slot, with the default process executor."""
 
 
 def jobs_a_second(runs: int, jobs: int, advance: Advance, workers: int = WORKERS) -> list[float]:
-    """Each run's figure, on one cluster; a step a job."""
+    """Return the jobs per second of each run, all on one cluster. Report one progress step per job."""
     specs: list[tuple[str, list[object]]] = [(NO_OP, [])] * BATCH
     figures = []
     with cluster_with_workers(NODES, workers, THROUGHPUT) as (_, queue):
@@ -58,7 +58,7 @@ def jobs_a_second(runs: int, jobs: int, advance: Advance, workers: int = WORKERS
 
 
 def start_times_ms(samples: int, advance: Advance, workers: int = WORKERS) -> list[float]:
-    """From the call of submit to the job's first line, one job and one step at a time."""
+    """Return the milliseconds from `submit` to the start of each job, one job and one progress step at a time."""
     times = []
     with cluster_with_workers(NODES, workers, IDLE) as (_, queue):
         warm_up(queue)
@@ -71,7 +71,7 @@ def start_times_ms(samples: int, advance: Advance, workers: int = WORKERS) -> li
 
 
 def warm_up(queue: JobQueue) -> None:
-    """Until every worker has its processes."""
+    """Run a few no-op jobs, so that every worker has started its executor before the measurement."""
     for _ in range(WARM_UP):
         jobs = queue.submit_many([(NO_OP, [])] * WORKERS)
         if len(queue.wait(jobs, START_TIMEOUT_S)) < len(jobs):
@@ -79,7 +79,6 @@ def warm_up(queue: JobQueue) -> None:
 
 
 def report(figures: Sequence[float], start_ms: Percentiles) -> str:
-    """The figures for the terminal."""
     rates = f"{statistics.median(figures):,.0f} ({min(figures):,.0f} to {max(figures):,.0f})"
     return "\n".join(
         (

@@ -1,10 +1,9 @@
 """Check that effects happen once while processes are killed.
 
-Three nodes and four workers do 50,000 jobs, while every two seconds a worker or a node, the leader
-among them, is killed with -9 and started again. Each job writes to an outside store that records an effect with the
-job's id and looks at its token (sink.py). At the end every acknowledged job must be there, have succeeded, and
-have its effect in the store exactly once, and in no job's history may a lease begin before the last one
-was over. Exit status 1 on any broken promise.
+Three nodes and four workers run 50,000 jobs. Every two seconds a worker, the leader or a follower is killed with
+SIGKILL and restarted. Each job writes to an external store that deduplicates by job ID and checks fencing tokens.
+At the end, every acknowledged job must exist, have succeeded and have exactly one effect in the store, and no two
+leases of a job may have overlapped. The exit status is 1 if a guarantee was violated.
 """
 
 import argparse
@@ -35,12 +34,12 @@ JOBS = 50_000
 BATCH = 100
 CLIENTS = 2
 READY_AT_MOST = 2_000
-"""Submissions wait while so many jobs do, so that killed nodes meet submissions to the end."""
+"""Submission pauses while more than this many jobs are waiting, so that it overlaps the kills until the end."""
 
 KILL_EVERY_S = 2.0
 KINDS = ("worker", "leader", "follower")
 LEASE_S = 10
-"""What a killed worker holds is done again after so long."""
+"""Job lease in seconds, after which the jobs of a killed worker run again."""
 
 SUBMIT_TIMEOUT_S = 60.0
 LEADER_TIMEOUT_S = 30.0
@@ -51,7 +50,7 @@ PAGE = 500
 
 @dataclass(slots=True)
 class Kills:
-    """Whom it met, by kind."""
+    """Number of processes killed, by role."""
 
     worker: int = 0
     leader: int = 0
@@ -62,7 +61,7 @@ class Kills:
 
 
 class Killer:
-    """Kills one process after the other, in a thread of its own, for as long as the block lasts."""
+    """A context manager whose background thread periodically kills and restarts a random worker or node."""
 
     def __init__(self, cluster: LocalCluster, workers: WorkerProcesses, chance: random.Random) -> None:
         self.kills = Kills()
@@ -81,7 +80,7 @@ class Killer:
 
     @property
     def has_failed(self) -> bool:
-        """Whether a process could not be started again; leaving the block raises why."""
+        """Whether a process could not be restarted. If so, leaving the `with` block raises the error."""
         return self._killing.failed
 
     def _run(self) -> None:
@@ -101,7 +100,7 @@ class Killer:
 
 
 class Submitter:
-    """Submits jobs in batches, and keeps what it was promised."""
+    """Submits jobs in batches and records the outcome of each submission."""
 
     def __init__(self, queue: JobQueue, sink: str, jobs: int) -> None:
         self.promises = Promises()
@@ -110,7 +109,7 @@ class Submitter:
         self._batches = [range(first, min(first + BATCH, jobs + 1)) for first in range(1, jobs + 1, BATCH)]
 
     def run(self, progress: Progress) -> None:
-        """Submit them all."""
+        """Submit all jobs from `CLIENTS` threads, and wait for the responses."""
 
         def submit(marks: Sequence[int]) -> None:
             while self._count_waiting() > READY_AT_MOST:
@@ -122,14 +121,14 @@ class Submitter:
         Clients(CLIENTS, self._batches, submit).join()
 
     def _count_waiting(self) -> int:
-        """How many jobs wait, by the word of any node; not known, it is none."""
+        """Return the number of ready and scheduled jobs according to any node, or 0 if none responds."""
         with contextlib.suppress(GlassraftError):
             return count_jobs(self._queue, READY, SCHEDULED, stale=True)
         return 0
 
 
 def overlaps(history: Iterable[Mapping[str, Any]]) -> list[int]:
-    """The tokens with which a job was leased before its last lease was over, or that did not rise. Pure."""
+    """Return the fencing tokens of a job's leases that began before the previous one ended, or did not increase."""
     wrong = []
     state, last = READY, 0
     for row in history:
@@ -141,28 +140,28 @@ def overlaps(history: Iterable[Mapping[str, Any]]) -> list[int]:
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What a run came to."""
+    """The result of an exactly-once run: the audit of the jobs, and the counts from the effect store."""
 
     promises: Promises
     found: Audit
     kills: Kills
     done_s: float
     missing: int
-    """Acknowledged jobs whose effect is not in the store."""
+    """Number of acknowledged jobs whose effect is not in the store."""
     doubled: int
-    """Marks that are in the store more than once."""
+    """Number of effects in the store that duplicate another effect of the same submission."""
     overlapping: int
-    """Leases that began before the last one was over."""
+    """Number of job leases that began before the job's previous lease had ended."""
     skipped: int
     refused: int
 
     @property
     def kept(self) -> bool:
-        """Whether every promise was kept."""
+        """Whether no guarantee was violated."""
         return self.found.kept and not (self.missing or self.doubled or self.overlapping)
 
     def broken(self) -> Iterator[str]:
-        """A sentence for each kind of broken promise."""
+        """Yield one message for each kind of violated guarantee."""
         yield from self.found.sentences()
         if self.missing or self.doubled or self.overlapping:
             yield (
@@ -171,7 +170,7 @@ class Outcome:
             )
 
     def sentences(self) -> Iterator[str]:
-        """What happened, for the terminal."""
+        """Yield the lines of the run's summary."""
         jobs = len(self.promises.acknowledged)
         yield f"{self.kills} were killed with -9 and started again in {self.done_s:.0f} s"
         doubts = f"{len(self.promises.unknown)} in doubt, {len(self.promises.refused)} refused"
@@ -188,7 +187,7 @@ class Outcome:
 
 
 def run(jobs: int, seed: int) -> Outcome:
-    """All of it. Raises GlassraftError where a process does not start again, or the cluster does not go on."""
+    """Run the benchmark. Raise `GlassraftError` if a process does not restart or the cluster stops responding."""
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(LocalCluster(NODES))
         queue = stack.enter_context(JobQueue(cluster.config.path, timeout_s=SUBMIT_TIMEOUT_S))
@@ -208,7 +207,7 @@ def run(jobs: int, seed: int) -> Outcome:
 
 
 def all_jobs(queue: JobQueue) -> Iterator[dict[str, Any]]:
-    """Every job of the queue with its history, and its result where it has one."""
+    """Yield every job in the queue, with its history and its result (None if it has none)."""
     after = ""
     while True:
         page = queue.list(limit=PAGE, after=after)
@@ -221,7 +220,7 @@ def all_jobs(queue: JobQueue) -> Iterator[dict[str, Any]]:
 
 
 def look(promises: Promises, queue: JobQueue, sink: Sink, kills: Kills, done_s: float) -> Outcome:
-    """Compare what was promised with every job that the queue has, and with the store."""
+    """Check the recorded submissions against every job in the queue and every effect in the store."""
     overlapping = 0
 
     def rows() -> Iterator[Mapping[str, Any]]:

@@ -1,9 +1,9 @@
 """Measure how long clients wait when the leader fails.
 
-Three nodes under load from several threads, each of which submits one job after the other. The leader is killed with
--9, paused, cut off from the others, told to hand its lead over, or stopped, which does that too (diss. §3.10); each so
-many times, one after another. Measured are the longest time without an answer to anybody, and the longest that a single
-call took, beside an ordinary one. Exit status 1 where a submission failed.
+Several threads submit jobs to three nodes while the leader is killed with SIGKILL, paused, partitioned from the
+others, made to transfer leadership, or stopped, which also transfers leadership (diss. §3.10). Each fault is
+repeated many times. The benchmark reports the longest time without a response to any client, and the longest
+request compared with a normal one. The exit status is 1 if a submission failed.
 """
 
 import argparse
@@ -30,21 +30,21 @@ NODES: Final = 3
 CLIENTS: Final = 4
 TRIALS: Final = 20
 CALM_S: Final = 0.75
-"""So long the clients submit before the leader goes, and after they have another."""
+"""Seconds of load before each fault, and again after the clients have found the new leader."""
 
 GIVEN_UP_S: Final = 60.0
 LOOK_S: Final = 0.02
 
 
 class Call(NamedTuple):
-    """One submission that was answered: when it began and ended (monotonic seconds)."""
+    """The start and end times of an acknowledged submission, in monotonic seconds."""
 
     began: float
     ended: float
 
 
 class Gap(NamedTuple):
-    """What clients noticed, how long a call takes before, and how long it took to do this to the leader (seconds)."""
+    """The timings of one failover, in seconds: what the clients observed, and how long injecting the fault took."""
 
     silence_s: float
     longest_call_s: float
@@ -53,14 +53,14 @@ class Gap(NamedTuple):
 
 
 NAMES: Final = ("no answer to anybody", "longest single call", "ordinary call", "until it was done")
-"""Of a gap's figures, in their order."""
+"""The label of each field of `FailoverTimings`, in order."""
 
 Gaps = Mapping[str, Sequence[Gap]]
-"""By what befell the leader."""
+"""The timings of all trials, by the name of the fault."""
 
 
 def noticed(calls: Sequence[Call], began: float, ended: float) -> Gap:
-    """The longest time between two answers, and the longest call, of those that ended after the fault began."""
+    """Compute a trial's timings from the clients' calls and the times at which the fault injection began and ended."""
     ends = sorted(call.ended for call in calls)
     silence_s = max((later - earlier for earlier, later in pairwise(ends) if later > began), default=0.0)
     longest_s = max((call.ended - call.began for call in calls if call.ended > began), default=0.0)
@@ -112,14 +112,14 @@ FAULTS: Final[Mapping[str, Callable[[LocalCluster, int], AbstractContextManager[
     "handed over": _handed_over,
     "stopped": _stopped,
 }
-"""What befalls the leader when the block is entered; it is whole again afterwards."""
+"""A context manager for each fault, which injects it into the leader on entry and undoes it on exit."""
 
 POSSIBLE: Final = [fault for fault in FAULTS if CAN_PAUSE or fault != "paused"]
-"""On this system."""
+"""The names of the faults that this operating system supports."""
 
 
 def measure(faults: Sequence[str], trials: int, advance: Advance, calm_s: float = CALM_S) -> Gaps:
-    """Raises GlassraftError where a submission failed, or a node did not come back."""
+    """Run the trials for each fault. Raise `GlassraftError` if a submission fails or a node does not recover."""
     found: dict[str, list[Gap]] = {fault: [] for fault in faults}
     with (
         LocalCluster(NODES, settings={"allow_faults": True}) as cluster,
@@ -154,7 +154,6 @@ def _trial(cluster: LocalCluster, queue: JobQueue, fault: str, calm_s: float) ->
 
 
 def report(gaps: Gaps) -> str:
-    """The figures for the terminal."""
     lines = []
     for fault, trials in gaps.items():
         lines.append(f"{len(trials)} times the leader {fault} under {CLIENTS} clients, no submission failed")
@@ -165,7 +164,7 @@ def report(gaps: Gaps) -> str:
 
 
 def draw(gaps: Gaps, path: Path) -> None:
-    """Each trial's longest silence, with their medians. Raises NoMatplotlib."""
+    """Plot each trial's longest time without a response, and the median for each fault. May raise `NoMatplotlib`."""
     with drawing(path, figsize=(8.2, 3.8)) as (_, axes):
         labels = []
         for place, trials in enumerate(gaps.values()):

@@ -1,8 +1,8 @@
 """Measure a node's memory and startup time with a long history.
 
-A lone node gets a log in which so many jobs were submitted, taken and completed, an entry
-each, written through the node's own storage; then its process is started on these files, and
-its time to serve and its memory are measured. Linux only: memory is read from /proc.
+The benchmark writes a log through a single node's own storage layer, with three entries per job: submit, take and
+complete. It then starts the node on those files, and measures the time until it serves requests and its memory
+use. Linux only: memory use is read from /proc.
 """
 
 import argparse
@@ -32,7 +32,7 @@ LEADER_TIMEOUT_S = 20.0
 
 
 def history(log: Log, jobs: int, stamp_ms: int, first: int) -> Iterator[Entry]:
-    """The entries of so many jobs' lives, going on after `log`'s end. Jobs' ids count from entry `first`."""
+    """Yield entries after the end of `log` that submit, take and complete each job. `id_base` offsets the job IDs."""
     index, term = log.last.index, log.last.term
     submit = commands.check_submit([{"task": "primes", "args": [1, 200_000]}])
     take = commands.check_take("w1", ["default"], 1, 30_000)
@@ -46,7 +46,7 @@ def history(log: Log, jobs: int, stamp_ms: int, first: int) -> Iterator[Entry]:
 
 
 def fill(cluster: LocalCluster, jobs: int) -> int:
-    """Give the killed node of `cluster` its history; the number of entries in its log."""
+    """Write a history of finished jobs into the files of the cluster's stopped node. Return the last log index."""
     config = cluster.config
     members = {node.id: str(node) for node in config.nodes}
     files = open_files(config.raft_file(1), Identity("", config.cluster, 1, members))
@@ -69,7 +69,7 @@ def fill(cluster: LocalCluster, jobs: int) -> int:
 
 
 def memory_mb(pid: int) -> float:
-    """The resident memory of a process, in MB."""
+    """Return the resident memory of a process in MB."""
     for line in Path(f"/proc/{pid}/status").read_text().splitlines():
         if line.startswith("VmRSS:"):
             return int(line.split()[1]) / 1024
@@ -77,7 +77,7 @@ def memory_mb(pid: int) -> float:
 
 
 def processor_s(pid: int) -> float:
-    """The processor time that a process has used, as proc_pid_stat(5) tells it: fields 14 and 15."""
+    """Return the CPU seconds that a process has used: fields 14 and 15 in proc_pid_stat(5)."""
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
 

@@ -1,8 +1,8 @@
 """Measure how much the GUI slows down the cluster that it shows.
 
-Three nodes, the clients and the window share this machine. The load goes on, and the window's process is stopped and
-continued by turns; each turn with it is compared with the two around it without. So what else the machine does meets
-both alike. Linux only: processor time is read from /proc.
+Three nodes, the clients and the GUI share this host. Under a constant load, the GUI's process is alternately
+suspended and resumed. Each interval with the GUI is compared with the two around it, so that other load on the
+host cancels out. The benchmark needs a display, and Linux, because CPU time is read from /proc.
 """
 
 import argparse
@@ -33,25 +33,25 @@ from glassraft.util.progress_bar import Advance, Progress
 
 
 class Pace(NamedTuple):
-    """How many turns there are with the window, and how long each part of the measuring takes."""
+    """The number of intervals to measure with the GUI running, and the duration of each phase."""
 
     turns: int = 20
     turn_s: float = 2.0
-    """From one glance of a window to the next: so each turn has one in it."""
+    """Length of an interval in seconds. It equals the GUI's low-rate polling period, so each interval has one poll."""
     settles_s: float = 14.0
-    """A window that has just opened follows each event for ten seconds."""
+    """Seconds to wait before the first interval, because a new window follows every event for ten seconds."""
 
     @property
     def catches_up_s(self) -> float:
-        """A window that goes on fetches what it has missed, and takes that in with the glance after.
+        """Seconds to wait after resuming the GUI, while it fetches and processes the events that it missed.
 
-        That is what stopping it costs, not watching.
+        That work is caused by the suspension, so it is not measured.
         """
         return 1.25 * self.turn_s
 
     @property
     def takes_s(self) -> float:
-        """For one window beside one load."""
+        """Total seconds needed to measure one GUI mode under one load."""
         return self.settles_s + self.turn_s + self.turns * (self.catches_up_s + 2 * self.turn_s)
 
 
@@ -62,7 +62,7 @@ WINDOWS: Final[Mapping[str, Sequence[str]]] = {"left alone": (), "with --no-glan
 
 
 class Load(NamedTuple):
-    """So many threads submit so many jobs at a time."""
+    """A client load: the number of threads, and the number of jobs per request."""
 
     threads: int
     jobs: int
@@ -76,7 +76,7 @@ LOADS: Final[Mapping[str, Load]] = {
 
 
 class Turn(NamedTuple):
-    """What clients got in one, and what the window took of a core."""
+    """The clients' median latency and throughput in one interval, and the fraction of a core that the GUI used."""
 
     p50_ms: float
     jobs_per_s: float
@@ -84,7 +84,7 @@ class Turn(NamedTuple):
 
 
 class Cost(NamedTuple):
-    """Each turn with the window: what it is of those around it without, and the window's share of a core."""
+    """Per interval with the GUI: the latency ratio (`waits`), throughput ratio (`done`) and GUI CPU use (`shares`)."""
 
     waits: Sequence[float]
     done: Sequence[float]
@@ -92,13 +92,13 @@ class Cost(NamedTuple):
 
 
 def can_watch() -> bool:
-    """Whether a window may open here, and be measured."""
+    """Return whether the GUI can be opened and measured here, which needs Linux, Tk and a display."""
     has_tk = importlib.util.find_spec("tkinter") is not None
     return sys.platform == "linux" and bool(os.environ.get("DISPLAY")) and has_tk
 
 
 def compared(turns: Sequence[Turn]) -> Cost:
-    """Turns without the window and with it, one after the other, the first and the last without. Pure."""
+    """Compare each interval with the GUI to its two neighbours. The first and the last interval are without it."""
     around = list(zip(turns[::2], turns[1::2], turns[2::2], strict=False))
     return Cost(
         [2 * watched.p50_ms / (before.p50_ms + after.p50_ms) for before, watched, after in around],
@@ -111,7 +111,7 @@ def compared(turns: Sequence[Turn]) -> Cost:
 
 
 def measure(load: Load, options: Sequence[str], pace: Pace, advance: Advance) -> Cost:
-    """With a cluster and a window of its own. Raises GlassraftError where none opens."""
+    """Measure one GUI mode under one load, on a new cluster. Raise `GlassraftError` if the GUI does not open."""
     took_ms: list[float] = []
     with (
         LocalCluster(NODES) as cluster,
@@ -150,12 +150,12 @@ def _window(config: Config, options: Sequence[str]) -> Iterator[subprocess.Popen
         try:
             yield process
         finally:
-            process.kill()  # it may be stopped
+            process.kill()  # A suspended process would not act on SIGTERM.
 
 
 def _submit(queue: JobQueue, jobs: int, took_ms: list[float]) -> None:
     """Submit `jobs` jobs in one call, and append its duration to `took_ms`."""
-    began, name = time.perf_counter(), f"q{len(took_ms) * jobs // 100_000}"  # none gets full
+    began, name = time.perf_counter(), f"q{len(took_ms) * jobs // 100_000}"  # No queue gets full.
     if jobs == 1:
         queue.submit("measured", 0, queue=name)
     else:
@@ -164,12 +164,12 @@ def _submit(queue: JobQueue, jobs: int, took_ms: list[float]) -> None:
 
 
 def steps(turns: int) -> int:
-    """How far `section` advances."""
+    """Return the number of progress steps that `measure_all_modes` reports."""
     return len(WINDOWS) * len(LOADS) * turns
 
 
 def section(pace: Pace, advance: Advance) -> Section:
-    """Each kind of window beside each load."""
+    """Measure each GUI mode under each load, and return the results as a report section."""
     rows: list[Sequence[str]] = [
         ("window", "load", "a call takes", "jobs a second", "the window takes of a core")
     ]

@@ -1,8 +1,8 @@
 """Check that no job is lost while nodes are killed repeatedly.
 
-A round is 20 jobs from 4 clients while a node, more often than not the leader, is killed with -9
-and started again; a worker runs all the while. At the end every acknowledged job must be there
-exactly once and have succeeded with its own result (audit.py). Exit status 1 on any broken promise.
+In each round, four clients submit 20 jobs while a node, usually the leader, is killed with SIGKILL and restarted.
+A worker runs throughout. At the end, every acknowledged job must exist exactly once and have succeeded with the
+right result. The exit status is 1 if a guarantee was violated.
 """
 
 import argparse
@@ -30,10 +30,10 @@ JOBS_A_ROUND = 20
 CLIENTS = 4
 SLOTS = 2
 LEADER_SHARE = 0.75
-"""How often the node that is killed is the leader."""
+"""Probability that a round kills the leader rather than a follower."""
 
 MOST_DELAY_S = 0.05
-"""The kill comes at a random moment in the midst of the submissions: so much after their start at most."""
+"""Maximum seconds from the start of a round's submissions to the kill, which comes at a random time among them."""
 
 SUBMIT_TIMEOUT_S = 30.0
 LEASE_S = 10.0
@@ -45,7 +45,7 @@ MARK_TASK = "evaluation.mark"
 
 @task(name=MARK_TASK)
 def return_mark(mark: int) -> int:
-    """Gives its mark back, so that each job can be told from every other by its result."""
+    """Return the submission's unique number, so that the audit can identify each job by its result."""
     return mark
 
 
@@ -53,7 +53,7 @@ WORKER_TASKS = {MARK_TASK: TASKS[MARK_TASK]}
 
 
 class Endurance:
-    """One run: a cluster, its clients, and what they were promised."""
+    """The state of a kill-loop run: the cluster, the kill counts and the outcome of each submission."""
 
     def __init__(self, cluster: LocalCluster, queue: JobQueue, chance: random.Random) -> None:
         self.promises = Promises()
@@ -66,7 +66,7 @@ class Endurance:
         self._last_mark = 0
 
     def round(self) -> str:
-        """Submit while a node is killed, then start it again. Who was killed, in a few words."""
+        """Submit jobs while a node is killed, then restart that node. Return a progress note that names it."""
         first = self._last_mark + 1
         self._last_mark += JOBS_A_ROUND
         leader, followers = find_roles(self._cluster, SUBMIT_TIMEOUT_S)
@@ -88,7 +88,7 @@ class Endurance:
 
 @contextlib.contextmanager
 def working(queue: JobQueue) -> Iterator[None]:
-    """A worker with its own processes, for as long as the block lasts."""
+    """Run a worker with a process executor in a background thread, for the duration of the block."""
     worker = Worker(queue, WORKER_TASKS, slots=SLOTS, lease_s=LEASE_S)
     thread = threading.Thread(target=worker.run, args=(STOP_GRACE_S,), name="worker", daemon=True)
     thread.start()
@@ -100,9 +100,9 @@ def working(queue: JobQueue) -> Iterator[None]:
 
 
 def run(rounds: int, nodes: int, seed: int, advance: Advance) -> tuple[Endurance, Audit]:
-    """All of it, a step a round.
+    """Run all rounds and audit the jobs. Report one progress step per round.
 
-    Raises GlassraftError where a node does not start again, or no leader answers at the end.
+    Raises `GlassraftError` if a node does not restart, or if no leader responds at the end.
     """
     with LocalCluster(nodes) as cluster, JobQueue(cluster.config.path, timeout_s=SUBMIT_TIMEOUT_S) as queue:
         endurance = Endurance(cluster, queue, random.Random(seed))
@@ -114,7 +114,6 @@ def run(rounds: int, nodes: int, seed: int, advance: Advance) -> tuple[Endurance
 
 
 def summary(endurance: Endurance, found: Audit, seconds: float) -> str:
-    """What happened, for the terminal."""
     promises, times = endurance.promises, percentiles(endurance.times_ms)
     kills = endurance.leaders_killed + endurance.others_killed
     lines = [

@@ -1,7 +1,7 @@
 """Measure the latency and throughput of durable submissions.
 
-Three nodes on this machine, all of them syncing. Each figure is the median of several short
-runs; the floor, a bare SQLite commit and an empty call, is measured in the same folder and on the same node.
+The benchmark runs three nodes on this host, with fsync enabled. Each figure is the median of several short runs.
+For comparison, it also times a bare SQLite commit in the same directory and an empty request to the leader.
 """
 
 import argparse
@@ -30,7 +30,7 @@ LEADER_TIMEOUT_S = 10.0
 
 
 class Amount(NamedTuple):
-    """How much is done in a run."""
+    """The number of warm-up requests, and the number of sequential, concurrent and batch requests in each run."""
 
     warm_up: int
     sequential: int
@@ -44,7 +44,7 @@ QUICK = Amount(warm_up=5, sequential=20, concurrent=160, batches=1)
 
 @dataclass(frozen=True, slots=True)
 class Figures:
-    """One cluster's: medians over the runs."""
+    """The latencies and throughputs of one cluster, as medians over all runs."""
 
     ping_ms: float
     sequential_ms: Percentiles
@@ -53,7 +53,7 @@ class Figures:
 
 
 class Bench:
-    """One cluster, its client, and the runs so far."""
+    """Measures submissions to one cluster, and accumulates the results of the runs."""
 
     def __init__(self, cluster: LocalCluster, amount: Amount) -> None:
         self._amount = amount
@@ -67,7 +67,7 @@ class Bench:
             self._submit(0)
 
     def run(self) -> None:
-        """One short run of each measurement."""
+        """Measure once: empty requests, sequential submissions, concurrent submissions and batches."""
         leader = self._config.node(wait_for_leader(self._config, LEADER_TIMEOUT_S).id)
         connection = Connection(leader.host, leader.port, access=own_access(self._config))
         self._pings.append(percentiles(times_ms(lambda _: connection.call("Ping"), SAMPLES)).p50)
@@ -81,14 +81,13 @@ class Bench:
         self._batches.append(1000 * BATCH * batches / batches_ms)
 
     def figures(self) -> Figures:
-        """The medians."""
+        """Return the medians of the runs so far."""
         p50, p95, p99 = map(statistics.median, zip(*(run.levels for run in self._sequential), strict=True))
         sequential = Percentiles(p50, p95, p99, sum(run.count for run in self._sequential))
         ping, concurrent, batches = map(statistics.median, (self._pings, self._concurrent, self._batches))
         return Figures(ping, sequential, concurrent, batches)
 
     def close(self) -> None:
-        """End the client's connections."""
         self._queue.close()
 
     def _submit(self, number: int) -> None:
@@ -96,9 +95,9 @@ class Bench:
 
 
 def measure(runs: int) -> tuple[Percentiles, Figures, Figures]:
-    """The floor, and a cluster's figures with and without event files.
+    """Return the SQLite commit latency, and the results of a cluster with event files and of one without.
 
-    Run by turns, so that whatever else the machine does meets all of them alike.
+    The measurements alternate, so that other load on the host affects them equally.
     """
     floor: list[float] = []
     with contextlib.ExitStack() as stack:
@@ -114,7 +113,6 @@ def measure(runs: int) -> tuple[Percentiles, Figures, Figures]:
 
 
 def report(commit_ms: Percentiles, with_events: Figures, without: Figures) -> str:
-    """The figures for the terminal."""
     both = (with_events, without)
     lines = [
         f"{NODES} nodes on this machine, each syncing every batch; medians of several runs",
@@ -142,12 +140,12 @@ def _line(name: str, with_events: str, without: str = "", cost: str = "") -> str
 
 
 def _more(value: float, base: float) -> str:
-    """By how much `value` is more than `base`."""
+    """Format the percentage by which `value` exceeds `base`, with a sign."""
     return f"{100 * (value / base - 1):+.0f} %"
 
 
 def as_json(commit_ms: Percentiles, with_events: Figures, without: Figures) -> str:
-    """The figures for a program: milliseconds and numbers a second."""
+    """Format the results as JSON, with latencies in milliseconds and rates per second."""
 
     def figures(each: Figures) -> dict[str, float]:
         times = each.sequential_ms

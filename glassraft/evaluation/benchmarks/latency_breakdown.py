@@ -1,8 +1,8 @@
 """Break down the latency of a submission, step by step.
 
-One client submits to three nodes, one job after another. All of them read one clock, which the nodes' event files tell
-for each step of an entry, and the client for its call. So the hops add up to the whole. Shown is the mean of the
-middle half of all calls. The event files cost some of the time: `.latency` says how much.
+One client submits jobs sequentially to three nodes. The client and the nodes' event files use the same monotonic
+clock, so the steps add up to the total. The benchmark prints the mean over the middle half of all requests.
+Writing the event files takes some of the time; the latency benchmark shows how much.
 """
 
 import argparse
@@ -28,7 +28,7 @@ PAYLOAD_BYTES: Final = 100
 BAR: Final = 40
 
 ARRIVAL_S: Final = 0.2
-"""What is under way when the last call is answered gets this long to arrive."""
+"""Seconds to wait after the last response, so that the messages in flight arrive."""
 
 HOPS: Final = (
     "the client writes its call, the leader reads it",
@@ -42,12 +42,12 @@ HOPS: Final = (
     "its answer leaves",
     "the client has read it",
 )
-"""Each ends with what it names, and begins where the one before ended."""
+"""The steps of a submission. Each ends with the event that it names, and starts when the previous one ends."""
 
 
 @dataclass(slots=True)
 class Entry:
-    """When what happened to one entry (monotonic seconds): at its leader, and with each follower."""
+    """The monotonic times in seconds at which one log entry passed each stage, on the leader and per follower."""
 
     appended: float
     sent: dict[int, float] = field(default_factory=dict)
@@ -60,9 +60,9 @@ class Entry:
     answered: float = 0.0
 
     def moments(self) -> tuple[float, ...]:
-        """The ends of all hops but the last, by way of the follower with which it was on a majority.
+        """Return the end time of each step but the last, via the follower whose response completed the majority.
 
-        None of them where it did not travel alone.
+        The result is empty if the entry did not travel to that follower in a message of its own.
         """
         heard, follower = max(
             ((at, id) for id, at in self.heard.items() if at <= self.committed), default=(0, 0)
@@ -74,7 +74,7 @@ class Entry:
 
 
 class Call(NamedTuple):
-    """One submission as its client saw it: the job's id, and when the call began and ended (monotonic seconds)."""
+    """A submission as its client saw it: the job ID, and the start and end times in monotonic seconds."""
 
     job: str
     began: float
@@ -82,10 +82,10 @@ class Call(NamedTuple):
 
 
 def entries(events: Iterable[Mapping[str, Any]]) -> dict[int, Entry]:
-    """What befell each submission, by its entry's index, where each travelled alone. Pure."""
+    """Return the timeline of each submission that was appended alone, by log index."""
     found: dict[int, Entry] = {}
     carried: dict[str, Entry] = {}
-    """By the id of a message that carries one, or says to have it."""
+    """Timelines by the ID of a message that carries or acknowledges the entry."""
     for event in events:
         what, at, node = event["event"], event["mono"], event["node"]
         if what == "append" and [row[3] for row in event["entries"]] == ["Submit"]:
@@ -100,7 +100,7 @@ def entries(events: Iterable[Mapping[str, Any]]) -> dict[int, Entry]:
             entry = carried[event["id"]]
             times, peer = (entry.heard, event["from"]) if "match" in event else (entry.received, node)
             times.setdefault(peer, at)
-        elif what == "commit" and event["index"] in found:  # the leader knows first
+        elif what == "commit" and event["index"] in found:  # The first such event is the leader's.
             found[event["index"]].committed = found[event["index"]].committed or at
         elif what == "apply" and event["last"] in found:
             found[event["last"]].applied = found[event["last"]].applied or at
@@ -111,25 +111,25 @@ def entries(events: Iterable[Mapping[str, Any]]) -> dict[int, Entry]:
 
 
 def hops_s(calls: Iterable[Call], found: Mapping[int, Entry], first: int) -> list[list[float]]:
-    """How long each hop of each call took. `first` is what the cluster's ids count from."""
+    """Return the duration in seconds of each step of each call. `id_base` is the offset of the cluster's job IDs."""
     rows = []
     for job, began, ended in calls:
         moments = found[ids.from_text(job) // ids.POSITIONS - first].moments()
         if moments:
-            # A node notes what it did after it did it: the client may have read an answer by then.
+            # A node logs an action after performing it, and by then the client may have read the response.
             ends = list(accumulate(reversed((*moments, ended)), min))[::-1]
             rows.append([later - earlier for earlier, later in pairwise((began, *ends))])
     return rows
 
 
 def middle(rows: Sequence[Sequence[float]]) -> list[float]:
-    """The mean of each hop, over the middle half of the calls by their whole time."""
+    """Return the mean duration of each step, over the middle half of the calls ranked by total time."""
     kept = sorted(rows, key=sum)[len(rows) // 4 : -(len(rows) // 4) or None]
     return [fmean(column) for column in zip(*kept, strict=True)]
 
 
 def measure(submissions: int) -> list[float]:
-    """Seconds of each hop, on a cluster of its own. Raises GlassraftError where it does not come up or breaks."""
+    """Return each step's mean duration in seconds, measured on a new cluster. Raise `GlassraftError` if it fails."""
     with LocalCluster(NODES) as cluster:
         calls = []
         with JobQueue(cluster.config.path) as queue, Progress("submissions", submissions) as progress:
@@ -146,7 +146,7 @@ def measure(submissions: int) -> list[float]:
 
 
 def report(hops: Sequence[float]) -> str:
-    """The hops for the terminal, with a bar as long as each took."""
+    """Format the durations of the steps as a text bar chart."""
     whole = sum(hops)
     lines = [
         f"{hop * 1000:8.3f} ms {hop / whole:5.0%}  {name:<{max(map(len, HOPS))}}  {'#' * round(BAR * hop / whole)}"

@@ -1,7 +1,7 @@
 """Compare numbers of submissions and payload sizes; write CSV and plots.
 
-Each point is a cluster of its own, so that none inherits another's queue or files. Here they are
-only run; the numbers come from the nodes' event files alone (analysis.py).
+Each run uses a new cluster, so that none inherits another's jobs or files. All latencies and message counts are
+computed from the nodes' event files.
 """
 
 import argparse
@@ -26,20 +26,20 @@ from glassraft.util.progress_bar import Advance, Progress
 
 DEFAULT_OUT = Path("docs") / "evaluation"
 QUICK_OUT = Path("evaluation-report")
-"""A tenth of the work takes no place among the figures of the docs."""
+"""The default output directory with `--quick`, which must not overwrite the figures in the documentation."""
 
 CSV_NAME = "evaluation.csv"
 SMALL_BYTES = 64
 KILL_PAYLOAD_BYTES = 10 * 1024
 SUBMIT_TIMEOUT_S = 30.0
-"""Long enough for an election or two: a submission that is refused for good ends the run."""
+"""Seconds that a submission may take, enough for one or two elections. A submission that fails ends the run."""
 
 ARRIVAL_S = 0.2
-"""What is under way when the last submission is answered gets this long to arrive."""
+"""Seconds to wait after the last response, so that the messages in flight arrive."""
 
 
 def points(quick: bool) -> list[Point]:
-    """What is run. With `quick`, little of it: to see that everything works."""
+    """Return the runs that vary the number of submissions and the payload size. `quick` selects a few small ones."""
     counts = (300,) if quick else (10, 100, 1000, 5000)
     sizes = () if quick else (16, 1024, 10 * 1024, 100 * 1024)
     payload_submissions = 50 if quick else 200
@@ -53,7 +53,7 @@ def points(quick: bool) -> list[Point]:
 
 
 def more_points(quick: bool) -> list[Point]:
-    """What the whole report compares besides."""
+    """Return the runs that the full report adds, which vary nodes, clients, message loss and message delay."""
     count = 30 if quick else 400
     disturbed = 20 if quick else 100
     sizes = (5,) if quick else (1, 3, 5, 7, 9)
@@ -69,9 +69,9 @@ def more_points(quick: bool) -> list[Point]:
 
 
 def run(point: Point, nodes: int, seed: int, advance: Advance) -> Result:
-    """Run one point on a fresh cluster of `nodes` nodes, a step a submission. The payloads follow from `seed`.
+    """Perform one run on a new cluster, with payloads derived from `seed`. Report one progress step per submission.
 
-    Raises GlassraftError where the cluster does not start, or a submission is refused for good.
+    Raises `GlassraftError` if the cluster does not start or a submission fails.
     """
     nodes = point.nodes or nodes
     is_disturbed = bool(point.loss or point.delay_ms)
@@ -87,7 +87,7 @@ def run(point: Point, nodes: int, seed: int, advance: Advance) -> Result:
             mine = threading.local()
 
             def submit(number: int) -> None:
-                if not hasattr(mine, "queue"):  # threads that share one would gather their jobs
+                if not hasattr(mine, "queue"):  # A shared client would coalesce the threads' requests.
                     mine.queue = stack.enter_context(
                         JobQueue(cluster.config.path, timeout_s=SUBMIT_TIMEOUT_S)
                     )
@@ -108,12 +108,12 @@ def run(point: Point, nodes: int, seed: int, advance: Advance) -> Result:
 
 
 def payload(chance: random.Random, count: int) -> str:
-    """A text of exactly `count` bytes that does not compress well."""
+    """Return a random hexadecimal string of exactly `size` bytes, which does not compress well."""
     return f"{chance.getrandbits(4 * count):0{count}x}" if count else ""
 
 
 class _Count:
-    """A number that rises, and that can be waited for."""
+    """A thread-safe counter that can be waited on."""
 
     def __init__(self) -> None:
         self._changed = threading.Condition()
@@ -125,7 +125,7 @@ class _Count:
             self._changed.notify_all()
 
     def wait_for(self, value: int, clients: Clients) -> None:
-        """Wait until the number is that high, or the clients have failed and it will never be."""
+        """Wait until the counter reaches `value`, or until a client fails."""
         with self._changed:
             while self.value < value and not clients.failed:
                 self._changed.wait(0.1)
@@ -156,7 +156,7 @@ def run_command(options: argparse.Namespace) -> int:
     write_csv(results, numbers)
     console.print_line(f"wrote {numbers}")
     for path in pictures.values():
-        path.unlink(missing_ok=True)  # it would be of other numbers
+        path.unlink(missing_ok=True)  # An old plot would not match the new CSV file.
     for scenario, path in pictures.items():
         plots.draw(results, scenario, path)
         console.print_line(f"wrote {path}")

@@ -1,7 +1,7 @@
 """Measure the host's fsync, SQLite commit and empty RPC times.
 
-An fsync, a commit of SQLite and an empty call by the standard library's XML-RPC. Whatever is measured in the same run
-is told in multiples of them, too, since those say more about the code than milliseconds do.
+These are lower bounds for any durable request. The RPC uses the standard library's XML-RPC. Reports also give
+latencies as multiples of these times, which depend less on the hardware than milliseconds do.
 """
 
 import argparse
@@ -27,24 +27,24 @@ START_TIMEOUT_S: Final = 30.0
 
 
 class Floors(NamedTuple):
-    """Milliseconds that each of them takes."""
+    """The host's latencies for an fsync, a SQLite commit and an empty RPC, in milliseconds."""
 
     fsync: Percentiles
     sqlite_commit: Percentiles
     empty_call: Percentiles
 
     def multiples(self, ms: float) -> str:
-        """How many fsyncs, commits and empty calls (p50) take as long."""
+        """Format a latency as multiples of the median fsync, SQLite commit and empty RPC, such as "12 / 7.6 / 7.5"."""
         multiples = [ms / each.p50 for each in self]
         return " / ".join(f"{each:.1f}" if each < 10 else f"{each:,.0f}" for each in multiples)
 
 
 NAMES: Final = ("an fsync of 200 B", "a commit of SQLite, synced", "an empty XML-RPC call")
-"""Of the floors, in their order."""
+"""The label of each field of `HostBaseline`, in order."""
 
 
 def measure(samples: int = SAMPLES) -> Floors:
-    """All of them, on the disk on which the measured clusters have their files."""
+    """Measure the baseline latencies, on the same disk that the benchmark clusters use."""
     with TemporaryDirectory(prefix="glassraft-evaluation-") as beside:
         return Floors(
             percentiles(fsyncs_ms(Path(beside), samples)),
@@ -54,7 +54,7 @@ def measure(samples: int = SAMPLES) -> Floors:
 
 
 def fsyncs_ms(folder: Path, samples: int) -> list[float]:
-    """A short write at the end of a file, and its fsync."""
+    """Return the milliseconds taken by each of `samples` short appends to a file, including the fsync."""
     with (folder / "floor.txt").open("ab", buffering=0) as file:
 
         def append(_: int) -> None:
@@ -65,7 +65,7 @@ def fsyncs_ms(folder: Path, samples: int) -> list[float]:
 
 
 def sqlite_commits_ms(folder: Path, samples: int) -> list[float]:
-    """Bare commits of one row with WAL and synchronous=FULL: what one durable write costs here."""
+    """Return the milliseconds taken by each of `samples` one-row commits, with WAL and synchronous=FULL."""
     file = folder / "floor.db"
     file.unlink(missing_ok=True)
     with contextlib.closing(sqlite3.connect(file, isolation_level=None)) as connection:
@@ -82,13 +82,13 @@ def sqlite_commits_ms(folder: Path, samples: int) -> list[float]:
 
 
 def empty_calls_ms(samples: int) -> list[float]:
-    """Calls that do nothing, over one connection to another process."""
+    """Return the milliseconds taken by each of `samples` empty XML-RPC calls to another process, on one connection."""
     with _empty_server() as port, xmlrpc.client.ServerProxy(f"http://127.0.0.1:{port}") as server:
         return times_ms(lambda _: server.nothing(), samples)
 
 
 def times_ms(do: Callable[[int], object], count: int) -> list[float]:
-    """How long each of so many takes."""
+    """Call `action` with each number in `range(count)`, and return the duration of each call in milliseconds."""
     times = []
     for number in range(count):
         began = time.perf_counter()
@@ -99,12 +99,12 @@ def times_ms(do: Callable[[int], object], count: int) -> list[float]:
 
 @contextlib.contextmanager
 def _empty_server() -> Iterator[int]:
-    """The port of a server in a process of its own, which ends with the block."""
+    """Run an XML-RPC server in a child process for the duration of the block, and yield its port."""
     spawning = multiprocessing.get_context("spawn")
     ours, its = spawning.Pipe()
     process = spawning.Process(target=_serve, args=(its,), daemon=True)
     process.start()
-    its.close()  # so that its end is seen
+    its.close()  # Closing this copy lets the parent see EOF if the child exits.
     try:
         if not ours.poll(START_TIMEOUT_S):
             raise TimeoutError(f"the server of empty calls did not start within {START_TIMEOUT_S:g} s")
@@ -134,7 +134,7 @@ def _serve(tell: Connection) -> None:
 
 
 def rows(floors: Floors) -> Iterator[Sequence[str]]:
-    """A line for each, without a head."""
+    """Yield the label, p50, p95 and p99 of each baseline latency, without a header row."""
     for name, times in zip(NAMES, floors, strict=True):
         yield name, *(f"{level:.3f} ms" for level in times.levels)
 

@@ -1,8 +1,8 @@
 """Check that running jobs survive an outage of all nodes.
 
-Three nodes, all killed with -9 while workers run jobs under leases of 30 s, and started again after 90 s.
-The jobs run longer than that, and go on. Each must succeed in its first attempt: leases run on lease time,
-which an outage does not count. Exit status 1 where a job lost its attempt.
+All three nodes are killed with SIGKILL while workers run jobs with leases of 30 s, and are restarted after 90 s.
+The jobs keep running throughout. Each must succeed in its first attempt, because an outage does not count against
+job leases. The exit status is 1 if a job lost its attempt.
 """
 
 import argparse
@@ -25,10 +25,10 @@ SLOTS = 2
 DOWN_S = 90.0
 LEASE_S = 30
 FIRST_EXTENDS_S = 3.0
-"""Until each worker has told that its jobs were started."""
+"""Seconds to wait before the outage, so that each worker has reported that its jobs have started."""
 
 LAST_S = 10.0
-"""The jobs go on for so long after the outage."""
+"""Seconds for which the jobs keep running after the outage."""
 
 START_TIMEOUT_S = 60.0
 LEADER_TIMEOUT_S = 30.0
@@ -36,9 +36,9 @@ LOOK_S = 0.1
 
 
 def run(down_s: float, advance: Advance) -> list[Mapping[str, Any]]:
-    """The jobs as they ended; a step a second.
+    """Run jobs through an outage and return their final records. Report one progress step per second of outage.
 
-    Raises GlassraftError where they do not start, or the cluster does not come back.
+    Raises `GlassraftError` if the jobs do not start, or if the cluster does not recover.
     """
     with cluster_with_workers(NODES, WORKERS, ("--slots", str(SLOTS))) as (cluster, queue):
         runs_s = FIRST_EXTENDS_S + down_s + LAST_S
@@ -60,7 +60,6 @@ def run(down_s: float, advance: Advance) -> list[Mapping[str, Any]]:
 
 
 def healthy(job: Mapping[str, Any]) -> bool:
-    """Whether the job succeeded in its first attempt. Pure."""
     return (job["state"], job["attempt"], job["failures"]) == (SUCCEEDED, 1, 0)
 
 

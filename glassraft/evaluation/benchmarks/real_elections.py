@@ -1,8 +1,9 @@
 """Measure election times of real nodes, by election timeout.
 
-As elections.py, which simulates it, and the paper's Figure 16: of five nodes the leader is killed with -9, within a
-heartbeat, and started again once another leads; so many times. That nodes stand for election as soon as they see the
-process end is off (`raft.quick_elections`). When another leads is read from the nodes' event files.
+This repeats simulated-elections, and Figure 16 of the Raft paper, with five real processes. In each trial the
+leader is killed with SIGKILL at a random point in a heartbeat interval, and is restarted once another node leads.
+The setting raft.quick_elections is off, so followers wait for their timeout even if they see the process exit.
+Election times are read from the nodes' event files.
 """
 
 import argparse
@@ -28,20 +29,20 @@ LINES: Final = tuple(
     for line in (*simulated_elections.MORE_RANDOM, *simulated_elections.LONGER[:-1])
     if str(line) in ("150-155 ms", "150-200 ms", "150-300 ms", "50-100 ms")
 )
-"""Of the simulated ones. A real process may be a dozen milliseconds late, so the shortest ones would say nothing."""
+"""The timeout ranges to measure. The shortest are omitted, because a real process can be scheduled 12 ms late."""
 
 When = tuple[float, int]
-"""A time, and whose it is."""
+"""A timestamp and a node ID."""
 
 Found = Mapping[Line, Sequence[float]]
-"""Each line's times in seconds, the shortest first."""
+"""The times without a leader for each timeout range, in seconds and in ascending order."""
 
 
 def measure(lines: Sequence[Line], trials: int, advance: Advance) -> Found:
-    """Raises GlassraftError where a cluster does not come up, or no other leads.
+    """Measure each timeout range. Raise `GlassraftError` if a cluster does not start or elects no new leader.
 
-    Not counted are trials in which another was elected just before, as happens with short timeouts on a busy machine;
-    a line without any other is left out.
+    A trial is discarded if the leader changed just before the kill, as happens with short timeouts on a busy
+    host. A range with no remaining trials is omitted.
     """
     found = {line: sorted(_downtimes_s(line, trials, advance)) for line in lines}
     return {line: times for line, times in found.items() if times}
@@ -75,7 +76,7 @@ def _downtimes_s(line: Line, trials: int, advance: Advance) -> Sequence[float]:
 
 
 def downtimes_s(kills: Sequence[When], reigns: Iterable[When]) -> Sequence[float]:
-    """From each kill of who led until another did. Pure; `reigns` are the beginnings of all, in any order."""
+    """Return the seconds from each kill of a leader to the next election win. `elections` may be in any order."""
     reigns = sorted(reigns)
     found = []
     for (killed_at, killed), (next_at, _) in pairwise((*kills, (float("inf"), 0))):
@@ -87,9 +88,9 @@ def downtimes_s(kills: Sequence[When], reigns: Iterable[When]) -> Sequence[float
 
 
 def rows(real: Found, alike: Found, plain: Found) -> Iterable[Sequence[str]]:
-    """A line for each choice of timeouts, after a head.
+    """Yield a header row, then one row per timeout range that compares real, simulated and published results.
 
-    `alike` is simulated with all that real nodes have, `plain` with as little as the paper's cluster, which is last.
+    `with_extensions` is simulated with the features of real nodes, `plain` with those of the paper's cluster.
     """
     tail = ("99 %", "longest")
     simulated = ("simulated alike: median", *tail, "simulated plain: median", *tail)
@@ -100,7 +101,7 @@ def rows(real: Found, alike: Found, plain: Found) -> Iterable[Sequence[str]]:
 
 
 def draw(real: Found, alike: Found, path: Path) -> None:
-    """Which share of the trials was over after how long, beside those simulated alike. Raises NoMatplotlib."""
+    """Plot the cumulative distributions of real and simulated election times. May raise `NoMatplotlib`."""
     with drawing(path, figsize=(8.2, 3.9)) as (_, axes):
         for colour, (line, times) in zip((ORANGE, GREEN, BLUE, PINK), real.items(), strict=False):
             simulated_elections.step(axes, times, color=colour, linewidth=2.2, label=str(line))

@@ -1,7 +1,8 @@
 """Measure the cost of event logs, authentication and other settings.
 
-Event files, entries for all at once, secrets and TLS. Clusters of the same kind, one after the other in short
-turns, so that whatever else the machine does meets all of them alike. Certificates need the program openssl.
+The settings are event files, immediate replication to all followers, secrets and TLS. Each has its own cluster,
+and the clusters alternate in short runs, so that other load on the host affects them equally. Creating the
+certificates needs the openssl command.
 """
 
 import argparse
@@ -17,7 +18,7 @@ from glassraft.util.progress_bar import Advance, Progress
 NODES: Final = 3
 RUNS: Final = 60
 SHORT: Final = Amount(warm_up=50, sequential=100, concurrent=480, batches=2)
-"""Of a run. A machine's pace changes by more from one second to the next than most of these settings cost."""
+"""The size of one run. It is short because a host's speed varies more between seconds than most settings cost."""
 
 KINDS: Final[Mapping[str, Mapping[str, Any]]] = {
     "as it is": {},
@@ -26,11 +27,11 @@ KINDS: Final[Mapping[str, Mapping[str, Any]]] = {
     "secrets": {"protection": "secrets"},
     "secrets and TLS": {"protection": "tls"},
 }
-"""Each with what its cluster has; the others are compared with the first."""
+"""The `LocalCluster` arguments of each configuration. The first is the baseline for the others."""
 
 
 def measure(runs: int, advance: Advance, amount: Amount = SHORT) -> dict[str, Figures]:
-    """Each kind's figures: medians of so many runs."""
+    """Return the median results of `runs` runs for each configuration."""
     with contextlib.ExitStack() as stack:
         clusters = {name: stack.enter_context(LocalCluster(NODES, **kind)) for name, kind in KINDS.items()}
         benches = {
@@ -45,12 +46,12 @@ def measure(runs: int, advance: Advance, amount: Amount = SHORT) -> dict[str, Fi
 
 
 def steps(runs: int) -> int:
-    """How far `measure` advances."""
+    """Return the number of progress steps that `measure` reports."""
     return runs * len(KINDS)
 
 
 def rows(found: Mapping[str, Figures]) -> Iterator[Sequence[str]]:
-    """A line for each kind after a head: each figure, and its ratio to the first's."""
+    """Yield a header row, then each configuration's results and their ratios to the first configuration's."""
     base = next(iter(found.values()))
     yield "", "one client, p50", "ratio", "16 threads", "ratio", "batches", "ratio"
     for name, each in found.items():
@@ -66,7 +67,6 @@ def rows(found: Mapping[str, Figures]) -> Iterator[Sequence[str]]:
 
 
 def report(found: Mapping[str, Figures]) -> str:
-    """The table for the terminal."""
     return "\n".join(
         f"{name:27}" + "".join(f"{cell:>{8 if at % 2 else 18}}" for at, cell in enumerate(cells))
         for name, *cells in rows(found)

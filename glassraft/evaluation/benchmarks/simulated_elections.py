@@ -1,9 +1,9 @@
 """Simulate election times by timeout, as in the paper's Figure 16.
 
-The paper's Figure 16, with this project's own servers in simulated time: five servers of different logs have all just
-heard their leader, and it crashes within a heartbeat. A round of messages takes some 15 ms, most of it the disk's. The
-upper half varies how random timeouts are, the lower how long. Pre-vote and what else the paper's cluster did not have
-is off.
+Five Raft servers with logs of different lengths run in simulated time. All have just received a heartbeat, and
+the leader crashes before the next one. A round of messages takes about 15 ms, mostly for disk writes. The first
+experiment varies the randomness of the election timeout, and the second its length. Pre-vote and the other
+extensions that the paper's cluster lacked are disabled.
 """
 
 import argparse
@@ -31,14 +31,14 @@ LEADER: Final = 1
 TRIALS: Final = 1_000
 GIVEN_UP_S: Final = 10.0
 HEARTBEATS: Final = 3
-"""In the shortest timeout of real nodes: config.json allows no fewer. The paper's cluster had two."""
+"""Heartbeats per minimum election timeout on real nodes, the fewest that config.json allows. The paper used two."""
 
 WAY_S, DISK_S = (0.0005, 0.003), (0.002, 0.008)
-"""What a message takes one way, and a synced write."""
+"""Ranges in seconds for the one-way network delay and for a synced disk write."""
 
 
 class Line(NamedTuple):
-    """Election timeouts from `shortest` to `longest` (ms), and what the paper tells of them."""
+    """A range of election timeouts in milliseconds, with the result that the Raft paper reports for it, if any."""
 
     shortest: int
     longest: int
@@ -49,7 +49,7 @@ class Line(NamedTuple):
 
 
 Halves = Sequence[tuple[str, dict[Line, list[float]]]]
-"""Each with its title, and by its lines the times of all trials."""
+"""For each experiment, its title and the times without a leader by timeout range."""
 
 MORE_RANDOM: Final = (
     Line(150, 150, "over 10 s"),
@@ -69,7 +69,10 @@ LONGER: Final = (
 
 
 def downtime_s(line: Line, random: Random, *, as_ours: bool = False) -> float:
-    """One trial: from the leader's crash until another leads. `as_ours`: with all that real nodes have."""
+    """Simulate one leader crash, and return the seconds until a new leader is elected.
+
+    `with_extensions` enables pre-vote, check-quorum and the heartbeat rate of real nodes.
+    """
     settings = Settings(
         heartbeat_s=line.shortest / 1000 / (HEARTBEATS if as_ours else 2),
         election_shortest_s=line.shortest / 1000,
@@ -115,7 +118,7 @@ def downtime_s(line: Line, random: Random, *, as_ours: bool = False) -> float:
 
 
 def _follower(id: int, settings: Settings, random: Random) -> Server:
-    """One that has just heard its leader of term 1, and has as many entries as its number says."""
+    """Create a follower that has just received a heartbeat in term 1, and has as many log entries as its ID."""
     log = Log(terms=((1, 1),), last_index=id)
     server = Server(
         id, range(1, SERVERS + 1), random=random, hard_state=HardState(1, LEADER), log=log, settings=settings
@@ -128,25 +131,25 @@ def _follower(id: int, settings: Settings, random: Random) -> Server:
 def measure(
     lines: Sequence[Line], trials: int, advance: Advance, *, as_ours: bool = False
 ) -> dict[Line, list[float]]:
-    """Each line's times, the shortest first."""
+    """Return the times without a leader for each timeout range, in seconds and in ascending order."""
     found = {}
     for line in lines:
         random = Random(str(line))
-        few = trials if line.longest > line.shortest else max(1, trials // 10)  # as the paper has it
+        few = trials if line.longest > line.shortest else max(1, trials // 10)  # As in the paper.
         found[line] = sorted(downtime_s(line, random, as_ours=as_ours) for _ in range(few))
         advance(1, str(line))
     return found
 
 
 def rows(found: dict[Line, list[float]]) -> Iterator[tuple[str, ...]]:
-    """What there is to say of each choice of timeouts, after a head; the last column is what the paper tells."""
+    """Yield a header row, then the median, p99, maximum and published result of each timeout range."""
     yield "timeouts", "median", "99 %", "longest", "the paper's cluster"
     for line, times in found.items():
         yield str(line), *levels(times), line.paper
 
 
 def levels(times: Sequence[float]) -> Iterator[str]:
-    """The median, 99 % and the longest of seconds that are in order."""
+    """Yield the median, p99 and maximum of sorted times in seconds, formatted as milliseconds."""
     found = percentiles(times)
     for each in (found.p50, found.p99, times[-1]):
         yield f"{'over ' if each >= GIVEN_UP_S else ''}{1000 * each:,.0f} ms"
@@ -156,12 +159,12 @@ HALVES: Final = (("More random timeouts", MORE_RANDOM), ("Longer timeouts", LONG
 
 
 def measure_halves(trials: int, advance: Advance) -> Halves:
-    """Both halves, a step a line."""
+    """Run both experiments of Figure 16. Report one progress step per timeout range."""
     return [(title, measure(lines, trials, advance)) for title, lines in HALVES]
 
 
 def draw(halves: Halves, path: Path) -> None:
-    """Both halves: which share of the trials was over after how long. Raises NoMatplotlib."""
+    """Plot the cumulative distribution of election times for both experiments. May raise `NoMatplotlib`."""
     with drawing(path, 2, 1, figsize=(8.2, 7.0)) as (_, both):
         for axes, (title, found) in zip(both, halves, strict=True):
             colours = (GREY, PINK, ORANGE, GREEN, BLUE, "#1C2733")
@@ -171,12 +174,12 @@ def draw(halves: Halves, path: Path) -> None:
 
 
 def step(axes: Any, times: Sequence[float], **look: object) -> None:
-    """One line: the share of its trials by their milliseconds."""
+    """Plot the cumulative distribution of sorted election times as a step line."""
     axes.step(*steps(times), where="post", **look)
 
 
 def steps(times: Sequence[float]) -> tuple[list[float], list[float]]:
-    """The milliseconds after which another share was over, and these shares. Trials that were given up never were."""
+    """Return the x (milliseconds) and y (percent) values of a cumulative distribution, less timed-out trials."""
     over = [1000 * each for each in times if each < GIVEN_UP_S]
     shares = [100 * count / len(times) for count in range(len(over) + 1)]
     if len(over) < len(times):
@@ -185,7 +188,7 @@ def steps(times: Sequence[float]) -> tuple[list[float], list[float]]:
 
 
 def label(axes: Any, title: str) -> None:
-    """What both axes are, and a legend beside them."""
+    """Add the title, axis labels, grid and legend to a plot of election times."""
     axes.set_xscale("log")
     format_log_axis(axes.xaxis)
     axes.set_xlabel("milliseconds without a leader (log)")

@@ -1,9 +1,9 @@
 """Run a steady load for a long time, to find leaks and slowdowns.
 
-Three nodes and four workers. Clients submit batches of jobs that do nothing and wait until they are done, all the
-time. Counted are the jobs of each minute, the processor time that the nodes spent on each, and the memory of each node
-at its end. A machine's own pace may change by a fifth within minutes, so in the end the cluster takes short turns with
-new ones: that tells what age has cost it. Linux only: time and memory are read from /proc.
+Clients continuously submit batches of no-op jobs to three nodes with four workers, and wait for each batch. For
+each minute, the benchmark records the throughput, the nodes' CPU time per job and their memory use. A host's
+speed can drift by a fifth within minutes, so at the end the aged cluster alternates with new clusters in short
+rounds, which isolates the effect of age. Linux only: CPU time and memory use are read from /proc.
 """
 
 import argparse
@@ -31,46 +31,46 @@ from glassraft.util.progress_bar import Advance, Progress
 
 MINUTES: Final = 30.0
 LEAST_MINUTES: Final = 0.2
-"""In less no job may be done before the first slice ends, and nothing can be compared with it."""
+"""Minimum duration in minutes. In a shorter run the first sample might contain no finished job to compare with."""
 
 CLIENTS: Final = 4
 BATCH: Final = 100
 FINISH_TIMEOUT_S: Final = 60.0
 LONGEST_SLICE_S: Final = 60.0
 SLICES: Final = 6
-"""At least so many, where it takes less than as many minutes."""
+"""Minimum number of samples. A run of fewer minutes than this uses shorter sampling intervals."""
 
 TURN_S: Final = 1.0
 LEAD_IN_S: Final = 0.25
-"""Not counted before each turn: in it a queue removes the jobs that got old enough during the other's."""
+"""Seconds of unmeasured load before each round, in which the queue prunes the jobs that expired while it was idle."""
 TURNS_A_MINUTE: Final = 6
 MOST_TURNS: Final = 180
 TURNS_WHILE_NEW: Final = 60
-"""After so many a cluster has had its first minute, and another takes its place."""
+"""Number of rounds after which the new cluster has worked for a minute and is replaced."""
 
 
 class Slice(NamedTuple):
-    """A minute, or less where it took not long in all."""
+    """The measurements of one sampling interval, which lasts a minute, or less in a short run."""
 
     ended_s: float
-    """Since the load began."""
+    """Seconds from the start of the load to the end of the interval."""
     jobs_per_s: float
     processor_ms: float
-    """Of all nodes, for each job."""
+    """CPU time per job in milliseconds, summed over all nodes."""
     memory_mb: Mapping[int, float]
-    """By node."""
+    """Memory use in MB, by node ID."""
 
 
 class Steady(NamedTuple):
-    """What was measured."""
+    """The samples of a soak test, and the final comparison with new clusters."""
 
     slices: Sequence[Slice]
     beside_new: Sequence[float]
-    """In each of the turns at the end: its jobs a second, as a multiple of a new cluster's."""
+    """For each of the final rounds, the aged cluster's throughput divided by a new cluster's."""
 
 
 def steps(minutes: float) -> int:
-    """Of `measure`: each takes a second or so."""
+    """Return the number of progress steps that `measure` reports. Each takes about a second."""
     return round(60 * minutes) + 2 * _turns(minutes)
 
 
@@ -79,7 +79,7 @@ def _turns(minutes: float) -> int:
 
 
 def measure(minutes: float, advance: Advance, workers: int = WORKERS) -> Steady:
-    """Raises GlassraftError where a batch was not done in time."""
+    """Run the soak test. Raise `GlassraftError` if a batch does not finish in time."""
     with _at_work(workers) as (cluster, old):
         with _load(old) as (clients, done):
             slices = list(_slices(cluster, clients, done, 60 * minutes, advance))
@@ -93,7 +93,7 @@ def measure(minutes: float, advance: Advance, workers: int = WORKERS) -> Steady:
 
 @contextmanager
 def _at_work(workers: int) -> Iterator[tuple[LocalCluster, JobQueue]]:
-    limits = {"event_file_bytes": Limits().event_file_bytes}  # as users have it: it goes on for long
+    limits = {"event_file_bytes": Limits().event_file_bytes}  # The default, since the run is long.
     with cluster_with_workers(NODES, workers, THROUGHPUT, limits) as (cluster, queue):
         warm_up(queue)
         yield cluster, queue
@@ -101,12 +101,15 @@ def _at_work(workers: int) -> Iterator[tuple[LocalCluster, JobQueue]]:
 
 @contextmanager
 def _load(queue: JobQueue) -> Iterator[tuple[Clients, Sequence[int]]]:
-    """Its clients, and the sizes of the batches that are done so far. All that were begun are, after the block."""
+    """Run the load during the block, and yield the clients and a growing list of the finished batches' sizes.
+
+    Leaving the block waits for the batches in progress.
+    """
     done: list[int] = []
 
     def submit() -> None:
         jobs = queue.submit_many([(NO_OP, [])] * BATCH)
-        queue.wait(jobs[-1:], FINISH_TIMEOUT_S)  # then hardly one is left, and one call asks for all
+        queue.wait(jobs[-1:], FINISH_TIMEOUT_S)  # Then few are left, and one request covers the batch.
         if len(queue.wait(jobs, FINISH_TIMEOUT_S)) < BATCH:
             raise GlassraftError(f"{BATCH} jobs were not done within {FINISH_TIMEOUT_S:g} s")
         done.append(BATCH)
@@ -116,7 +119,7 @@ def _load(queue: JobQueue) -> Iterator[tuple[Clients, Sequence[int]]]:
 
 
 def _turn(queue: JobQueue, advance: Advance) -> float:
-    """Jobs a second."""
+    """Load the queue for one comparison round, and return the jobs per second."""
     with _load(queue):
         time.sleep(LEAD_IN_S)
     began = time.monotonic()
@@ -130,7 +133,7 @@ def _turn(queue: JobQueue, advance: Advance) -> float:
 def _slices(
     cluster: LocalCluster, clients: Clients, done: Sequence[int], seconds: float, advance: Advance
 ) -> Iterator[Slice]:
-    """One after another; they end early where a client gave up."""
+    """Yield a sample at the end of each interval. Stop early if a client fails."""
     began = time.monotonic()
     slice_s = min(LONGEST_SLICE_S, seconds / SLICES)
     count = round(seconds / slice_s)
@@ -152,7 +155,7 @@ def _slices(
 
 
 def told(measured: Steady) -> str:
-    """What has changed, in two sentences."""
+    """Describe how throughput, CPU time and memory changed during the run, and compare with a new cluster."""
     first, last = measured.slices[0], measured.slices[-1]
     turns = measured.beside_new
     least, most = middle_half(turns)
@@ -170,7 +173,7 @@ def _ratio(later: float, first: float) -> float:
 
 
 def rows(slices: Sequence[Slice]) -> Sequence[Sequence[str]]:
-    """A line a slice, after a head."""
+    """Return a header row and one row per sample."""
     table = [("until", "jobs/s", "ms a job", *(f"n{id}, MB" for id in slices[0].memory_mb))]
     for each in slices:
         memory = (f"{mb:.1f}" for mb in each.memory_mb.values())
@@ -183,7 +186,7 @@ def _clock(seconds: float) -> str:
 
 
 def draw(slices: Sequence[Slice], path: Path) -> None:
-    """Throughput above, memory below. Raises NoMatplotlib."""
+    """Plot the throughput and each node's memory use over time. May raise `NoMatplotlib`."""
     with drawing(path, 2, 1, figsize=(8.2, 5.0), sharex=True) as (_, (rate, memory)):
         is_long = slices[-1].ended_s > 2 * LONGEST_SLICE_S
         at = [each.ended_s / (60 if is_long else 1) for each in slices]
@@ -202,7 +205,7 @@ def draw(slices: Sequence[Slice], path: Path) -> None:
 
 
 def minutes(text: str) -> float:
-    """An argument: how long the load goes on."""
+    """Parse a command-line duration of at least `MIN_DURATION_MINUTES` minutes."""
     number = above_0(text)
     if number < LEAST_MINUTES:
         raise argparse.ArgumentTypeError(f"{LEAST_MINUTES:g} minutes at least, not {text}")

@@ -28,28 +28,28 @@ from glassraft.util.progress_bar import Advance, Progress
 PEERS: Final[Sequence[type[Peer]]] = (Glassraft, OneQueue, Etcd, RabbitMq, PySyncObj, Rq, Huey)
 ROUNDS: Final = 5
 ROUND_S: Final = 30.0
-"""Of one peer, about."""
+"""Approximate seconds that one round takes for one competitor."""
 
 
 @dataclass(slots=True)
 class Found:
-    """What came of one peer."""
+    """The results of one competitor over all rounds."""
 
     version: str = ""
     rounds: list[Figures] = field(default_factory=list)
     failure: str = ""
-    """Why a round has no figures, where one has none."""
+    """The error of the last round that failed, or "" if none failed."""
 
 
 def installed() -> Sequence[type[Peer]]:
-    """Those that can be measured here."""
+    """Return the competitors whose dependencies are installed."""
     return [peer for peer in PEERS if not peer.missing()]
 
 
 def measure(
     peers: Sequence[type[Peer]], rounds: int, amount: Amount, advance: Advance
 ) -> Mapping[type[Peer], Found]:
-    """A step a round of a peer: one after another, each begun anew, so that none shares the machine."""
+    """Measure the competitors one at a time, each freshly started, with one progress step per competitor and round."""
     found = {peer: Found() for peer in peers}
     for _ in range(rounds):
         for peer, its in found.items():
@@ -57,7 +57,7 @@ def measure(
                 with peer() as running:
                     its.version = running.version
                     its.rounds.append(workload.measure(running, amount))
-            except Exception as error:  # whatever a peer's client raises: the others are measured
+            except Exception as error:  # Any client error: the others are still measured.
                 its.failure = f"{type(error).__name__}: {error}"
             advance(1, peer.name)
     return found
@@ -84,7 +84,7 @@ ABOUT: Final = (
 
 
 def sections(found: Mapping[type[Peer], Found], floors: Floors) -> Iterator[Section]:
-    """The table, and what it is of."""
+    """Yield two report sections: the table of results, and the competitors' versions and settings."""
     rounds = max((len(each.rounds) for each in found.values()), default=0)
     yield Section(
         "Other queues and logs, by the same work",
@@ -117,7 +117,7 @@ def _row(peer: type[Peer], found: Found, floors: Floors) -> Sequence[str]:
 
 
 def draw(found: Mapping[type[Peer], Found], path: Path) -> None:
-    """A panel for each figure, a bar for each peer that has it. Raises NoMatplotlib."""
+    """Plot one bar chart per metric, with a bar for each competitor. May raise `NoMatplotlib`."""
     with drawing(path, 2, 4, figsize=(13.5, 5.2), sharey=True) as (_, panels):
         names = [peer.name for peer in found]
         panels[1][-1].set_axis_off()
@@ -139,7 +139,7 @@ def _median(figures: Sequence[float | None]) -> float | None:
 
 
 def _figure(value: float | None) -> str:
-    """Three digits at least."""
+    """Format a number with two decimals if it is below 10 and with none otherwise, or None as a dash."""
     if value is None:
         return "-"
     return f"{value:.2f}" if value < 10 else f"{value:,.0f}"

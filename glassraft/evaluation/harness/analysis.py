@@ -1,8 +1,4 @@
-"""From events to numbers: messages by kind, latencies, throughput. Pure: events in, numbers out.
-
-Nothing is measured here but what the nodes wrote down; running and drawing are elsewhere
-(scenarios.py, plots.py).
-"""
+"""Computation of message counts, latencies and throughput from the events that the nodes logged."""
 
 import math
 from collections import Counter, defaultdict
@@ -13,17 +9,17 @@ from pathlib import Path
 from glassraft.events import Event, nodes, read_node
 
 SUBMISSIONS = frozenset({"Submit", "SubmitMany"})
-"""The calls that are measured."""
+"""The RPC methods whose latency is measured."""
 
 SUBMIT_ENTRY = "Submit"
-"""What such a call's entry is called in an `append`."""
+"""The operation name of a submission's log entry in an `append` event."""
 
 UNREPORTED = "on its way when its receiver ended"
 
 
 @dataclass(frozen=True, slots=True)
 class Percentiles:
-    """Milliseconds within which half, 95 % and 99 % of `count` samples lay; NaN without any."""
+    """The 50th, 95th and 99th percentiles of `count` samples, usually in milliseconds. NaN if there are none."""
 
     p50: float
     p95: float
@@ -37,57 +33,56 @@ class Percentiles:
 
 @dataclass(frozen=True, slots=True)
 class MessageCount:
-    """Messages of one kind. Every one that was sent was either received or lost."""
+    """The numbers of sent and received messages of one kind."""
 
     sent: int
     received: int
 
     @property
     def lost(self) -> int:
-        """Sent and never received, whether its sender learnt of it or not."""
+        """Number of messages that were sent but never received, whether or not the sender noticed."""
         return self.sent - self.received
 
 
 @dataclass(frozen=True, slots=True)
 class Numbers:
-    """What one run's events say. Times in milliseconds but `duration_s`."""
+    """The metrics of one run, computed from the nodes' events."""
 
     jobs: int
-    """Jobs whose submission was answered with "ok"."""
+    """Number of jobs whose submission was acknowledged."""
     calls: int
-    """Submissions answered with "ok"."""
+    """Number of acknowledged submission requests."""
     refused: dict[str, int]
-    """Submissions answered with a fault, by its name."""
+    """Number of rejected submission requests, by fault name."""
     duration_s: float
-    """From the arrival of the first submission to the last one's answer."""
+    """Seconds from the arrival of the first submission to the response to the last."""
     commit_ms: Percentiles
-    """From an entry's append on the leader to its commit there."""
+    """Milliseconds from appending an entry on the leader to committing it there."""
     call_ms: Percentiles
-    """From a submission's arrival at the leader to its answer."""
+    """Milliseconds from a submission's arrival at the leader to its response."""
     messages: dict[str, MessageCount]
-    """By kind, in order of their names: those sent until the last submission was answered.
+    """Counts of the messages sent before the last response to a submission, by kind in alphabetical order.
 
-    What came later was on its way when the run was ended, and is no loss.
+    Later messages may have been in flight when the run ended, so they would wrongly count as lost.
     """
     lost_why: dict[str, int]
-    """What happened to those that were lost."""
+    """Number of lost messages, by reason."""
     elections: int
-    """How often a node became leader until the last submission was answered: stopping a cluster elects others."""
+    """Number of elections won before the last response. Those caused by stopping the cluster are excluded."""
 
     @property
     def jobs_per_s(self) -> float:
-        """Throughput over `duration_s`."""
         return self.jobs / self.duration_s if self.duration_s > 0 else math.nan
 
 
 def middle_half(samples: Sequence[float]) -> tuple[float, float]:
-    """The least and the most of what is left without the lowest and the highest quarter."""
+    """Return the minimum and maximum of the samples after dropping the lowest and the highest quarter."""
     ordered, quarter = sorted(samples), len(samples) // 4
     return ordered[quarter], ordered[-1 - quarter]
 
 
 def percentiles(samples: Sequence[float]) -> Percentiles:
-    """By nearest rank, so each is a value that really occurred."""
+    """Compute percentiles by the nearest-rank method, so that each is one of the samples."""
     ordered = sorted(samples)
 
     def at(share: float) -> float:
@@ -97,12 +92,12 @@ def percentiles(samples: Sequence[float]) -> Percentiles:
 
 
 def measure_folder(folder: Path) -> Numbers:
-    """The numbers of the run whose event files are in this folder."""
+    """Compute the metrics of the run whose event files are in `directory`."""
     return measure(event for node in nodes(folder) for event in read_node(folder, node))
 
 
 def measure(events: Iterable[Event]) -> Numbers:
-    """The numbers of one run. Events of one node must be in their order; nodes may follow one another."""
+    """Compute the metrics of a run. Each node's events must be in order; the nodes need not be interleaved."""
     messages = _Messages()
     calls = _Calls()
     commits: defaultdict[int, _Commits] = defaultdict(_Commits)
@@ -128,10 +123,10 @@ def measure(events: Iterable[Event]) -> Numbers:
 
 @dataclass(slots=True)
 class _Messages:
-    """Each message by its id, from both ends: a killed sender may have written no `send` of it."""
+    """Tracks messages by ID from the events of both ends, because a killed sender may not have logged its `send`."""
 
     sent: dict[str, tuple[str, float]] = field(default_factory=dict)
-    """Kind, and when it was sent by its sender's wall clock."""
+    """The kind of each message and its send time on the sender's wall clock, by message ID."""
     received: set[str] = field(default_factory=set)
     given_up: dict[str, str] = field(default_factory=dict)
 
@@ -162,14 +157,14 @@ class _Messages:
 
 @dataclass(slots=True)
 class _Calls:
-    """Clients' submissions, from the events of their answers."""
+    """Collects the latencies and outcomes of submissions from `answer` events."""
 
     took_ms: list[float] = field(default_factory=list)
     refused: Counter[str] = field(default_factory=Counter)
     jobs: int = 0
     first_ts: float = math.inf
     last_ts: float = math.inf
-    """Without any answer, the end of all time."""
+    """Time of the last successful response, or infinity if there was none."""
 
     @property
     def duration_s(self) -> float:
@@ -189,7 +184,7 @@ class _Calls:
 
 @dataclass(slots=True)
 class _Commits:
-    """One node's entries while it leads: when each was appended, and how long its commit took."""
+    """Collects the append-to-commit latencies of one node's entries while it is the leader."""
 
     leads: bool = False
     appended: dict[int, float] = field(default_factory=dict)
@@ -212,7 +207,7 @@ class _Commits:
             self._become(False)
 
     def _become(self, leads: bool) -> None:
-        """Another's reign, or the clock of another process, gives no sample of this one."""
+        """Record whether the node leads. A change drops pending entries, as another term or process would skew them."""
         if leads != self.leads:
             self.appended.clear()
         self.leads = leads

@@ -1,7 +1,7 @@
-"""What clients were promised against what the cluster has: lost, doubled, unfinished or wrong. Pure.
+"""Comparison of the submissions that clients recorded with the jobs that the cluster holds.
 
-Each submission carries a mark of its own as its argument, and its job gives the mark back, so that
-a job can be told apart from every other without trusting its id. Next: effects.py.
+Each submission has a mark: a unique number that is the job's argument and that the job returns as its result.
+This lets the audit find lost, duplicated, unfinished and wrong jobs without trusting job IDs.
 """
 
 from collections import Counter
@@ -14,13 +14,13 @@ from glassraft.errors import GlassraftError, OutcomeUnknown
 
 @dataclass(slots=True)
 class Promises:
-    """What the clients saw: the id of each acknowledged submission by its mark, and the marks in doubt."""
+    """The outcome of each submission as its client saw it, by the submission's mark (a unique number)."""
 
     acknowledged: dict[int, str] = field(default_factory=dict)
     unknown: set[int] = field(default_factory=set)
-    """Their fate was never learnt: such a job may be there or not, once at most."""
+    """The marks of submissions with an unknown outcome. Each such job may exist, at most once."""
     refused: set[int] = field(default_factory=set)
-    """Surely not submitted: such a job must not be there."""
+    """The marks of submissions that definitely failed. No such job may exist."""
 
     def submit(self, marks: Sequence[int], send: Callable[[], Iterable[str]]) -> bool:
         """Call `send`, which submits a job for each mark, and record the outcome. Return True if acknowledged.
@@ -41,28 +41,28 @@ class Promises:
 
 @dataclass(frozen=True, slots=True)
 class Audit:
-    """What is wrong, in marks; all empty where every promise was kept."""
+    """The submissions that violate each guarantee, identified by their marks. The fields' names are printed."""
 
     lost: list[int]
-    """Acknowledged, and not there."""
+    """Submissions that were acknowledged but have no job."""
     doubled: list[int]
-    """There more than once."""
+    """Submissions that created more than one job."""
     unasked: list[int]
-    """There, although the submission was refused or never made."""
+    """Submissions that have a job although they were rejected or never sent."""
     renamed: list[int]
-    """Acknowledged under another id than the one that it has."""
+    """Submissions whose job has a different ID from the one that was acknowledged."""
     unfinished: list[int]
-    """There, and not succeeded."""
+    """Submissions whose job exists but has not succeeded."""
     wrong: list[int]
-    """Succeeded with another result than the mark."""
+    """Submissions whose job succeeded with a result other than its argument."""
 
     @property
     def kept(self) -> bool:
-        """Whether every promise was kept."""
+        """Whether no guarantee was violated."""
         return not any(getattr(self, name) for name in self.__slots__)
 
     def sentences(self) -> list[str]:
-        """One line for each kind of broken promise."""
+        """Return one message for each kind of violated guarantee."""
         return [
             f"{len(marks)} {name}: {', '.join(map(str, marks[:10]))}{', ...' if len(marks) > 10 else ''}"
             for name in self.__slots__
@@ -71,7 +71,7 @@ class Audit:
 
 
 def audit(promises: Promises, jobs: Iterable[Mapping[str, Any]]) -> Audit:
-    """Compare. A job is {"id", "state", "args": [mark], "result"}, as the queue lists it."""
+    """Compare the recorded submissions with jobs of the form {"id", "state", "args": [mark], "result"}."""
     rows = [(int(job["args"][0]), job) for job in jobs]
     times = Counter(mark for mark, _job in rows)
     asked = promises.acknowledged.keys() | promises.unknown

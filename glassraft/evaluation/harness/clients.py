@@ -1,8 +1,4 @@
-"""Several clients at once: threads that share one list of work.
-
-What they do is given to them; what it was for is told by their callers (scenarios.py, latency.py,
-effects.py).
-"""
+"""Concurrent clients for benchmarks: threads that share one sequence of work items."""
 
 import itertools
 import threading
@@ -14,7 +10,7 @@ Work = TypeVar("Work")
 
 
 class UntilTold:
-    """Work that goes on until `stop` is called."""
+    """An iterable that yields None until `stop` is called."""
 
     def __init__(self) -> None:
         self._goes_on = True
@@ -24,14 +20,13 @@ class UntilTold:
             yield
 
     def stop(self) -> None:
-        """No client begins anything more."""
         self._goes_on = False
 
 
 class Clients:
-    """`count` threads that do `do(work)` for each piece of work, until all is done or one fails.
+    """A pool of `count` threads that call `action` on each work item, until all are done or one call fails.
 
-    Started at once; `join` waits for them and raises what the first failure raised.
+    The threads start immediately.
     """
 
     def __init__(self, count: int, work: Iterable[Work], do: Callable[[Work], object]) -> None:
@@ -47,7 +42,7 @@ class Clients:
                     return
                 try:
                     do(taken[0])
-                except BaseException as error:  # handed on by join, whatever it is
+                except BaseException as error:  # `join` re-raises it.
                     self._failure = self._failure or error
                     return
 
@@ -58,11 +53,11 @@ class Clients:
 
     @property
     def failed(self) -> bool:
-        """Whether a client has given up."""
+        """Whether any client thread has raised an exception."""
         return self._failure is not None
 
     def join(self) -> None:
-        """Wait until all work is done."""
+        """Wait for all threads to finish, and raise the first exception that any of them raised."""
         for thread in self._threads:
             thread.join()
         if self._failure is not None:
@@ -71,7 +66,7 @@ class Clients:
 
 @contextmanager
 def background_clients(count: int, do: Callable[[], object]) -> Iterator[Clients]:
-    """Call `do` repeatedly in `count` threads until the block ends, then wait for the calls in progress.
+    """Call `action` repeatedly in `count` threads until the block ends, then wait for the calls in progress.
 
     If the block raises, the threads are stopped but not waited for, because the cluster may not respond.
     """

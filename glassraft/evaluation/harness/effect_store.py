@@ -1,9 +1,8 @@
-"""An outside store in which each job has its effect once, and a worker whose tasks write to it.
+"""An idempotent external store for job effects, and the tasks that the benchmarks' workers run.
 
-This is what docs/guide.md asks of such a store: in one transaction it refuses a token lower than the last
-it saw of the job (a fence), skips a job whose id it has already, and else records the effect with the id.
-Next: effects.py, which kills workers and nodes meanwhile. `python -m glassraft.evaluation.harness.effect_store worker
---cluster config.json` runs a worker, as jobs.py does.
+The store follows the recipe in docs/guide.md. In one transaction, it rejects a fencing token lower than the job's
+last one, skips a job whose ID it already has, and otherwise records the effect with the ID. To start a worker
+with these tasks, run `python -m glassraft.evaluation.harness.effect_store worker --cluster config.json`.
 """
 
 import contextlib
@@ -25,10 +24,10 @@ NOW = "evaluation.now"
 RECORDED = "recorded"
 ALREADY = "already there"
 REFUSED = "refused"
-"""What may come of a write: `REFUSED` is a token lower than one that was seen before."""
+"""The outcome of a write whose fencing token is lower than one already seen for the job."""
 
 BUSY_S = 30.0
-"""How long a write waits for the others': SQLite lets one in at a time."""
+"""Seconds that a write waits for the database lock, since SQLite allows one writer at a time."""
 
 TABLES = """
 CREATE TABLE IF NOT EXISTS effects (job TEXT PRIMARY KEY, mark INTEGER NOT NULL, token INTEGER NOT NULL);
@@ -38,7 +37,7 @@ CREATE TABLE IF NOT EXISTS writes (job TEXT NOT NULL, token INTEGER NOT NULL, ou
 
 
 class Sink:
-    """The store, one file; for any number of processes at once. A context manager."""
+    """A connection to the store's SQLite file, as a context manager. Several processes may use the file at once."""
 
     def __init__(self, path: str | Path) -> None:
         self._connection = sqlite3.connect(path, timeout=BUSY_S, isolation_level=None)
@@ -50,12 +49,12 @@ class Sink:
         self._connection.close()
 
     def create(self) -> None:
-        """Make the tables. Once, before anybody writes."""
+        """Create the tables. Call this once, before any process writes."""
         self._connection.execute("PRAGMA journal_mode = WAL")
         self._connection.executescript(TABLES)
 
     def write(self, job: str, token: int, mark: int) -> str:
-        """The effect of a job's attempt: RECORDED, ALREADY or REFUSED, and noted as that, in one transaction."""
+        """Apply an attempt's effect and log the outcome, in one transaction. Return the `WRITE_*` outcome."""
         with self._transaction():
             outcome = self._outcome(job, token)
             if outcome == RECORDED:
@@ -83,11 +82,11 @@ class Sink:
         self._connection.execute("COMMIT")
 
     def effects(self) -> list[tuple[str, int]]:
-        """Every effect: the job's id and its mark."""
+        """Return the job ID and the submission's mark of every recorded effect."""
         return self._connection.execute("SELECT job, mark FROM effects ORDER BY job").fetchall()
 
     def count(self, outcome: str) -> int:
-        """How many writes ended so."""
+        """Return the number of writes that had the given outcome."""
         found = self._connection.execute(
             "SELECT count(*) FROM writes WHERE outcome = ?", (outcome,)
         ).fetchone()
@@ -96,7 +95,7 @@ class Sink:
 
 @task(name=RECORD)
 def record(path: str, mark: int) -> int:
-    """Writes the mark to the sink, and gives it back."""
+    """Write the submission's mark to the effect store at `path`, and return the mark."""
     job = current_job()
     with Sink(path) as sink:
         sink.write(job.id, job.token, mark)
@@ -105,19 +104,19 @@ def record(path: str, mark: int) -> int:
 
 @task(name=SLEEP)
 def sleep(seconds: float) -> int:
-    """Does nothing for so long; the attempt in which it did."""
+    """Sleep for `seconds`, and return the number of the current attempt."""
     time.sleep(seconds)
     return current_job().attempt
 
 
 @task(name=NO_OP)
 def no_op() -> None:
-    """Nothing at all."""
+    """Do nothing."""
 
 
 @task(name=NOW)
 def now() -> float:
-    """When it began: seconds since the epoch, by this machine's clock."""
+    """Return the time at which the job started, in seconds since the epoch on the worker's clock."""
     return time.time()
 
 

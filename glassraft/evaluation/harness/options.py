@@ -39,7 +39,7 @@ def check_linux(command: str) -> bool:
 
 
 def check_writable(*files: Path) -> None:
-    """Raises OSError where one of them cannot be written. What is in them stays."""
+    """Raise `OSError` if any of the files cannot be written. Existing files are left unchanged."""
     for file in files:
         is_new = not os.path.lexists(file)
         with file.open("ab"):
@@ -49,7 +49,7 @@ def check_writable(*files: Path) -> None:
 
 
 def parse_plot_path(text: str) -> Path:
-    """An argument that names a picture to draw, a PNG unless it says otherwise."""
+    """Parse the path of a plot, adding ".png" if it has no suffix. Reject it if the plot could not be saved there."""
     file = Path(text) if Path(text).suffix else Path(f"{text}.png")
     try:
         kinds = plots.kinds()

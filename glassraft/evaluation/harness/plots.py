@@ -1,7 +1,7 @@
-"""Draws the results: one picture a scenario, three panels each (latency, throughput, messages).
+"""Plotting helpers, and the three-panel plot of a scenario (latency, throughput and messages).
 
-Matplotlib is imported when something is drawn and not before, so that everything else works
-without it. Colours are Okabe and Ito's, told apart by the colour-blind.
+Matplotlib is imported only when a plot is drawn, so everything else works without it. The colours are from the
+Okabe-Ito palette, which colour-blind readers can distinguish.
 """
 
 from collections.abc import Callable, Iterator, Mapping, Sequence
@@ -39,11 +39,11 @@ X_LABELS: Mapping[Scenario, str] = {
 
 
 class NoMatplotlib(GlassraftError):
-    """The plots cannot be drawn here."""
+    """A plot cannot be drawn because Matplotlib is not installed."""
 
 
 def draw(results: Sequence[Result], scenario: Scenario, path: Path) -> None:
-    """Draw one scenario's results into a PNG. Raises NoMatplotlib where it is not installed."""
+    """Plot one scenario's results and save them to `path`. May raise `NoMatplotlib`."""
     runs = [result for result in results if result.point.scenario == scenario]
     how = {"figsize": (11.5, 3.7), "width_ratios": (1.15, 1.0, 1.1)}
     with drawing(path, 1, 3, **how) as (figure, (latency, throughput, messages)):
@@ -63,7 +63,7 @@ def draw(results: Sequence[Result], scenario: Scenario, path: Path) -> None:
 
 @contextmanager
 def drawing(path: Path, *shape: int, **how: object) -> Iterator[tuple[Any, Any]]:
-    """A figure and its axes; what the block draws is then in the file. Raises NoMatplotlib."""
+    """Yield a new figure and its axes, and save the figure to `path` after the block. May raise `NoMatplotlib`."""
     plt = pyplot()
     with plt.rc_context(STYLE):
         figure, axes = plt.subplots(*shape, layout="constrained", **how)
@@ -80,7 +80,7 @@ def format_log_axis(axis: Any) -> None:
 
 
 def pyplot() -> Any:
-    """Matplotlib, for files alone. Raises NoMatplotlib where it is not installed."""
+    """Import pyplot with a backend that only writes files. Raise `NoMatplotlib` if it is not installed."""
     try:
         import matplotlib
     except ImportError as error:
@@ -94,7 +94,7 @@ def pyplot() -> Any:
 
 
 def kinds() -> Sequence[str]:
-    """The endings of the files that can be drawn. Raises NoMatplotlib."""
+    """Return the file extensions of the formats that Matplotlib can write. May raise `NoMatplotlib`."""
     plt = pyplot()
     return sorted(plt.FigureCanvasBase.get_supported_filetypes())
 
@@ -114,7 +114,7 @@ STYLE: dict[str, object] = {
 
 
 def _draw_latency(axes: Any, runs: Sequence[Result]) -> None:
-    """Both latencies by their percentiles; the run with a fault apart, as it has another story."""
+    """Plot the percentiles of commit and request latency. Runs with a killed leader are separate points."""
     calm = [at for at, result in enumerate(runs) if not result.point.kill]
     killed = [at for at, result in enumerate(runs) if result.point.kill]
     for name, colour, level in LEVELS:
@@ -130,7 +130,7 @@ def _draw_latency(axes: Any, runs: Sequence[Result]) -> None:
     axes.set_ylabel("milliseconds (log)")
     axes.set_title("Latency: append to commit, and the call")
     low, high = axes.get_ylim()
-    axes.set_ylim(low, high * (high / low) ** 0.35)  # room for the legend
+    axes.set_ylim(low, high * (high / low) ** 0.35)  # Leaves space for the legend.
     axes.legend(ncols=3, loc="upper left", columnspacing=0.9, handlelength=1.6, borderaxespad=0.1)
 
 
@@ -144,7 +144,7 @@ def _draw_throughput(axes: Any, runs: Sequence[Result]) -> None:
 
 
 def _draw_messages(axes: Any, runs: Sequence[Result]) -> None:
-    """Counts span four powers of ten and lost ones are often none: a log scale that has a zero."""
+    """Plot message counts on a symlog scale, because they span four orders of magnitude and losses are often zero."""
     totals = [result.total() for result in runs]
     series = (
         ("sent", BLUE, [total.sent for total in totals]),
@@ -166,13 +166,13 @@ def _draw_messages(axes: Any, runs: Sequence[Result]) -> None:
 
 
 def _label(point: Point) -> str:
-    words = {"nodes": 1, "clients": 1}.get(point.scenario, 2)  # the axis says the rest
+    words = {"nodes": 1, "clients": 1}.get(point.scenario, 2)  # The axis label gives the unit.
     value = " ".join(point.value.split()[:words])
     return f"{value},\nkill -9" if point.kill else value
 
 
 def _setting(runs: Sequence[Result]) -> str:
-    """What all runs of a scenario share."""
+    """Describe the parameters that all runs of a scenario share, for the plot's title."""
     if not runs:
         return "no runs"
     point = runs[0].point

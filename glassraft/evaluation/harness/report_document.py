@@ -1,7 +1,4 @@
-"""One report of all that was measured: report.md with its pictures beside it, and report.html, which has all in itself.
-
-Next: whole/, which fills it.
-"""
+"""Rendering of the benchmark report: report.md with its images alongside, and a self-contained report.html."""
 
 import base64
 import html
@@ -20,9 +17,9 @@ from glassraft.util.build_id import build
 
 
 class Section(NamedTuple):
-    """A heading, what it is about, a table, a picture and every single figure, each as far as there is one.
+    """A section of the report: a title, a paragraph, and optionally a table, a plot and the raw measurements.
 
-    Without a title it goes on with the section before.
+    A section with an empty title continues the previous one.
     """
 
     title: str
@@ -33,7 +30,7 @@ class Section(NamedTuple):
 
 
 def machine(floors: Floors) -> Section:
-    """Where it was measured, and what its parts cost."""
+    """Return the report's first section, which describes the host and its baseline latencies."""
     rows = (
         ("", ""),
         ("Glassraft", f"{__version__}, build {build()}"),
@@ -56,12 +53,12 @@ def machine(floors: Floors) -> Section:
 
 
 def paths(folder: Path) -> Sequence[Path]:
-    """The Markdown and the page."""
+    """Return the paths of the Markdown report and the HTML report."""
     return folder / "report.md", folder / "report.html"
 
 
 def write(sections: Sequence[Section], folder: Path) -> Sequence[Path]:
-    """Both files, in this folder. Raises OSError where one cannot be written."""
+    """Write the report as Markdown and HTML, and return both paths. Raise `OSError` if one cannot be written."""
     files = paths(folder)
     files[0].write_text(to_markdown(sections) + "\n", "utf-8")
     files[1].write_text(
@@ -71,7 +68,7 @@ def write(sections: Sequence[Section], folder: Path) -> Sequence[Path]:
 
 
 def to_markdown(sections: Sequence[Section]) -> str:
-    """What report.md says, pictures by their names."""
+    """Render the sections as Markdown that refers to the plots by file name."""
     return "\n\n".join(part for each in sections for part in _markdown(each))
 
 
@@ -107,7 +104,7 @@ def _html(section: Section) -> Iterator[str]:
 
 
 def _cell(text: str) -> str:
-    """Sentences are wrapped, figures are not."""
+    """Render an HTML table cell. Long cells are treated as sentences and may wrap; numbers may not."""
     kind = ' class="sentence"' if len(text) > LONGEST_FIGURE else ""
     return f"<td{kind}>{html.escape(text)}</td>"
 

@@ -1,7 +1,4 @@
-"""What a run was and what came of it; as rows of the CSV and as lines for the terminal.
-
-Nothing runs here, and nothing is drawn. Next: scenarios.py makes results, plots.py shows them.
-"""
+"""The parameters and results of the load-and-payload runs, and their formatting as CSV and as a text table."""
 
 import csv
 from collections.abc import Sequence
@@ -25,9 +22,9 @@ Scenario = Literal["messages", "payload", "nodes", "clients", "loss", "delay"]
 
 @dataclass(frozen=True, slots=True)
 class Point:
-    """One run to do: so many submissions of one job each, with a payload of so many bytes.
+    """The parameters of one run, which makes `submissions` single-job submissions of `payload_bytes` bytes each.
 
-    With `kill`, the leader is killed with -9 after a third of them, and started again after two thirds.
+    With `kill`, the leader is killed with SIGKILL after a third of the submissions and restarted after two thirds.
     """
 
     scenario: Scenario
@@ -35,12 +32,12 @@ class Point:
     payload_bytes: int
     kill: bool = False
     nodes: int = 0
-    """0: as many as the other runs have."""
+    """Number of nodes in the cluster, or 0 for the number given on the command line."""
     clients: int = 4
     loss: int = 0
-    """So many of a hundred messages between nodes are lost."""
+    """Percentage of the messages between nodes that are dropped."""
     delay_ms: int = 0
-    """So late is each of them."""
+    """Delay added to each message between nodes, in milliseconds."""
 
     def __str__(self) -> str:
         what = f"{self.submissions} x {size(self.payload_bytes)}"
@@ -50,7 +47,7 @@ class Point:
 
     @property
     def value(self) -> str:
-        """What tells it from the other runs of its comparison."""
+        """The value of the parameter that this run's scenario varies, formatted with its unit."""
         return {
             "messages": f"{self.submissions:,}",
             "payload": size(self.payload_bytes),
@@ -63,7 +60,7 @@ class Point:
 
 @dataclass(frozen=True, slots=True)
 class Result:
-    """A run that was done. `acknowledged` is what the clients saw, `numbers` what the nodes wrote down."""
+    """The result of one run. `acknowledged` is counted by the clients; `metrics` come from the nodes' events."""
 
     point: Point
     nodes: int
@@ -72,19 +69,19 @@ class Result:
     numbers: Numbers
 
     def total(self) -> MessageCount:
-        """Messages of all kinds."""
+        """Return the message counts summed over all kinds of message."""
         counts = self.numbers.messages.values()
         return MessageCount(sum(count.sent for count in counts), sum(count.received for count in counts))
 
 
 def write_csv(results: Sequence[Result], path: Path) -> None:
-    """One row a run; units are in the columns' names. Raises OSError where the file cannot be written."""
+    """Write a CSV file with one row per run and units in the column names. Raise `OSError` on failure."""
     with path.open("w", newline="", encoding="utf-8") as file:
         write_rows(results, file)
 
 
 def write_rows(results: Sequence[Result], file: TextIO) -> None:
-    """The same into an open file."""
+    """Write the results as CSV to an open file."""
     rows = [_row(result) for result in results]
     writer = csv.DictWriter(file, fieldnames=list(rows[0]) if rows else [], lineterminator="\n")
     writer.writeheader()
@@ -121,7 +118,7 @@ def _columns(name: str, times: Percentiles) -> dict[str, object]:
 
 
 def table(results: Sequence[Result]) -> str:
-    """The results for the terminal, a line a run."""
+    """Format the results as a text table with one line per run."""
     head = (
         f"{'run':<34}{'jobs/s':>9}{'commit p50':>12}{'p95':>8}{'p99':>8}"
         f"{'call p50':>10}{'p95':>8}{'p99':>8}{'sent':>9}{'lost':>7}"
@@ -138,5 +135,5 @@ def table(results: Sequence[Result]) -> str:
 
 
 def size(count: int) -> str:
-    """A number of bytes for people: 16 B, 10 KiB."""
+    """Format a number of bytes, such as "16 B" or "10 KiB"."""
     return f"{count // 1024} KiB" if count >= 1024 and count % 1024 == 0 else f"{count} B"

@@ -1,6 +1,6 @@
-"""Worker processes for a measurement, which can be killed with -9 and started again.
+"""Worker processes for benchmarks, which can be killed and restarted.
 
-Each is `python -m glassraft.evaluation.harness.effect_store worker`: the worker that users run, with sink.py's tasks.
+Each is the standard `worker` command, started through effect_store.py so that it has that module's tasks.
 """
 
 import contextlib
@@ -17,15 +17,15 @@ STOP_TIMEOUT_S = 10.0
 
 
 class WorkerProcesses:
-    """`count` workers of a cluster, started once entered and gone after the block. A context manager."""
+    """A context manager that runs `count` worker processes for a cluster."""
 
     def __init__(self, cluster: LocalCluster, count: int, options: Sequence[str] = ()) -> None:
-        """`options` are those of the command `worker`."""
+        """Store the settings. `options` are extra arguments for the `worker` command."""
         self._cluster = cluster
         self._output = cluster.folder / "workers.txt"
         self._options = options
         self.numbers = range(1, count + 1)
-        """By which they are told apart."""
+        """The numbers that identify the workers, starting at 1."""
         self._running: dict[int, subprocess.Popen[bytes]] = {}
 
     def __enter__(self) -> Self:
@@ -40,14 +40,14 @@ class WorkerProcesses:
         self._open.close()
 
     def kill_and_restart(self, number: int) -> None:
-        """Kill one with -9, and start another under its name."""
+        """Kill a worker with SIGKILL, and start a new one with the same name."""
         self._running[number].kill()
         _wait_for_end(self._running[number])
         self._start(number)
 
     def _start(self, number: int) -> None:
         command = [sys.executable, "-m", "glassraft.evaluation.harness.effect_store", "worker"]
-        nodes = ",".join(map(str, self._cluster.supervisor.config.nodes))  # those that have joined, too
+        nodes = ",".join(map(str, self._cluster.supervisor.config.nodes))  # Includes nodes that joined later.
         command += ["--supervised", "--cluster", nodes, "--name", f"w{number}", *self._options]
         with self._output.open("ab") as output:
             self._running[number] = subprocess.Popen(
@@ -55,7 +55,7 @@ class WorkerProcesses:
             )
 
     def _stop(self) -> None:
-        for process in self._running.values():  # all at once: one that waits for a job takes seconds
+        for process in self._running.values():  # Signal all first: an idle worker takes seconds to stop.
             _end_input(process)
         for process in self._running.values():
             _wait_for_end(process)
@@ -75,7 +75,7 @@ def cluster_with_workers(
 
 
 _ROOT = Path(__file__).parents[3]
-"""Where the package is imported from."""
+"""The directory from which the `glassraft` package is imported."""
 
 
 def _end_input(process: subprocess.Popen[bytes]) -> None:
@@ -84,7 +84,7 @@ def _end_input(process: subprocess.Popen[bytes]) -> None:
 
 
 def _wait_for_end(process: subprocess.Popen[bytes]) -> None:
-    """A worker stops when its input ends; one that does not is killed."""
+    """Close a worker's standard input, which makes it stop, and wait. Kill it if it does not exit in time."""
     _end_input(process)
     try:
         process.wait(STOP_TIMEOUT_S)

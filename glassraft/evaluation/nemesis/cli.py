@@ -32,14 +32,14 @@ from glassraft.util.progress_bar import Progress
 
 MINUTES: Final = 10.0
 END_TIMEOUT_S: Final = 30.0
-"""Once all is healed a call is answered within so long."""
+"""Timeout in seconds for the requests of the final check, after all faults have been healed."""
 
 BREAKABLE: Final = sorted(name for name, rule in ZOO.items() if rule.parts.make_disk is RaftDisk)
-"""Broken rules that real nodes can have: the others are of the simulator's disk."""
+"""The mutants that real nodes can run. The others modify the simulator's disk."""
 
 
 class Run:
-    """A cluster, its clients and its nemesis, for so many seconds or until a promise is seen to be broken."""
+    """One fault-injection run, which lasts for the given time or until a guarantee is found to be violated."""
 
     def __init__(self, folder: Path, nodes: int, seed: int, seconds: float, rule: str = "") -> None:
         self.findings: list[Finding] = []
@@ -55,7 +55,7 @@ class Run:
         self._checked: set[str] = set()
 
     def play(self) -> None:
-        """All of it. Raises GlassraftError where the cluster does not even start."""
+        """Run the workload under faults, heal them and check the results. Raise `GlassraftError` if startup fails."""
         with Sink(self._sink) as sink:
             sink.create()
         with self._arena:
@@ -98,7 +98,7 @@ class Run:
                 self._look()
 
     def _look(self) -> None:
-        """At effects, and registers that nobody uses any longer, so that a run ends close to what is wrong."""
+        """Check the effects and the registers that are out of use, so that the run stops soon after a violation."""
         with Sink(self._sink) as sink:
             self.findings += checker.of_effects(sink.effects(), self._now())
         done = int(self.load.settled_until() / REGISTER_S)
@@ -134,7 +134,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def run_command(options: argparse.Namespace) -> int:
-    """0 where every promise was kept, 1 where one was broken or the cluster did not start."""
+    """Run the fault test. Return 1 if a guarantee was violated or the cluster did not start."""
     seed = random.SystemRandom().randrange(1_000_000) if options.seed is None else options.seed
     folder = Path(tempfile.mkdtemp(prefix="glassraft-faults-"))
     run = Run(folder, options.nodes, seed, options.minutes * 60, options.broken)

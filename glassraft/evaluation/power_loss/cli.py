@@ -1,10 +1,10 @@
 """Replay recorded disk writes with a power failure after each step.
 
-A cluster (simulated.py) and a single node.py (real.py) are recorded by strace: each write, sync and name that they give
-their files, and what they promise in between. In replay the power fails after each step, and a disk keeps what was
-synced and any part of the rest (disk.py). From what is left the node must start, with all that it had promised
-(replay.py). Some of those starts are recorded as well, with clusters that are restored or go on alone (lives.py), and
-the power fails again. Exit status 1 where a node broke a promise.
+strace records every write, sync and directory change of a simulated cluster and of a real node, along with the
+guarantees that they give in between. The replay cuts the power after each step; the disk keeps what was synced
+and an arbitrary part of the rest. From those files the node must start with everything that it had guaranteed.
+Some of these restarts, a restore from a backup and a recovery from a single node are recorded and tested in the
+same way. The exit status is 1 if a node violated a guarantee.
 """
 
 import argparse
@@ -23,12 +23,12 @@ from glassraft.util.progress_bar import Progress
 RUNS: Final = 3
 SECONDS: Final = 3.0
 MAX_SECONDS: Final = 60.0
-"""Of a run's writes all are in memory."""
+"""Maximum simulated seconds per run, because all of a run's writes are held in memory."""
 
 MAX_DISK_STATES: Final = 1_000.0
 
 MAX_REPORTED_VIOLATIONS: Final = 10
-"""So many broken promises are told in full."""
+"""Maximum number of violations that are printed in full. Further ones are only counted."""
 
 
 def _up_to(maximum: float) -> Callable[[str], float]:
@@ -69,13 +69,13 @@ def run_command(options: argparse.Namespace) -> int:
 
 
 def _play(seed: int, options: argparse.Namespace, folder: Path) -> Iterator[Trial]:
-    """Record one run, and let the power fail after each of its steps."""
+    """Record the workloads for one seed, and yield the result of each simulated power loss."""
     folder.mkdir()
     random = Random(seed)
     cluster = trials.record_cluster(folder / "cluster", seed, options.seconds)
     lives = trials.record_lives(folder / "lives", cluster, random)
     node = trials.record_node(folder / "node")
-    # Those who start go on alone from there: each has a queue of its own.
+    # Each restarted node continues alone with its own queue, so each forms its own group.
     groups: list[Recordings] = [cluster, node, *({name: recording} for name, recording in lives.items())]
     steps = sum(len(recording.steps) for group in groups for recording in group.values())
     with Progress(f"power failures of seed {seed}", round(steps * options.ways)) as progress:
@@ -86,7 +86,7 @@ def _play(seed: int, options: argparse.Namespace, folder: Path) -> Iterator[Tria
 
 
 def _tell(text: str, number: int, trial: Trial, keep: Path | None) -> None:
-    """A broken promise; with `keep` what the power failure left stays for whoever looks into it."""
+    """Print a violation. If `keep` is a directory, also save the surviving files there for inspection."""
     if number > MAX_REPORTED_VIOLATIONS:
         return
     if keep is not None:

@@ -1,7 +1,4 @@
-"""What is recorded in one run, and every power failure that is tried on it.
-
-Next: replay.py, which lets one node start from what one failure left.
-"""
+"""Recording of the workloads under strace, and the power-loss trials that are run on the recordings."""
 
 import shutil
 from collections.abc import Iterator, Mapping
@@ -22,11 +19,11 @@ from glassraft.storage import node_files, snapshot_file
 PROGRAMS: Final = "glassraft.evaluation.power_loss"
 
 STARTS: Final = 6
-"""So many of the power failures of a cluster are gone on from, and recorded again."""
+"""Number of a cluster's power losses after which the node's restart is itself recorded and tested."""
 
 
 class Trial(NamedTuple):
-    """One power failure, and what the node that it met did wrong; "" where it went on as promised."""
+    """One simulated power loss on one node, and the guarantee that the node violated, or "" if it recovered."""
 
     node: str
     moment: Moment
@@ -37,24 +34,24 @@ class Trial(NamedTuple):
 
 
 Recordings = Mapping[str, Recording]
-"""By the folders' names."""
+"""Recordings by the name of the node's directory."""
 
 
 def record_cluster(folder: Path, seed: int, seconds: float) -> Recordings:
-    """A cluster that runs for so many simulated seconds, in a new folder. Raises NotRecorded."""
+    """Record a cluster for `seconds` of simulated time, in a new directory. May raise `RecordingError`."""
     return record(["-m", f"{PROGRAMS}.simulated_workload", f"{folder}", f"{seed}", f"{seconds}"], folder)
 
 
 def record_node(folder: Path) -> Recordings:
-    """node.py under load, in a new folder. Raises NotRecorded."""
+    """Record a real node under load, in a new directory. May raise `RecordingError`."""
     return record(["-m", f"{PROGRAMS}.node_workload", f"{folder}"], folder)
 
 
 def record_lives(folder: Path, cluster: Recordings, random: Random) -> Recordings:
-    """Nodes of a recorded cluster that start again, one that goes on alone, and one that is restored.
+    """Record restarts of a recorded cluster's nodes, a recovery from a single node, and a restore from a backup.
 
-    Some start after a power failure, others after they were killed: those see what was not synced, and it may still
-    be lost. Raises NotRecorded.
+    Some nodes restart after a power loss. Others restart after a kill, so they see unsynced data that can still
+    be lost. May raise `RecordingError`.
     """
     failures = [
         (name, moment)
@@ -81,20 +78,20 @@ def record_lives(folder: Path, cluster: Recordings, random: Random) -> Recording
     for name, life in lives.items():
         if name in kills:
             lives[name] = replace(life, promised=kills[name].promised)
-        elif name in disks:  # what a node finds there was there before it said so
+        elif name in disks:  # The state that the node first reports was already on its disk.
             lives[name] = replace(life, promised=life.said("durable")[0])
     return lives
 
 
 class Kill(NamedTuple):
-    """A node is killed: its disk then, and what it had said last that was durable."""
+    """A node at the time it is killed: its disk, and the last state that it reported as durable."""
 
     disk: Disk
     promised: str
 
 
 def _kills(cluster: Recordings, random: Random) -> list[tuple[str, Kill]]:
-    """Of each node one, before something is synced that it has written: a snapshot's installation, if there was any."""
+    """Choose a kill for each node between a write and its sync, during a snapshot installation if there was one."""
     kills = []
     for name, recording in cluster.items():
         promised = [promised for _, promised, _ in replay.play(recording)]
@@ -113,14 +110,14 @@ def _kills(cluster: Recordings, random: Random) -> list[tuple[str, Kill]]:
 
 
 def write(moment: Moment, folder: Path) -> None:
-    """Put what a power failure left into a new folder."""
+    """Write the files that survived a power loss into a new directory."""
     folder.mkdir(parents=True)
     for name, content in moment.left.items():
         (folder / name).write_bytes(content)
 
 
 def _back_up(folder: Path, recording: Recording) -> Path:
-    """A backup of the node that is there."""
+    """Create a backup of the node whose files are in `directory`, and return the backup's path."""
     identity = replay.identity_in(recording)
     copy = folder / "copy"
     with closing(
@@ -131,7 +128,7 @@ def _back_up(folder: Path, recording: Recording) -> Path:
 
 
 def try_out(recordings: Recordings, folder: Path, random: Random, ways: float = 1.0) -> Iterator[Trial]:
-    """Let the power of each node fail after every step, in so many ways; `folder` is for what is left."""
+    """Check each node's recovery from power losses after every step. `directory` is scratch space for its files."""
     digests = replay.digests_in(recordings.values())
     for name, recording in recordings.items():
         identity = replay.identity_in(recording)

@@ -1,5 +1,6 @@
-"""Every scenario in one run, told in one report: `python -m glassraft.evaluation all`.
+"""The combined benchmark report: `python -m glassraft.evaluation all`.
 
-part.py says what a part of it is; comparisons.py, failures.py, load.py and others.py have them. What they measure with
-can also be run alone. command.py runs them under one progress bar and writes the report.
+Start with section_runner.py, which defines a part of the report. comparison_sections.py, failure_sections.py and
+load_sections.py build the parts from the benchmarks. cli.py runs them under one progress bar and writes the
+report.
 """

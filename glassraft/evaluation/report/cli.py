@@ -34,7 +34,7 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def run_command(options: argparse.Namespace) -> int:
-    """0 when everything was measured; 1 else. What was measured until then is in the report."""
+    """Write the report. Return 1 if any part failed; the report still contains everything that was measured."""
     options.out.mkdir(parents=True, exist_ok=True)
     check_writable(*report_document.paths(options.out))
     steady = options.steady or (soak.LEAST_MINUTES if options.quick else soak.MINUTES)
@@ -53,7 +53,7 @@ def run_command(options: argparse.Namespace) -> int:
 
 
 def parts(setting: Setting) -> Sequence[Part]:
-    """In the order of the report."""
+    """Return all parts of the report, in order."""
     return [
         comparison_sections.part(setting),
         *failure_sections.parts(setting),
@@ -63,7 +63,7 @@ def parts(setting: Setting) -> Sequence[Part]:
 
 
 def _run(parts: Sequence[Part], setting: Setting) -> Sequence[str]:
-    """The report is written anew with each section. What could not be measured, and why; the others go on."""
+    """Run the parts and rewrite the report after each section. Return a message for each part that failed."""
     sections = [report_document.machine(setting.floors)]
     report_document.write(sections, setting.out)
     missed = []
@@ -74,7 +74,7 @@ def _run(parts: Sequence[Part], setting: Setting) -> Sequence[str]:
                 for section in part.run(Steps(progress, part, before_s).advance):
                     sections.append(section)
                     report_document.write(sections, setting.out)
-            except Exception as error:  # whatever it is: an hour of figures is not lost to one part
+            except Exception as error:  # One failed part must not cost an hour of results.
                 why = str(error) if isinstance(error, GlassraftError) else f"{type(error).__name__}: {error}"
                 missed.append(f"{part.title}: {why}")
                 sections.append(Section(f"Not measured: {part.title}", why))
@@ -85,21 +85,21 @@ def _run(parts: Sequence[Part], setting: Setting) -> Sequence[str]:
 
 
 class Bar(Protocol):
-    """What is told of it: a Progress."""
+    """The part of the interface of `Progress` that `PartProgress` needs."""
 
     def is_at(self, done: int, note: str = "") -> None:
-        """So many steps are done."""
+        """Set the number of completed steps."""
 
 
 class Steps:
-    """A part's steps on the bar of all, which counts expected seconds."""
+    """Maps one part's steps onto the overall progress bar, which counts expected seconds."""
 
     def __init__(self, progress: Bar, part: Part, before_s: float) -> None:
         self._progress, self._part, self._before_s = progress, part, before_s
         self._done = 0
 
     def advance(self, steps: int = 1, note: str = "") -> None:
-        """So many more of the part's steps are done."""
+        """Record that the part has completed `steps` more steps."""
         self._done = min(self._part.steps, self._done + steps)
         share = self._done / max(1, self._part.steps)
         self._progress.is_at(round(self._before_s + share * self._part.expected_s), note)

@@ -1,7 +1,4 @@
-"""Few against many, small against large: the runs of scenarios.py, a section a comparison.
-
-Other queues and replicated logs by the same work, where that is asked for.
-"""
+"""Report sections that vary one parameter of the load at a time, and the optional comparison with competitors."""
 
 import io
 from collections.abc import Iterator, Mapping, Sequence
@@ -35,7 +32,7 @@ ABOUT: Final[Mapping[Scenario, str]] = {
 }
 
 TIMES: Final = ("commit p50", "p95", "p99", "call p50", "p95", "p99")
-"""In milliseconds."""
+"""The headings of the latency columns, whose values are in milliseconds."""
 
 COLUMNS: Final = ("run", "jobs/s", *TIMES, "messages sent", "lost", "elections")
 
@@ -43,7 +40,7 @@ RUN_S: Final = 5.0
 
 
 def part(setting: Setting) -> Part:
-    """All comparisons, a step a run."""
+    """Return the part that runs all load and payload scenarios, with one progress step per run."""
     points = load_and_payload.points(setting.is_quick) + load_and_payload.more_points(setting.is_quick)
 
     def run(advance: Advance) -> Iterator[Section]:
@@ -62,12 +59,12 @@ def part(setting: Setting) -> Part:
 
 
 def _note(advance: Advance, steps: int = 1, note: str = "") -> None:
-    """What a run says of itself; it is a step when it is over."""
+    """Forward a run's progress note without its steps, because the whole run counts as one step."""
     advance(0, note)
 
 
 def section(results: Sequence[Result], scenario: Scenario) -> Section:
-    """One comparison's runs."""
+    """Return the section with the results of one scenario."""
     its = [result for result in results if result.point.scenario == scenario]
     file = io.StringIO(newline="")
     write_rows(its, file)
@@ -75,7 +72,7 @@ def section(results: Sequence[Result], scenario: Scenario) -> Section:
 
 
 def multiples(results: Sequence[Result], floors: Floors) -> Section:
-    """The same latencies, by what the machine's parts cost."""
+    """Return a section that gives the runs' latencies as multiples of the host's baseline latencies."""
     rows = [(str(result.point), *map(floors.multiples, _times(result))) for result in results]
     return Section(
         "",
@@ -96,7 +93,7 @@ def _row(result: Result) -> tuple[str, ...]:
 
 
 def parts(setting: Setting) -> Sequence[Part]:
-    """One, or none."""
+    """Return a list with the part that measures the competitors, or an empty list if that was not requested."""
     if not setting.with_peers:
         return []
     peers = cli.installed()

@@ -1,4 +1,4 @@
-"""What befalls a cluster: elections, leaders that go, nodes that come back, and jobs that are kept."""
+"""Report sections on failures: elections, leader failover, follower catch-up and the durability of jobs."""
 
 import statistics
 import time
@@ -19,11 +19,11 @@ from glassraft.evaluation.report.section_runner import Part, Setting, raw
 from glassraft.util.progress_bar import Advance
 
 QUICK_SIMULATED, QUICK_REAL, QUICK_GAPS, QUICK_CALM_S, QUICK_JOBS = 10, 2, 1, 0.2, 1_000
-"""Trials, seconds and jobs of a quick run."""
+"""The sizes of the failure benchmarks with `--quick`."""
 
 
 def parts(setting: Setting) -> Sequence[Part]:
-    """In the order of the report. A quick run has clusters enough without the last."""
+    """Return the parts on failures, in order. A quick run omits the durability part, to start fewer clusters."""
     each = [_elections(setting), _gaps(setting), _catching_up(setting)]
     return each if setting.is_quick else [*each, _promises(setting)]
 

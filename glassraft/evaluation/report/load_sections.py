@@ -1,4 +1,4 @@
-"""What the queue does when nothing goes wrong: its life of a job, its costs, and the same load for long."""
+"""Report sections on fault-free operation: end-to-end jobs, the cost of settings and of the GUI, and a soak test."""
 
 import statistics
 from collections.abc import Iterator, Sequence
@@ -16,7 +16,7 @@ QUICK_JOBS: Final = end_to_end.BATCH
 
 
 def parts(setting: Setting) -> Sequence[Part]:
-    """In the order of the report."""
+    """Return the parts on fault-free operation, in order."""
     return [_cycle(setting), _costs(setting), _watching(setting), _steady(setting)]
 
 

@@ -1,6 +1,6 @@
-"""What all parts of the evaluation are given, and what each of them is.
+"""The parts that make up the report, and the settings that they share.
 
-A part runs, and yields a section as soon as it is measured: the report is written anew with each. Next: command.py.
+A part yields each section as soon as it has been measured, so that the report on disk is always up to date.
 """
 
 import sys
@@ -15,10 +15,10 @@ from glassraft.util.progress_bar import Advance
 
 
 class Setting(NamedTuple):
-    """How everything is measured."""
+    """The command-line options and the host baseline that all parts of the report use."""
 
     out: Path
-    """The folder for the report and its pictures."""
+    """The directory for the report and its plots."""
     is_quick: bool
     nodes: int
     seed: int
@@ -27,7 +27,7 @@ class Setting(NamedTuple):
     floors: Floors
 
     def draw(self, name: str, draw: Callable[[Path], None]) -> Path | None:
-        """The picture of this name, or None where it cannot be drawn: the report has all numbers all the same."""
+        """Draw the plot `name` and return its path, or print the error and return None. Plots are optional."""
         path = self.out / f"{name}.png"
         try:
             draw(path)
@@ -38,7 +38,7 @@ class Setting(NamedTuple):
 
 
 class Part(NamedTuple):
-    """One part: how many steps it takes, how long on a quiet machine (for the bar alone), and what runs it."""
+    """A group of report sections: its progress steps, its expected duration and the function that measures it."""
 
     title: str
     steps: int
@@ -47,7 +47,7 @@ class Part(NamedTuple):
 
 
 def raw(figures: Mapping[str, Sequence[float]], digits: int = 1) -> str:
-    """Every single figure, a line for each name."""
+    """Format raw measurements with one line per series."""
     return "\n".join(
         f"{name}: {' '.join(f'{figure:.{digits}f}' for figure in each)}" for name, each in figures.items()
     )
