@@ -161,7 +161,7 @@ def test_wrong_usage_is_explained(call: Any) -> None:
 
 def test_the_tasks_are_listed(call: Any) -> None:
     out = call("tasks").out
-    assert "primes(start: int, stop: int) -> int\n    How many primes" in out
+    assert "primes(start: int, stop: int) -> int\n    Count the primes" in out
     assert "mandelbrot" in [each["task"] for each in json.loads(call("tasks", "--json").out)]
 
 

@@ -67,7 +67,7 @@ def break_rule(program: ModuleType, name: str) -> None:
 
     parts = ZOO[name].parts
     replace(program, "Server", partial(parts.server, rules=parts.rules, assertions=parts.assertions))
-    replace(queue_store, "Machine", partial(StateMachine, store=parts.store))
+    replace(queue_store, "StateMachine", partial(StateMachine, store=parts.store))
 
 
 def replace(module: ModuleType, name: str, part: object) -> None:
