@@ -382,7 +382,12 @@ MODULES = {
     "process.resources": "node.resources",
     "process.retiring": "node.fencing",
     "progress": "util.progress_bar",
+    "raft.compaction": "raft.extensions.compaction",
     "raft.events": "raft.inputs",
+    "raft.membership": "raft.extensions.membership",
+    "raft.reads": "raft.extensions.reads",
+    "raft.snapshot": "raft.extensions.snapshots",
+    "raft.transfer": "raft.extensions.transfer",
     "reading": "util.text_input",
     "replica.arrivals": "replica.inputs",
     "replica.finished": "replica.job_waiters",
@@ -628,27 +633,42 @@ NAMES = {
     "jobqueue.machine.versions": "SECOND=V2 THIRD=V3",
     "node.bootstrap_server": "Lobby=BootstrapServer",
     "raft.assertions": "InvariantBroken=InvariantViolation",
-    "raft.compaction": "compact_a_stride=compact_batch",
     "raft.configuration": "NOBODY=EMPTY_CONFIGURATION configuration_text=encode_configuration "
     "addresses_in=parse_addresses",
-    "raft.election": "campaign=start_election hear_leader=follow_leader",
-    "raft.inputs": "TimeIs=TimerTick Transfer=TransferLeadership Spare=PauseReplication Event=RaftInput",
-    "raft.log": "CATCHING_UP=CATCH_UP_TAIL_FACTOR LARGE=LARGE_ENTRY_BYTES SIZES_COUNT=SIZE_AVERAGE_ENTRIES",
-    "raft.membership": "WaitingAdd=PendingAdd Leaver=RemovedPeer watch_learners=track_learners "
+    "raft.dispatch": "on_time=raft.extensions.handlers:on_tick "
+    "on_partly_applied=raft.extensions.handlers:on_partly_applied "
+    "on_stopping=raft.extensions.handlers:on_stopping "
+    "with_terms=raft.extensions.handlers:with_sender_and_term_check",
+    "raft.election": "PreVote=raft.extensions.pre_vote:PreVote "
+    "time_out=raft.extensions.handlers:on_election_timeout ask_for_pre_votes=raft.extensions.pre_vote:start "
+    "campaign=start_election hear_leader=follow_leader "
+    "on_leader_gone=raft.extensions.check_quorum:on_leader_gone "
+    "is_left_alone=raft.extensions.handlers:ignores_higher_term "
+    "is_disregarded=raft.extensions.check_quorum:ignores_vote_request "
+    "quorum_heard_at=raft.extensions.check_quorum:majority_contact_time "
+    "quorum_deadline=raft.extensions.check_quorum:step_down_deadline",
+    "raft.extensions.compaction": "compact_a_stride=compact_batch",
+    "raft.extensions.membership": "WaitingAdd=PendingAdd Leaver=RemovedPeer watch_learners=track_learners "
     "hears=accepts_message hear_learner=on_learner_progress refuse_waiting_adds=reject_pending_adds "
     "tell_leaver=record_removal_sent tell_leavers_soon=notify_removed_peers "
     "hear_leaver=on_removed_peer_reply give_up_leavers=expire_removed_peers",
-    "raft.reads": "WaitingRead=PendingRead take_back=requeue give_up_overdue=reject_overdue "
+    "raft.extensions.reads": "WaitingRead=PendingRead take_back=requeue give_up_overdue=reject_overdue "
     "refuse_all=reject_all note_sent=record_round_sent note_answered=record_round_acknowledged",
+    "raft.extensions.snapshots": "begin_or_go_on=start_or_resume_transfer "
+    "end_if_needless=finish_transfer_if_done needed_after=retain_after send_what_is_due=send_chunk_if_due "
+    "drop_if_needless=drop_if_unused give_up_silent=expire_transfer undelivered=on_chunk_undelivered "
+    "Incoming=IncomingSnapshot",
+    "raft.extensions.transfer": "HandOver=LeadershipTransfer tell_target=send_timeout_now "
+    "tell_again=on_heartbeat leave_to_the_furthest=nominate_successor give_up=abort end=finish",
+    "raft.inputs": "TimeIs=TimerTick Transfer=TransferLeadership Spare=PauseReplication Event=RaftInput",
+    "raft.log": "CATCHING_UP=CATCH_UP_TAIL_FACTOR LARGE=LARGE_ENTRY_BYTES SIZES_COUNT=SIZE_AVERAGE_ENTRIES",
     "raft.ready": "NEVER_STARTED=INITIAL_HARD_STATE Note=TraceEvent Placed=ProposalAppended Refused=Rejected "
     "Chunk=SnapshotChunk Installation=SnapshotInstallation Transferred=LeadershipTransferred",
-    "raft.replication": "ANSWERS_WITHIN=REPLY_WAIT_FRACTION REST_BYTES=MAX_DEFERRED_BYTES "
-    "send_what_is_due=send_to_followers",
-    "raft.snapshot": "begin_or_go_on=start_or_resume_transfer end_if_needless=finish_transfer_if_done "
-    "needed_after=retain_after send_what_is_due=send_chunk_if_due drop_if_needless=drop_if_unused "
-    "give_up_silent=expire_transfer undelivered=on_chunk_undelivered Incoming=IncomingSnapshot",
-    "raft.transfer": "HandOver=LeadershipTransfer tell_target=send_timeout_now tell_again=on_heartbeat "
-    "leave_to_the_furthest=nominate_successor give_up=abort end=finish",
+    "raft.replication": "ANSWERS_WITHIN=raft.extensions.flow_control:REPLY_WAIT_FRACTION "
+    "REST_BYTES=raft.extensions.flow_control:MAX_DEFERRED_BYTES "
+    "on_spare=raft.extensions.flow_control:on_pause_replication send_what_is_due=send_to_followers",
+    "raft.server": "APPLY_BATCH_ENTRIES=raft.core:APPLY_BATCH_ENTRIES "
+    "APPLY_BATCH_BYTES=raft.core:APPLY_BATCH_BYTES Role=raft.core:Role",
     "replica.cluster_health": "Trouble=HealthWarning",
     "replica.inputs": "Unserved=NotServed HandedOver=TransferCompleted Settles=Resolvable Ticket=Completion "
     "Origin=MessageMetadata Arrival=Input",

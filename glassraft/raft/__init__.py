@@ -1,7 +1,18 @@
-"""The Raft algorithm, pure: no socket, thread, clock, disk, print or global random.
+"""The Raft algorithm as a state machine without I/O: it uses no socket, thread, clock, disk or global random state.
 
-README.md says where each rule of the paper's Figure 2 is. Read in this order, with the paper open: messages.py (the
-RPCs), rules.py (Figure 2's conditions), events.py (what may happen to a server), ready.py (what it wants done),
-server.py (its state), dispatch.py (who handles what), election.py (§5.2, §5.4.1), replication.py (§5.3, §5.4.2),
-reads.py (dissertation §6.4), configuration.py (dissertation §4), log.py.
+Start with TOUR.md, which follows one election and one commit through the code. README.md maps each rule of the
+paper's Figure 2 to a function. Basic Raft is complete in these modules:
+
+1. messages.py: the RPCs.
+2. core.py: the state of a server, and its role changes.
+3. dispatch.py: the handler for each input, and the rule that a higher term makes a server a follower.
+4. election.py: leader election (§5.2, §5.4.1).
+5. replication.py: log replication and commitment (§5.3, §5.4.2).
+6. rules.py: the paper's conditions, as named predicates.
+
+They use the data types in inputs.py, ready.py, log.py, progress.py and settings.py, and check the invariants in
+assertions.py. server.py adds the modules in extensions/ to make the `Server` that a node runs.
+
+"§" refers to Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm (Extended Version)", and
+"diss. §" to Ongaro's dissertation, "Consensus: Bridging Theory and Practice".
 """

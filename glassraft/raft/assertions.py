@@ -1,46 +1,46 @@
-"""The paper's invariants, asserted where they are established (Figure 3).
+"""Runtime checks of the paper's invariants (Figure 3).
 
-A broken assumption must stop a server, never let it carry on. These are an object, so that
-runs with a deliberately broken rule can leave them out: there, checks from outside must see it.
+A server that violates an invariant must stop rather than continue. The checks are methods of an object, so that
+the simulator can disable them and verify that its own external checks catch a broken rule.
 """
 
 
 class InvariantViolation(AssertionError):
-    """A server found itself in a state that the paper rules out; it must stop."""
+    """A server reached a state that the paper rules out, and must stop."""
 
 
 class Assertions:
-    """Each method states one invariant and raises InvariantViolation when it does not hold."""
+    """The invariant checks. Each method raises `InvariantViolation` if its invariant does not hold."""
 
     def term_never_decreases(self, was: int, term: int) -> None:
-        """Terms rise over time (§5.1)."""
+        """A server's current term increases monotonically (§5.1)."""
         if term < was:
             raise InvariantViolation(f"the term would go back from {was} to {term}")
 
     def one_vote_per_term(self, voted_for: int | None, candidate: int, term: int) -> None:
-        """A server votes for at most one candidate in a term (§5.2)."""
+        """A server votes for at most one candidate per term (§5.2)."""
         if voted_for not in (None, candidate):
             raise InvariantViolation(f"a second vote in term {term}: for n{candidate} after n{voted_for}")
 
     def one_leader_per_term(self, is_leader: bool, term: int, sender: int) -> None:
-        """Election Safety: a term has at most one leader (§5.2)."""
+        """Election Safety: at most one leader is elected in a term (§5.2)."""
         if is_leader:
             raise InvariantViolation(f"n{sender} says that it leads term {term}, which this server leads")
 
     def leader_only_appends(self, is_leader: bool, first: int) -> None:
-        """Leader Append-Only: a leader never deletes entries of its log (§5.3)."""
+        """Leader Append-Only: a leader never deletes entries from its log (§5.3)."""
         if is_leader:
             raise InvariantViolation(f"a leader would delete its entries from {first} on")
 
     def committed_entries_stay(self, commit_index: int, first: int) -> None:
-        """What is committed is never removed (§5.4)."""
+        """A committed entry is never deleted (§5.4)."""
         if first <= commit_index:
             raise InvariantViolation(
                 f"entries from {first} on would be removed, but {commit_index} is committed"
             )
 
     def commit_index_never_decreases(self, was: int, commit_index: int, last_index: int) -> None:
-        """The commit index never goes back, and never beyond the log (Figure 2)."""
+        """The commit index never decreases, and never exceeds the last log index (Figure 2)."""
         if commit_index < was:
             raise InvariantViolation(f"the commit index would go back from {was} to {commit_index}")
         if commit_index > last_index:
@@ -50,7 +50,7 @@ class Assertions:
 
 
 class NoAssertions(Assertions):
-    """For runs with a broken rule: nothing is asserted inside, so outside must see it."""
+    """Invariant checks that do nothing, for simulations with a deliberately broken rule."""
 
     def term_never_decreases(self, was: int, term: int) -> None: ...
     def one_vote_per_term(self, voted_for: int | None, candidate: int, term: int) -> None: ...

@@ -1,9 +1,8 @@
-"""Who belongs to the cluster: the configuration, its entry in the log, and the history of both (diss. §4).
+"""Cluster configurations, their history in the log, and their encoding as log entries (diss. §4).
 
-A server uses the newest configuration in its log from the moment that the entry is appended,
-committed or not (diss. §4.1); when the entry is truncated, the one before it counts again. The
-entry's text also carries the members' addresses: they are the replica's, and nothing here reads
-them but `parse_addresses`. Next: membership.py, which decides when there is a new one.
+A server uses the newest configuration in its log as soon as the entry is appended, whether or not it is committed
+(diss. §4.1). If that entry is truncated, the previous configuration applies again. An entry also carries the
+members' addresses, which only the replica uses.
 """
 
 import json
@@ -12,32 +11,32 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 
 Address = tuple[str, int]
-"""Host and port."""
+"""A host and a port."""
 
 
 @dataclass(frozen=True, slots=True)
 class Configuration:
-    """The voters, whose majority elects and commits, and the learners, who only get entries. Both sorted."""
+    """The sorted IDs of the voters, which elect and commit, and of the learners, which only receive entries."""
 
     voters: tuple[int, ...]
     learners: tuple[int, ...] = ()
 
     @property
     def members(self) -> tuple[int, ...]:
-        """Everybody who is sent entries, sorted."""
+        """The sorted IDs of all voters and learners."""
         return tuple(sorted(self.voters + self.learners))
 
     def with_learner(self, server: int) -> "Configuration":
-        """This server is sent the log, and neither votes nor counts (diss. §4.2.1)."""
+        """Return a copy in which `server` is a learner (diss. §4.2.1)."""
         return Configuration(self.voters, tuple(sorted({*self.learners, server})))
 
     def with_voter(self, server: int) -> "Configuration":
-        """This server votes and counts from now on."""
+        """Return a copy in which `server` is a voter."""
         learners = tuple(learner for learner in self.learners if learner != server)
         return Configuration(tuple(sorted({*self.voters, server})), learners)
 
     def without(self, server: int) -> "Configuration":
-        """This server is no member any more."""
+        """Return a copy in which `server` is not a member."""
         return Configuration(
             tuple(voter for voter in self.voters if voter != server),
             tuple(learner for learner in self.learners if learner != server),
@@ -45,14 +44,13 @@ class Configuration:
 
 
 EMPTY_CONFIGURATION = Configuration(voters=())
-"""What a server knows that has yet to be told whose member it is."""
+"""The configuration of a joining server that has not received one from the leader yet."""
 
 
 class ConfigurationHistory:
-    """The configurations that a log holds, oldest first, each with its entry's index.
+    """The configurations in a log, oldest first, each with the index of its entry.
 
-    The oldest may be of no entry: index 0 is what the cluster was made of, a higher one is a
-    snapshot's.
+    The oldest may have no entry in the log: it is the initial configuration (index 0), or comes from a snapshot.
     """
 
     def __init__(self, rows: Iterable[tuple[int, Configuration]]) -> None:
@@ -60,49 +58,46 @@ class ConfigurationHistory:
 
     @property
     def rows(self) -> Sequence[tuple[int, Configuration]]:
-        """All of them."""
         return self._rows
 
     @property
     def newest(self) -> Configuration:
-        """The one in use (diss. §4.1)."""
+        """The configuration in effect (diss. §4.1)."""
         return self._rows[-1][1]
 
     @property
     def newest_index(self) -> int:
-        """The index of its entry."""
         return self._rows[-1][0]
 
     def at(self, index: int) -> tuple[int, Configuration]:
-        """The configuration under which the entry at `index` stands, and the index of its own entry."""
+        """Return the configuration in effect at log index `index`, as (index of its entry, configuration)."""
         later = bisect_right(self._rows, index, key=lambda row: row[0])
         return self._rows[max(0, later - 1)]
 
     def append(self, index: int, configuration: Configuration) -> None:
-        """Its entry was put at the log's end."""
         self._rows.append((index, configuration))
 
     def truncate(self, first: int) -> bool:
-        """The log lost its entries from `first` on. True when another configuration counts now."""
+        """Discard the configurations from index `first` on. Return True if the newest one changed."""
         before = len(self._rows)
         while len(self._rows) > 1 and self._rows[-1][0] >= first:
             self._rows.pop()
         return len(self._rows) < before
 
     def compact(self, index: int) -> None:
-        """Forget what only entries before `index` stood under."""
+        """Discard the configurations that were in effect only before `index`."""
         later = bisect_right(self._rows, index, key=lambda row: row[0])
         del self._rows[: max(0, later - 1)]
 
     def reset(self, index: int, configuration: Configuration) -> None:
-        """A snapshot took the log's place: its configuration is the only one known (§7)."""
+        """Replace the history with the configuration of a snapshot that replaced the log (§7)."""
         self._rows = [(index, configuration)]
 
 
 def encode_configuration(
     configuration: Configuration, addresses: Mapping[int, Address], stamp_ms: int
 ) -> str:
-    """The command of a configuration's entry: canonical JSON, alike on every node."""
+    """Return the command of a configuration entry, as canonical JSON that is identical on every node."""
     document = {
         "addresses": {str(id): [*addresses[id]] for id in configuration.members if id in addresses},
         "learners": [*configuration.learners],
@@ -113,7 +108,7 @@ def encode_configuration(
 
 
 def parse_configuration(text: str) -> Configuration:
-    """The voters and learners of `configuration_text`. ValueError where it is none."""
+    """Parse the command of a configuration entry. Raise `ValueError` if it is malformed."""
     document = _document(text)
     voters, learners = _ids(document, "voters"), _ids(document, "learners")
     if set(voters) & set(learners):
@@ -122,7 +117,7 @@ def parse_configuration(text: str) -> Configuration:
 
 
 def parse_addresses(text: str) -> dict[int, Address]:
-    """The members' addresses that `configuration_text` carries. ValueError where it is none."""
+    """Parse the members' addresses from a configuration entry. Raise `ValueError` if it is malformed."""
     rows = _document(text).get("addresses")
     if type(rows) is not dict:
         raise ValueError("a configuration without addresses")

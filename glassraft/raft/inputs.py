@@ -1,8 +1,9 @@
-"""What may happen to a server, besides a message: what `Server.step()` takes.
+"""The inputs of a server other than messages. `Server.step` accepts both.
 
-Only data lives here. Next: dispatch.py, who handles each; ready.py, what comes of them.
+A `completion` is any object by which the caller recognises a request. The server returns it in a later `Ready`.
 """
 
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, NamedTuple
@@ -13,30 +14,30 @@ from glassraft.raft.ready import HardState
 
 @dataclass(frozen=True, slots=True)
 class TimerTick:
-    """The clock has moved: timers that are due go off."""
+    """A notice that time has passed, so that expired timers fire."""
 
 
 class Propose(NamedTuple):
-    """A client's command for the log. The ticket comes back in Ready.appended or Ready.rejected."""
+    """A client's command for the log. Its completion is returned in `Ready.appended` or `Ready.rejected`."""
 
     completion: Any
     command: str
 
 
 class Read(NamedTuple):
-    """A linearizable read is asked for. The ticket comes back in Ready.reads or Ready.rejected."""
+    """A request for a linearizable read. Its completion is returned in `Ready.reads` or `Ready.rejected`."""
 
     completion: Any
-    deadline: float = float("inf")
-    """A leader that no majority has confirmed by then refuses it (monotonic seconds)."""
+    deadline: float = math.inf
+    """The monotonic time at which the leader rejects the read, unless a majority has confirmed it."""
 
 
 @dataclass(frozen=True, slots=True)
 class ChangeMembership:
-    """An operator adds or removes a server (diss. §4).
+    """An operator's request to add or remove a server (diss. §4).
 
-    The ticket comes back in Ready.appended with the entry by whose commit it is done: for "add" that
-    is the one that makes the server a voter, once it has caught up. Or it comes back in Ready.rejected.
+    The completion is returned in `Ready.rejected`, or in `Ready.appended` with the entry whose commitment
+    completes the change. For "add", that is the entry that promotes the server to a voter after it has caught up.
     """
 
     completion: Any
@@ -46,7 +47,10 @@ class ChangeMembership:
 
 @dataclass(frozen=True, slots=True)
 class TransferLeadership:
-    """Another server should lead: `target`, or any. The ticket comes back in Ready.transferred or Ready.rejected."""
+    """A request to transfer leadership to `target`, or to any voter if `target` is None (diss. §3.10).
+
+    The completion is returned in `Ready.transferred` or `Ready.rejected`.
+    """
 
     completion: Any
     target: int | None = None
@@ -54,67 +58,66 @@ class TransferLeadership:
 
 @dataclass(frozen=True, slots=True)
 class PauseReplication:
-    """A leader sends these servers no entries and no snapshots until it is told otherwise: they have no room for them.
+    """The followers to which a leader sends no entries or snapshots, because they are low on disk space.
 
-    To a majority that is nothing but slow followers, so safety is not concerned; who says so sees to it that the
-    others are enough to commit.
+    Each input replaces the previous set. The caller must make sure that the remaining servers form a majority.
     """
 
     servers: frozenset[int]
 
 
 class Persisted(NamedTuple):
-    """The disk holds this hard state, and the log up to this position."""
+    """A notice that the disk holds this term and vote, and the log up to this position."""
 
     hard_state: HardState
     last_log: LogPosition
 
 
 class PartlyApplied(NamedTuple):
-    """Of the last Ready's committed entries only those up to `index` are applied: the rest comes again.
+    """A notice that the caller applied the last `Ready`'s committed entries only up to `index`.
 
-    So do its `reads`, which are answered once all of them are.
+    The server returns the remaining entries again, and returns `reads` again once those are applied.
     """
 
-    index: int  # type: ignore[assignment]  # as in LogPosition
+    index: int  # type: ignore[assignment]
     reads: Sequence[Any]
 
 
 @dataclass(frozen=True, slots=True)
 class StateMachineSynced:
-    """The state machine's disk holds what came of all entries up to this one."""
+    """A notice that the state machine has synced the effects of all entries up to `index` to its disk."""
 
     index: int
 
 
 @dataclass(frozen=True, slots=True)
 class SnapshotMade:
-    """The snapshot that Ready.snapshot_wanted asked for is there, of what was applied then or later."""
+    """A notice that the snapshot requested by `Ready.snapshot_wanted` exists. It may include later entries."""
 
     snapshot: SnapshotMeta
 
 
 @dataclass(frozen=True, slots=True)
 class SnapshotFailed:
-    """The snapshot that Ready.snapshot_wanted asked for could not be made."""
+    """A notice that the snapshot requested by `Ready.snapshot_wanted` could not be created."""
 
 
 @dataclass(frozen=True, slots=True)
 class SnapshotVerified:
-    """A received snapshot is whole, sound and on disk."""
+    """A notice that a received snapshot is complete, has passed verification, and is on disk."""
 
     snapshot: SnapshotMeta
 
 
 @dataclass(frozen=True, slots=True)
 class SnapshotDamaged:
-    """A received snapshot is not what it should be, and is forgotten."""
+    """A notice that a received snapshot failed verification and was discarded."""
 
     snapshot: SnapshotMeta
 
 
 class Undelivered(NamedTuple):
-    """The transport could not deliver the AppendEntries or InstallSnapshot of this round to this peer."""
+    """A notice that the transport could not deliver an AppendEntries or InstallSnapshot request to `peer`."""
 
     peer: int
     round: int
@@ -122,9 +125,9 @@ class Undelivered(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class LeaderGone:
-    """This server leads no longer, and cannot: nobody listens where it did, or it says so itself.
+    """A notice that `server` cannot be the leader: nothing listens at its address, or it reported that itself.
 
-    A connection that broke is no such evidence: a living leader's may, too.
+    A broken connection is not enough evidence, because the connections of a live leader can also break.
     """
 
     server: int
@@ -132,7 +135,7 @@ class LeaderGone:
 
 @dataclass(frozen=True, slots=True)
 class Stopping:
-    """The process ends: the tickets of reads, changes of membership and transfers come back in Ready.rejected."""
+    """A notice that the process is shutting down. Pending reads, membership changes and transfers are rejected."""
 
 
 RaftInput = (

@@ -1,10 +1,8 @@
-"""A server's log: which term wrote which index, and the newest entries in memory.
+"""A server's in-memory view of its log: the term of every index, and the most recent entries.
 
-The terms of the whole log are kept as runs (term, first index), of which there are as many
-as there were leaders, so any index's term is known without the disk. The entries themselves
-are kept as a bounded tail; older ones come through a reader that is passed in. What a snapshot
-stands for is gone: of it the log knows where it ended, its `base` (§7). Nothing is written here:
-`Server.ready` says what the disk must do.
+Terms are stored as runs of consecutive entries, one run per leader, so any index's term is known without reading
+the disk. Only a bounded tail of the entries is held in memory, and older ones are fetched through a reader
+function. This module writes nothing: `Server.ready` returns what to persist.
 """
 
 from bisect import bisect_right
@@ -13,21 +11,25 @@ from collections.abc import Callable, Iterable, Sequence
 from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition
 
 TAIL_ENTRIES = 200
-"""What is usually under way. More would lie scattered among what each turn makes and drops, and slow that."""
+"""The number of entries held in memory, which covers those usually in flight. A longer tail would fragment the
+heap and slow down the Ready loop.
+"""
 
 CATCH_UP_TAIL_FACTOR = 10
-"""So many times as many stay while more than those wait to be applied, or they would be read back from the disk."""
+"""The factor by which the tail grows while more entries than it holds await applying, to avoid rereading them."""
 
 TAIL_BYTES = 16 * 1024 * 1024
 
 LARGE_ENTRY_BYTES = 25 * 1024
-"""Bytes of a command. Of entries that are larger a log keeps fewer: as many as take no more room."""
+"""The command size above which entry limits are scaled down, so that they cover no more bytes than at this size."""
 
 SIZE_AVERAGE_ENTRIES = 1_000
-"""How large entries are is told by about so many of the newest: a few large ones among others change little."""
+"""The window of the moving average of entry sizes, in entries. A few large entries barely move the average."""
 
 EntryReader = Callable[[int, int], Sequence[Entry]]
-"""Reads entries from `first` on, up to `last` (included), from the disk, in order; at least one, maybe not all."""
+"""A function that reads the entries from `first` to `last`, inclusive, from disk. It may return only a prefix,
+but returns at least one.
+"""
 
 
 def _no_older_entries(first: int, last: int) -> Sequence[Entry]:
@@ -37,9 +39,10 @@ def _no_older_entries(first: int, last: int) -> Sequence[Entry]:
 
 
 class Log:
-    """Indexes start at 1. `terms` are (term, first index) of each run above `base`, in order.
+    """A Raft log, with indexes that start at 1.
 
-    `base` is the last entry that the log no longer holds: the "last included" one of §7.
+    `base` is the position of the last compacted entry, which §7 calls the last included entry. `terms` gives the
+    term and first index of each run after `base`, in order.
     """
 
     def __init__(
@@ -69,26 +72,26 @@ class Log:
 
     @property
     def first_index(self) -> int:
-        """The oldest index that the log holds; where it holds none, the next one's."""
+        """The index of the oldest entry, or of the next entry if the log is empty."""
         return self.base.index + 1
 
     @property
     def last(self) -> LogPosition:
-        """Where the log ends; its base when it holds no entry."""
+        """The position of the last entry, or `base` if the log is empty."""
         if not self._run_terms:
             return self.base
         return LogPosition(self._run_terms[-1], self.last_index)
 
     @property
     def terms(self) -> list[tuple[int, int, int]]:
-        """All that the log holds as runs (first index, last index, term)."""
+        """The runs of the log, each as (first index, last index, term)."""
         if not self._run_starts:
             return []
         ends = [start - 1 for start in self._run_starts[1:]] + [self.last_index]
         return list(zip(self._run_starts, ends, self._run_terms, strict=True))
 
     def term_at(self, index: int) -> int:
-        """The term of the entry at `index`, the base's too; 0 for an index that the log does not know."""
+        """Return the term of the entry at `index`, which may be the base, or 0 if the index is unknown."""
         if index == self.base.index:
             return self.base.term
         if not self.base.index < index <= self.last_index:
@@ -96,23 +99,27 @@ class Log:
         return self._run_terms[bisect_right(self._run_starts, index) - 1]
 
     def position(self, index: int) -> LogPosition:
-        """The entry at `index`, which the log must know, as a position; index 0 is the empty log's end."""
+        """Return the position of the entry at `index`, which the log must know."""
         return LogPosition(self.term_at(index), index)
 
+    def position_before(self, index: int) -> LogPosition:
+        """Return the position of the entry before `index`, or the oldest position that the log knows."""
+        return self.position(max(index, self.first_index) - 1)
+
     def matches(self, position: LogPosition) -> bool:
-        """Whether the log knows an entry of this term at this index (§5.3); the empty log's end matches."""
+        """Return True if the log knows an entry with this index and term (§5.3). Index 0 always matches."""
         return position.index == 0 or (
             self.base.index <= position.index <= self.last_index
             and self.term_at(position.index) == position.term
         )
 
     def first_index_of_term_at(self, index: int) -> int:
-        """The first index held of the term that the entry at `index` is of; the base's own is its index."""
+        """Return the first stored index of the term of the entry at `index`. For the base, return its own index."""
         run = bisect_right(self._run_starts, index) - 1
         return self._run_starts[run] if run >= 0 else self.base.index
 
     def last_index_of_term(self, term: int) -> int:
-        """The last index known to hold an entry of `term`, the base's too; 0 when there is none."""
+        """Return the last known index of `term`, which may be the base, or 0 if there is none."""
         for number in range(len(self._run_terms) - 1, -1, -1):
             if self._run_terms[number] == term:
                 later = number + 1
@@ -122,7 +129,7 @@ class Log:
         return self.base.index if term == self.base.term else 0
 
     def append(self, entry: Entry) -> None:
-        """Put `entry` at the end. Its index must be the next one."""
+        """Append `entry`, whose index must follow the last one."""
         if entry.index != self.last_index + 1:
             raise ValueError(f"entry {entry.index} cannot follow entry {self.last_index}")
         if not self._run_terms or self._run_terms[-1] != entry.term:
@@ -135,7 +142,7 @@ class Log:
         self.last_index = entry.index
 
     def scale_for_entry_size(self, entries: int) -> int:
-        """So many entries, or where they are large those that take as much room as these would at LARGE."""
+        """Reduce a limit of `entries` in proportion, if the average entry exceeds `LARGE_ENTRY_BYTES`."""
         return (
             entries
             if self._average_size <= LARGE_ENTRY_BYTES
@@ -143,7 +150,7 @@ class Log:
         )
 
     def truncate(self, first: int) -> None:
-        """Remove the entry at `first` and all that follow it (§5.3)."""
+        """Delete the entry at index `first` and all that follow it (§5.3)."""
         while self._run_starts and self._run_starts[-1] >= first:
             self._run_starts.pop()
             self._run_terms.pop()
@@ -155,11 +162,11 @@ class Log:
         self._tail_first = min(self._tail_first, first)
 
     def compact(self, index: int) -> None:
-        """Forget the entries up to `index`, which the log must hold: it becomes the base (§7)."""
+        """Discard the entries up to `index`, which must be in the log and becomes its base (§7)."""
         self.base = self.position(index)
         covered = bisect_right(self._run_starts, index)
         if covered:
-            # The last of the runs that begin at or below the base may go on above it.
+            # The last run that starts at or below the new base may extend above it.
             end = self._run_starts[covered] - 1 if covered < len(self._run_starts) else self.last_index
             kept = covered - 1 if end > index else covered
             del self._run_starts[:kept], self._run_terms[:kept]
@@ -171,7 +178,7 @@ class Log:
         self._tail_first = max(self._tail_first, index + 1)
 
     def reset(self, base: LogPosition) -> None:
-        """Forget every entry: a snapshot that ends at `base` takes the log's place (§7)."""
+        """Discard all entries, because a snapshot that ends at `base` replaces the log (§7)."""
         self.base = base
         self.last_index = base.index
         self._run_starts.clear()
@@ -181,9 +188,10 @@ class Log:
         self._tail_first = base.index + 1
 
     def slice(self, first: int, *, max_entries: int, max_bytes: int) -> tuple[Entry, ...]:
-        """Entries from `first` on, within both bounds, but at least one where there is one.
+        """Return the entries from index `first` on, within both limits, but at least one if there is any.
 
-        LookupError where `first` was compacted.
+        Raises:
+            LookupError: The entry at `first` has been compacted.
         """
         if first <= self.base.index:
             raise LookupError(f"entry {first} is gone from the log, which begins at {self.first_index}")
@@ -203,9 +211,10 @@ class Log:
         return tuple(entries)
 
     def release(self, durable_index: int, unapplied: int = 0) -> None:
-        """Drop from memory what is on disk and over the tail's bounds; the last `unapplied` are needed soon.
+        """Evict durable entries from memory once the tail exceeds its limits.
 
-        Works in strides of a quarter of the tail, so that it costs nothing an entry.
+        `unapplied` is the number of entries that await applying. Eviction waits until the tail is a quarter over
+        its limit, so its cost per entry is negligible.
         """
         kept = self._max_entries * (CATCH_UP_TAIL_FACTOR if unapplied > self._max_entries else 1)
         if len(self._tail) <= kept * 5 // 4 and self._tail_size <= self._max_bytes * 5 // 4:

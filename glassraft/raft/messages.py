@@ -1,9 +1,8 @@
-"""What servers say to each other: the paper's RPCs as frozen values (Figure 2).
+"""The RPCs that servers exchange, as immutable values (Figure 2).
 
-They are named tuples, since some come thousands of times a second: a frozen dataclass takes over twice as long to make.
-Only data lives here. A message knows its sender and receiver, because `Server` hands back
-messages for several peers at once; ids, clocks and addresses belong to the transport.
-Next: rules.py, the conditions; server.py, who sends these and when.
+Most are named tuples, because a server creates thousands per second and a frozen dataclass needs more than twice as
+long to construct. Each message names its sender and receiver, since one `Ready` holds messages for several peers.
+Message IDs, clocks and addresses belong to the transport.
 """
 
 from dataclasses import dataclass
@@ -15,30 +14,30 @@ EntryKind = Literal["noop", "command", "configuration"]
 
 
 class LogPosition(NamedTuple):
-    """Where a log ends, or the entry before the new ones. (0, 0) is the empty log's end."""
+    """The term and index that identify a log entry. (0, 0) is the position before the first entry."""
 
     term: int
-    index: int  # type: ignore[assignment]  # hides tuple.index, which nobody wants of it
+    index: int  # type: ignore[assignment]  # It hides the unused method tuple.index.
 
 
 EMPTY_LOG = LogPosition(term=0, index=0)
 
 
 class Entry(NamedTuple):
-    """One log entry: a command for the state machine and the term when the leader received it."""
+    """A log entry: a command for the state machine, and the term in which the leader received it."""
 
-    index: int  # type: ignore[assignment]  # as above
+    index: int  # type: ignore[assignment]
     term: int
     kind: EntryKind
     command: str
 
 
 class RequestVote(NamedTuple):
-    """A candidate asks for a vote (§5.2), or a follower whether it would get one (`pre_vote`, diss. §9.6).
+    """A candidate's request for a vote (§5.2).
 
-    A pre-vote's `term` is the one that its sender would stand in; `round` counts its sender's
-    pre-votes, and the reply echoes it, so that a late one counts for nothing. A vote marked
-    `transfer` is asked for at the leader's own wish (diss. §3.10).
+    If `pre_vote` is set, the sender only asks whether it would get the vote (diss. §9.6). `term` is then the term
+    in which it would campaign, and the reply echoes `round` so that late replies can be ignored. `transfer` marks
+    an election that the leader itself requested (diss. §3.10).
     """
 
     sender: int
@@ -51,7 +50,7 @@ class RequestVote(NamedTuple):
 
 
 class RequestVoteReply(NamedTuple):
-    """The answer to RequestVote, or to a pre-vote. `term` is the voter's; `why` names the rule that decided."""
+    """The reply to RequestVote. `term` is the voter's term, and `why` names the rule that decided."""
 
     sender: int
     receiver: int
@@ -63,10 +62,10 @@ class RequestVoteReply(NamedTuple):
 
 
 class AppendEntries(NamedTuple):
-    """A leader replicates entries, or says that it is alive (§5.3).
+    """A leader's request to append entries, or its heartbeat if `entries` is empty (§5.3).
 
-    `round` counts this leader's sends to this peer; the reply echoes it, so that a late or
-    doubled reply counts for nothing that it did not see.
+    `round` is the leader's sequence number for the request. The reply echoes it, so that a late or duplicated
+    reply is not mistaken for the reply to a later request.
     """
 
     sender: int
@@ -79,12 +78,12 @@ class AppendEntries(NamedTuple):
 
 
 class AppendEntriesReply(NamedTuple):
-    """The answer to AppendEntries.
+    """The reply to AppendEntries.
 
-    On success, `match_index` is the last index known to agree with the leader's log. On a
-    refusal, `conflict_term` and `conflict_index` say where to go on (§5.3, end): the term of
-    the entry that conflicts and the first index of that term; or, where the log is too short,
-    term 0 and the index after its last entry. Both are 0 where the request's term was stale.
+    On success, `match_index` is the last index known to match the leader's log. On rejection, `conflict_term` and
+    `conflict_index` let the leader skip back a whole term (end of §5.3). They are the term of the conflicting
+    entry and the first index of that term or, if the log is too short, 0 and the index after its last entry. Both
+    are 0 if the request's term was stale.
     """
 
     sender: int
@@ -100,10 +99,10 @@ class AppendEntriesReply(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class SnapshotMeta:
-    """What a snapshot is: the last entry that it stands for, and which bytes it consists of (§7).
+    """The description of a snapshot: the last entry that it includes, and its ID, size in bytes and checksum (§7).
 
-    `id` names it, `size` is in bytes. `configuration` is the one in use at its last entry, and
-    `configuration_index` where that one's own entry was.
+    `configuration` is the configuration as of that entry, and `configuration_index` the index of the entry that
+    set it.
     """
 
     last: LogPosition
@@ -115,9 +114,9 @@ class SnapshotMeta:
 
 
 class InstallSnapshot(NamedTuple):
-    """A leader sends a follower a chunk of a snapshot, the bytes from `offset` on (§7).
+    """One chunk of a snapshot, starting at byte `offset`, that a leader sends to a follower (§7).
 
-    It says nothing of the leader's own vote or log. `round` is as in AppendEntries.
+    The snapshot contains neither the leader's vote nor its log. `round` is a sequence number, as in AppendEntries.
     """
 
     sender: int
@@ -131,7 +130,7 @@ class InstallSnapshot(NamedTuple):
 
 
 class InstallSnapshotReply(NamedTuple):
-    """The answer to InstallSnapshot: from which byte on the follower wants it, or that it has it."""
+    """The reply to InstallSnapshot: the offset that the follower needs next, or that it needs no more."""
 
     sender: int
     receiver: int
@@ -143,7 +142,7 @@ class InstallSnapshotReply(NamedTuple):
 
 
 class TimeoutNow(NamedTuple):
-    """A leader tells the server of its choice to stand for election at once (diss. §3.10)."""
+    """A leader's request that the receiver start an election immediately (diss. §3.10)."""
 
     sender: int
     receiver: int
@@ -151,7 +150,7 @@ class TimeoutNow(NamedTuple):
 
 
 class TimeoutNowReply(NamedTuple):
-    """The answer to TimeoutNow. `term` is the one in which the target stands now, if it does."""
+    """The reply to TimeoutNow. If the target has started an election, `term` is the term of that election."""
 
     sender: int
     receiver: int

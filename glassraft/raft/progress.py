@@ -1,8 +1,6 @@
-"""What a leader knows of each follower: how far its log agrees, and what is on its way there.
+"""A leader's record of each follower: how far its log matches, and what is in flight to it."""
 
-Only data lives here. Next: replication.py and snapshot.py, which keep it.
-"""
-
+import math
 from collections import deque
 from dataclasses import dataclass, field
 
@@ -11,52 +9,54 @@ from glassraft.raft.messages import SnapshotMeta
 
 @dataclass(slots=True)
 class SnapshotTransfer:
-    """A snapshot on its way to one follower."""
+    """The state of a snapshot that a leader is sending to one follower."""
 
     snapshot: SnapshotMeta | None = None
-    """None until there is one."""
+    """The snapshot that is being sent, or None before the first chunk."""
     offset: int = 0
-    """What the follower wants next."""
+    """The byte offset that the follower needs next."""
     round_in_flight: int | None = None
-    """The round of the chunk that waits for its answer; at most one at a time."""
+    """The sequence number of the one chunk that awaits a reply, if any."""
     sent_at: float = 0.0
     may_send: bool = False
-    """The follower was heard, and wants more."""
+    """Whether the follower has replied and needs another chunk."""
 
 
 @dataclass(slots=True)
 class Progress:
-    """What a leader knows of one follower's log (Figure 2: nextIndex and matchIndex)."""
+    """A leader's record of one follower, including its `nextIndex` and `matchIndex` (Figure 2)."""
 
     next_index: int
     match_index: int = 0
     round_in_flight: int | None = None
-    """The round of the AppendEntries that waits for its answer; at most one at a time."""
+    """The sequence number of the one batch of entries that awaits a reply, if any."""
     sent_at: float = 0.0
     sent_index: int = 0
-    """The last entry that it carries."""
+    """The index of the last entry in the most recent batch."""
     round_trip_s: float = 0.0
-    """From the last one that carried entries to its answer."""
-    deferred_until: float = 0.0
-    """It was sent all that there was, and gets the next entries then, unless a majority needs it."""
-    deferred_until_bytes: int = 0
-    """Or once the leader's proposed_bytes are more than this."""
+    """The time from sending the most recent acknowledged batch to receiving its reply."""
     must_send: bool = True
-    """A heartbeat is due, or a read needs one."""
+    """Whether an AppendEntries is due even without entries, as a heartbeat or to confirm a read."""
     waits_for_heartbeat: bool = False
-    """The last one could not be delivered: try again with the next heartbeat, not at once."""
+    """Whether the last batch could not be delivered, so that the retry waits for the next heartbeat."""
     last_reply_at: float = 0.0
-    """When this follower last answered (monotonic seconds)."""
+    """The monotonic time of the follower's last reply."""
+
+    # The remaining fields belong to the extensions.
+    deferred_until: float = 0.0
+    """The time at which a deferred follower is sent its next entries, unless a majority needs it earlier."""
+    deferred_until_bytes: int = 0
+    """The value of the leader's `proposed_bytes` above which the follower is no longer deferred."""
     transfer: SnapshotTransfer | None = None
-    """Its next entry is gone from the log: it gets a snapshot (§7)."""
+    """The snapshot transfer in progress, if the follower's next entry has been compacted (§7)."""
     retain_after: int | None = None
-    """It has got a snapshot: what follows stays in the log until it has caught up."""
+    """After a snapshot transfer: the index above which entries are retained until the follower catches up."""
     unacknowledged_rounds: deque[tuple[int, float]] = field(default_factory=deque)
-    """Rounds without an answer, and when each was sent; kept for leases alone."""
-    lease_start: float = float("-inf")
-    """From then on this follower wants no other leader, for the shortest election timeout."""
+    """The sequence number and send time of each unacknowledged request. Only lease reads use them."""
+    lease_start: float = -math.inf
+    """The time from which the follower votes for no other server, for the shortest election timeout."""
 
     @property
     def expected_index(self) -> int:
-        """The last entry that it has, or is being sent."""
+        """The index of the last entry that the follower has, or that is in flight to it."""
         return self.match_index if self.round_in_flight is None else self.sent_index

@@ -1,6 +1,6 @@
-"""What a server wants done: what `Server.ready()` hands out, in the order that is safe.
+"""The output of a server: the work that `Server.ready` hands to its caller, and the order that makes it safe.
 
-Only data lives here. Next: server.py, which makes it; replica/ready_loop.py, which does it.
+glassraft/replica/ready_loop.py carries the work out.
 """
 
 from dataclasses import dataclass, field
@@ -10,7 +10,7 @@ from glassraft.raft.messages import Entry, LogPosition, Message, SnapshotMeta
 
 
 class HardState(NamedTuple):
-    """Figure 2's persistent state, less the log: on disk before anything that depends on it is said."""
+    """The term and vote, which must be on disk before any message that depends on them is sent (Figure 2)."""
 
     term: int = 0
     voted_for: int | None = None
@@ -20,7 +20,7 @@ INITIAL_HARD_STATE = HardState()
 
 
 class TraceEvent(NamedTuple):
-    """Something happened, and the rule that decided: the raw material of the structured log."""
+    """A state change and the rule that caused it. The structured log is written from these."""
 
     event: str
     why: str
@@ -29,35 +29,35 @@ class TraceEvent(NamedTuple):
 
 
 class ProposalAppended(NamedTuple):
-    """A proposal has its place in the leader's log. It is committed only if this entry is."""
+    """The position at which a proposal was appended. The proposal takes effect only if this entry commits."""
 
     completion: Any
-    index: int  # type: ignore[assignment]  # as in LogPosition
+    index: int  # type: ignore[assignment]
     term: int
 
 
 class Rejected(NamedTuple):
-    """What this server cannot serve. `why`:
+    """A request that the server cannot serve. `why` is one of:
 
-    not_leader           nothing was done
-    full                 too many proposals wait for a majority; nothing was done
-    term_not_committed   a leader changes no membership before it has committed an entry of its term
-    change_under_way     the change of membership before this one is not committed
-    already_member       the server to be added is a voter
-    not_member           the server to be removed is none
-    last_voter           without the server to be removed, nobody could elect or commit
-    no_quorum_left       without the server to be removed, the others that answer are no majority
-    not_caught_up        the server to be added gets entries too slowly: it stays a learner
-    removed              the server to be added was removed before it had caught up
-    deposed              the leadership ended before the server to be added had caught up; it may stay a learner
-    transferring         this leader is handing over: ask again in a moment
-    transfer_under_way   a transfer, while another is
-    not_voter            a transfer to a server that has no vote
-    no_target            a transfer to anybody, while no other voter answers
-    target_spared        a transfer to a server that is sent no entries, since it has no room
-    transfer_failed      nobody else led within an election timeout
-    no_quorum            a read, which no majority has let this leader answer in time
-    shutting_down        the process ends
+    not_leader           This server is not the leader. Nothing was done.
+    full                 Too many entries are uncommitted. Nothing was done.
+    term_not_committed   The leader has not committed an entry of its term, so it cannot change the membership.
+    change_under_way     The previous membership change is not committed yet.
+    already_member       The server to add is already a voter.
+    not_member           The server to remove is not a member.
+    last_voter           The server to remove is the only voter.
+    no_quorum_left       After the removal, the responding voters would not be a majority.
+    not_caught_up        The server to add catches up too slowly. It remains a learner.
+    removed              The server to add was removed before it caught up.
+    deposed              The leader stepped down before the new server caught up. It may remain a learner.
+    transferring         A leadership transfer is in progress. Retry shortly.
+    transfer_under_way   Another leadership transfer is in progress.
+    not_voter            The target of the transfer is not a voter.
+    no_target            No other voter is responding, so the transfer has no target.
+    target_spared        Replication to the target of the transfer is paused.
+    transfer_failed      No other server became leader within an election timeout.
+    no_quorum            No majority confirmed the read in time.
+    shutting_down        The process is shutting down.
     """
 
     completion: Any
@@ -65,7 +65,7 @@ class Rejected(NamedTuple):
 
 
 class SnapshotChunk(NamedTuple):
-    """A piece of a snapshot that was received: the bytes from `offset` on."""
+    """A received part of a snapshot, to be written at byte `offset`."""
 
     snapshot: SnapshotMeta
     offset: int
@@ -73,7 +73,7 @@ class SnapshotChunk(NamedTuple):
 
 
 class SnapshotInstallation(NamedTuple):
-    """A snapshot takes the place of the log up to its last entry; `keeps_log`: what follows is kept (§7)."""
+    """A snapshot that replaces the log up to its last entry. If `keeps_log`, later entries are retained (§7)."""
 
     snapshot: SnapshotMeta
     keeps_log: bool
@@ -81,7 +81,7 @@ class SnapshotInstallation(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class LeadershipTransferred:
-    """A transfer is over: who leads, and in which term."""
+    """The result of a successful leadership transfer: the new leader and its term."""
 
     completion: Any
     leader_id: int
@@ -90,19 +90,22 @@ class LeadershipTransferred:
 
 @dataclass(slots=True)
 class Ready:
-    """What must happen next, in this order.
+    """The work that a server's caller must do next, in this order.
 
-    1. `messages_now` may be sent at once: a leader's AppendEntries, and only when there is no
-       new hard state (diss. §10.2.1: a leader writes its disk while its followers write theirs).
-    2. `hard_state`, `truncate_from` and `entries` become durable, together; with them `install`, a
-       verified snapshot, which is the state machine from then on. Then `chunks` are written, since
-       those that come beside an `install` are of a later snapshot.
-    3. `messages_after` may be sent: each depends on 2.
-    4. `committed` entries are applied, in order; then `reads` may be answered.
-    5. Entries up to `compact_to` may go from the disk, since they are gone from the log (§7).
-    6. The rest takes its own time, and what comes of it is stepped: with `sync_wanted` the state
-       machine's file is synced, with `snapshot_wanted` a snapshot is made, and `check` is verified.
-       With `drop_snapshot`, the one that was made is not needed any longer.
+    1. Send `messages_now`. These are a leader's AppendEntries, if its term and vote are already on disk. The
+       leader may write its log in parallel with its followers (diss. §10.2.1).
+    2. Persist `hard_state`, `truncate_from` and `entries` in one transaction.
+    3. Send `messages_after`, which depend on step 2.
+    4. Apply the `committed` entries in order.
+
+    The remaining fields belong to the extensions:
+
+    - Before step 1, connect to the current members if `members_changed`.
+    - In step 2, include `install`, a verified snapshot that replaces the state machine. Then write `chunks`,
+      which belong to a later snapshot if `install` is also set.
+    - After step 4, serve `reads`, and delete the entries up to `compact_to` from disk (§7).
+    - In the background, sync the state machine if `sync_wanted`, create a snapshot if `snapshot_wanted`, and
+      verify `verify_snapshot`. Step each result as an input. Delete the local snapshot if `drop_snapshot`.
     """
 
     messages_now: list[Message] = field(default_factory=list)
@@ -113,9 +116,9 @@ class Ready:
     committed: tuple[Entry, ...] = ()
     appended: list[ProposalAppended] = field(default_factory=list)
     rejected: list[Rejected] = field(default_factory=list)
+
     reads: list[Any] = field(default_factory=list)
     members_changed: bool = False
-    """Other servers are spoken to from now on: before anything else, the network must know them."""
     compact_to: LogPosition | None = None
     sync_wanted: bool = False
     snapshot_wanted: bool = False
@@ -127,7 +130,7 @@ class Ready:
 
     @property
     def must_persist(self) -> bool:
-        """Whether the disk has anything to do."""
+        """True if anything has to be written to disk."""
         return (
             self.hard_state is not None
             or self.truncate_from is not None
@@ -137,12 +140,11 @@ class Ready:
 
     @property
     def may_trigger_more(self) -> bool:
-        """Whether the next Ready may ask for more, of what was persisted or applied for this one."""
+        """True if persisting or applying this `Ready` may produce more work."""
         return self.must_persist or bool(self.committed)
 
     @property
     def is_empty(self) -> bool:
-        """Whether there is nothing to do at all."""
         return not (
             self.must_persist
             or self.messages_now

@@ -51,11 +51,11 @@ def look_after(replica: "Replica", now: float) -> None:
     """If a majority has space, pause replication to low-disk followers and move leadership off a low disk."""
     server = replica.server
     short = short_nodes(replica, now)
-    if not short and not server.spared:
+    if not short and not server.flow_control.paused_followers:
         return
     can_do_without = enough_have_room(replica, short, now, for_sure=True)
     spared = frozenset(short) - {server.id} if can_do_without else frozenset[int]()
-    if spared != server.spared:
+    if spared != server.flow_control.paused_followers:
         server.step(PauseReplication(spared), now)
     if server.id in short and can_do_without:
         hand_over(replica, now)

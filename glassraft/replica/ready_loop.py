@@ -10,10 +10,10 @@ two effects by raising an exception. This module never waits for an input and us
 from collections.abc import Iterable, Sequence
 
 from glassraft.raft.configuration import parse_addresses
+from glassraft.raft.core import APPLY_BATCH_ENTRIES
 from glassraft.raft.inputs import PartlyApplied, Stopping, TimerTick
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Entry, Message
 from glassraft.raft.ready import Ready
-from glassraft.raft.server import APPLY_BATCH_ENTRIES
 from glassraft.replica import low_disk, unreachable_leader
 from glassraft.replica.handlers import STEPS
 from glassraft.replica.inputs import (
@@ -101,16 +101,7 @@ def _process_ready(replica: Replica, ready: Ready, now: float) -> bool:
     """Perform the effects of a `Ready` in order. Return False if committed entries remain to be applied."""
     if ready.members_changed:
         replica.meet_members(ready.entries)
-    _send(replica, ready.messages_now)
-    if ready.must_persist:
-        began = replica.clock.monotonic()
-        _persist(replica, ready)
-        replica.recorder.counters.saves.add(replica.clock.monotonic() - began)
-        replica.server.step(replica.disk.persisted(replica.server.log.last), now)
-        _note_down(replica)
-    for chunk in ready.chunks:  # after the installation, since these belong to a later snapshot
-        replica.snapshots.write(chunk)
-    _send(replica, ready.messages_after)
+    _persist_and_send(replica, ready, now)
     for placed in ready.appended:
         replica.pending[placed.index] = Pending(placed.completion, now + PENDING_S)
     for refused in ready.rejected:
@@ -126,6 +117,20 @@ def _process_ready(replica: Replica, ready: Ready, now: float) -> bool:
         done.completion.resolve(TransferCompleted(done.leader_id, done.term))
     _look_after_log(replica, ready)
     return all_applied
+
+
+def _persist_and_send(replica: Replica, ready: Ready, now: float) -> None:
+    """Update stable storage before sending the messages that depend on it (Figure 2)."""
+    _send(replica, ready.messages_now)
+    if ready.must_persist:
+        began = replica.clock.monotonic()
+        _persist(replica, ready)
+        replica.recorder.counters.saves.add(replica.clock.monotonic() - began)
+        replica.server.step(replica.disk.persisted(replica.server.log.last), now)
+        _note_down(replica)
+    for chunk in ready.chunks:  # after the installation, since these belong to a later snapshot
+        replica.snapshots.write(chunk)
+    _send(replica, ready.messages_after)
 
 
 def _persist(replica: Replica, ready: Ready) -> None:

@@ -151,5 +151,5 @@ class Replica:
                 self.addresses.update(parse_addresses(entry.command))
         server = self.server
         self.cluster_clock.counts(server.configuration.voters)
-        wanted = (*server.peers, *server.leavers)
+        wanted = (*server.peers, *server.membership.removed_peers)
         self._meet({id: self.addresses[id] for id in wanted if id in self.addresses})

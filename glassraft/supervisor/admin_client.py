@@ -1,7 +1,7 @@
 """Operator requests to a cluster: membership changes and queries, leadership transfer and link faults.
 
 A membership change is retried until its outcome is final, including when another change is in progress or a
-response is lost. raft/membership.py implements the algorithm.
+response is lost. raft/extensions/membership.py implements the algorithm.
 """
 
 import json

@@ -18,7 +18,7 @@ from tests.support.scripts import ROOT
 PAGES = [
     ROOT / "README.md",
     *sorted((ROOT / "docs").glob("*.md")),
-    ROOT / "glassraft" / "raft" / "README.md",
+    *sorted((ROOT / "glassraft" / "raft").glob("*.md")),
     ROOT / "logs" / "README.md",
 ]
 

@@ -11,7 +11,7 @@ from glassraft.gui.pages.context import PageContext
 from glassraft.learning.broken_rules import read_rules
 from glassraft.learning.comparison import Duel
 from glassraft.learning.lesson import LessonError
-from glassraft.raft import server
+from glassraft.raft import core
 from glassraft.simulation.mutants.raft import ZOO
 
 LESSONS = Path(__file__).parents[2] / "lessons"
@@ -39,11 +39,11 @@ def test_the_intact_run_breaks_nothing(duel):
 
 
 def test_bounds_that_a_run_needs_are_as_before_once_it_is_closed():
-    usual = server.APPLY_BATCH_ENTRIES
+    usual = core.APPLY_BATCH_ENTRIES
     duel = Duel(RULES["reads-before-their-index-is-applied"].part)
-    assert usual != server.APPLY_BATCH_ENTRIES
+    assert usual != core.APPLY_BATCH_ENTRIES
     duel.close()
-    assert usual == server.APPLY_BATCH_ENTRIES
+    assert usual == core.APPLY_BATCH_ENTRIES
 
 
 @pytest.mark.parametrize("duel", ["votes-twice"], indirect=True)

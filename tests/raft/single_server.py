@@ -234,8 +234,10 @@ class Single:
     def lead(self) -> Done:
         """Become leader, by everybody's vote."""
         self.time_out()
-        if self.server.pre_vote is not None:
-            self.step(*(pre_vote(peer, round=self.server.pre_vote.round) for peer in self.server.peers))
+        if self.server.pre_vote.current is not None:
+            self.step(
+                *(pre_vote(peer, round=self.server.pre_vote.current.round) for peer in self.server.peers)
+            )
         return self.step(*(vote(peer, self.server.current_term) for peer in self.server.peers))
 
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from glassraft.raft import membership
 from glassraft.raft.configuration import Configuration
+from glassraft.raft.extensions import membership
 from glassraft.raft.inputs import ChangeMembership
 from glassraft.raft.messages import AppendEntriesReply, Entry, RequestVoteReply
 from glassraft.raft.ready import ProposalAppended, Rejected
@@ -60,7 +60,7 @@ def test_a_slow_learner_is_not_made_a_voter_and_who_asked_is_told() -> None:
         refused += answers(single, 4).refused
     assert refused == [Rejected("add 4", "not_caught_up")]
     assert single.server.configuration.learners == (4,)
-    assert not single.server.waiting_adds
+    assert not single.server.membership.pending_adds
 
 
 def test_a_learner_that_is_fast_at_last_is_made_a_voter_though_nobody_waits() -> None:
@@ -144,10 +144,10 @@ def test_a_removed_server_that_cannot_be_reached_is_given_up() -> None:
     single = leader()
     single.step(ChangeMembership("remove 3", "remove", 3))
     answers(single, 2)
-    assert set(single.server.leavers) == {3}
+    assert set(single.server.membership.removed_peers) == {3}
     single.time_out()
     single.wait(single.server.settings.election_longest_s)
-    assert not single.server.leavers
+    assert not single.server.membership.removed_peers
     assert not single.wait(single.server.settings.heartbeat_s).to(3)
 
 

@@ -4,9 +4,9 @@ from dataclasses import replace
 
 import pytest
 
+from glassraft.raft.extensions.flow_control import MAX_DEFERRED_BYTES, REPLY_WAIT_FRACTION
 from glassraft.raft.inputs import PauseReplication, Propose, TimerTick
 from glassraft.raft.messages import AppendEntries
-from glassraft.raft.replication import MAX_DEFERRED_BYTES, REPLY_WAIT_FRACTION
 from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
 from tests.raft.single_server import Done, Single, leader, ok
 

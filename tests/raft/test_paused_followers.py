@@ -40,11 +40,11 @@ def test_it_is_sent_no_snapshot_and_none_is_made_for_it() -> None:
     heartbeat = single.time_out().the(AppendEntries, 3)
     done = single.step(refusal(3, 1, heartbeat.round, (2, 0)))
     assert not [message for message in done.messages if isinstance(message, InstallSnapshot)]
-    assert single.server.making_snapshot_after is None
+    assert single.server.snapshots.creating_after is None
     single.step(PauseReplication(frozenset()))
     heartbeat = single.time_out().the(AppendEntries, 3)
     single.step(refusal(3, 1, heartbeat.round, (2, 0)))
-    assert single.server.making_snapshot_after == 2
+    assert single.server.snapshots.creating_after == 2
 
 
 def test_the_lead_is_not_handed_to_it() -> None:
@@ -58,4 +58,4 @@ def test_a_new_leadership_spares_nobody_until_it_is_told_to() -> None:
     single = sparing(3)
     single.server.become_follower(2, None, "term_is_newer")
     single.lead()
-    assert single.server.spared == frozenset()
+    assert single.server.flow_control.paused_followers == frozenset()

@@ -247,7 +247,7 @@ def test_where_too_few_have_room_nothing_more_is_submitted_and_each_copy_is_need
     item, waiter = led.command()
     led.turn(item)
     assert refusal(waiter) == "no room on n2, so nothing more is submitted; its disk is full: make room there"
-    assert not led.server.spared
+    assert not led.server.flow_control.paused_followers
 
 
 def test_a_node_that_is_silent_is_none_that_has_room() -> None:
@@ -256,13 +256,13 @@ def test_a_node_that_is_silent_is_none_that_has_room() -> None:
     led.network.sent.clear()
     led.turn(told(led, 3, FULL))
     led.turn(TimePassed())
-    assert led.server.spared == {3}
+    assert led.server.flow_control.paused_followers == {3}
     for _ in range(13):  # 1.3 s: longer than an election timeout
         led.clock.now = led.server.heartbeat_due
         led.turn(TimePassed())
         led.network.take(AppendEntries, 2)
         led.acknowledge(3)
-    assert led.server.spared == set()
+    assert led.server.flow_control.paused_followers == set()
 
 
 def test_a_leader_without_room_hands_over_to_one_that_has_some_and_refuses_nothing() -> None:

@@ -323,7 +323,7 @@ def test_a_read_without_a_majority_is_given_up_and_forgotten(led: Bench) -> None
     led.pass_time(PENDING_S + 0.01)
     led.turn(TimePassed())
     assert waiter.result == NotServed("no_quorum")
-    assert led.server.waiting_reads == []
+    assert led.server.reads.pending == []
 
 
 # Messages lost, and queues that differ

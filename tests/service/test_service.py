@@ -347,7 +347,7 @@ def test_a_read_without_a_majority_is_told_and_nothing_is_in_doubt(led: Desk) ->
 
     reader = threading.Thread(target=read)
     reader.start()
-    eventually(lambda: led.bench.server.waiting_reads)
+    eventually(lambda: led.bench.server.reads.pending)
     led.bench.pass_time(10)
     led.driver.enqueue(TimePassed())
     reader.join(20)

@@ -7,7 +7,7 @@ import pytest
 from glassraft.events.merge import by_time, read_all
 from glassraft.events.replay import Fold
 from glassraft.events.types import problems
-from glassraft.raft import server
+from glassraft.raft import core
 from glassraft.simulation import __main__ as command
 from glassraft.simulation.faults.kinds import EFFECTS
 from glassraft.simulation.scenario import Scenario, ScenarioError, clusters, glossary, parse, play, played
@@ -147,10 +147,10 @@ def test_a_scenario_begins_with_a_cluster() -> None:
 
 def test_a_cluster_may_have_small_bounds_until_it_is_put_away() -> None:
     scenario = Scenario()
-    scenario.run("cluster 3 leader=n1 raft.server.APPLY_BATCH_ENTRIES=1")
-    assert server.APPLY_BATCH_ENTRIES == 1
+    scenario.run("cluster 3 leader=n1 raft.core.APPLY_BATCH_ENTRIES=1")
+    assert core.APPLY_BATCH_ENTRIES == 1
     scenario.close()
-    assert server.APPLY_BATCH_ENTRIES == 1_000
+    assert core.APPLY_BATCH_ENTRIES == 1_000
 
 
 def test_who_is_down_does_nothing() -> None:

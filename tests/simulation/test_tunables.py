@@ -12,7 +12,7 @@ import pytest
 
 from glassraft.jobqueue.machine import schedules
 from glassraft.jobqueue.machine.jobs import history
-from glassraft.raft import log, server
+from glassraft.raft import core, log
 from glassraft.replica import ready_loop
 from glassraft.simulation.checks import schedules as promised
 from glassraft.simulation.run import plan_of, simulate
@@ -76,10 +76,10 @@ def test_bounds_are_read_when_they_are_needed() -> None:
 
 
 def test_whoever_knows_a_bound_has_it_changed() -> None:
-    values = {"raft.server.APPLY_BATCH_ENTRIES": 1, "replica.schedules.CAUGHT_UP": 2}
+    values = {"raft.core.APPLY_BATCH_ENTRIES": 1, "replica.schedules.CAUGHT_UP": 2}
     with tunables.in_force(values):
-        assert (server.APPLY_BATCH_ENTRIES, ready_loop.APPLY_BATCH_ENTRIES, promised.CAUGHT_UP) == (1, 1, 2)
-    assert (server.APPLY_BATCH_ENTRIES, ready_loop.APPLY_BATCH_ENTRIES, promised.CAUGHT_UP) == (
+        assert (core.APPLY_BATCH_ENTRIES, ready_loop.APPLY_BATCH_ENTRIES, promised.CAUGHT_UP) == (1, 1, 2)
+    assert (core.APPLY_BATCH_ENTRIES, ready_loop.APPLY_BATCH_ENTRIES, promised.CAUGHT_UP) == (
         1_000,
         1_000,
         100,
@@ -114,7 +114,7 @@ def test_a_run_with_small_bounds_comes_to_them_and_is_the_same_again() -> None:
 def test_small_bounds_are_drawn_for_some_runs_and_each_of_them_for_some() -> None:
     drawn = [tunables.draw(Random(seed)) for seed in range(1_000)]
     small = [values for values in drawn if values]
-    one_by_one = [values for values in small if values.get("raft.server.APPLY_BATCH_ENTRIES") == 1]
+    one_by_one = [values for values in small if values.get("raft.core.APPLY_BATCH_ENTRIES") == 1]
     assert 200 < len(one_by_one) < len(small) < 400
     assert set().union(*small) == set(TUNABLES)
 

@@ -23,7 +23,7 @@ class Source(NamedTuple):
 @cache
 def source_of(function: str) -> Source | None:
     """Return up to `MAX_EXCERPT_LINES` lines of the named function in `glassraft.raft`, or None if not found."""
-    for file in sorted(FOLDER.glob("*.py")):
+    for file in [*sorted(FOLDER.glob("*.py")), *sorted(FOLDER.glob("*/*.py"))]:
         text = file.read_text(encoding="utf-8")
         for found in ast.walk(ast.parse(text)):
             if isinstance(found, ast.FunctionDef) and found.name == function:

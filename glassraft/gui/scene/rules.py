@@ -34,7 +34,10 @@ RULES: Final[Sequence[Rule]] = (
     Rule("Voters", "one vote a term, for who asks first", "may_grant_vote"),
     Rule("Voters", "and only if its log is as up to date as one's own", "candidate_log_is_up_to_date"),
     Rule(
-        "Followers", "hear no leader until the timer runs out: stand", "election_timeout_elapsed", "time_out"
+        "Followers",
+        "hear no leader until the timer runs out: stand",
+        "election_timeout_elapsed",
+        "start_election",
     ),
     Rule("Followers", "take no entries without the one before them", "log_holds_previous_entry"),
     Rule("Followers", "remove what contradicts the leader's entries", "entry_conflicts"),

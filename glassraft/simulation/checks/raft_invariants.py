@@ -108,7 +108,8 @@ class Checks:
         elif isinstance(message, RequestVoteReply) and message.vote_granted:
             self._votes(node.id, message.receiver, message.term, on_disk)
         elif isinstance(message, AppendEntriesReply) and (message.success or message.conflict_index):
-            if node.server.now >= node.server.hurries_until:  # otherwise it knows that this leader is gone
+            # During a fast election, the node knows that this leader is gone.
+            if node.server.now >= node.server.check_quorum.fast_election_until:
                 self._heard[node.id] = (node.life, node.clock.shown_at(self._world.time.now))
             if message.success:
                 self._holds(node, message)
@@ -220,7 +221,7 @@ class Checks:
         is_bound = raft.check_quorum or note.event == "pre_vote"
         if not is_bound or candidate == node.id or (candidate, note.term) in self.wanted:
             return
-        heard_at = node.server.leader_heard_at
+        heard_at = node.server.check_quorum.leader_contact_at
         life, answered_at = self._heard.get(node.id, (0, 0.0))
         if life == node.life:
             heard_at = max(heard_at, answered_at)

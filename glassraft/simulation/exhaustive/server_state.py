@@ -7,11 +7,12 @@ any time, and whether a leader awaits a reply before it sends more, because the 
 from random import Random
 from typing import Final, NamedTuple
 
+from glassraft.raft.core import Role
 from glassraft.raft.log import Log
 from glassraft.raft.messages import Entry
 from glassraft.raft.progress import Progress
 from glassraft.raft.ready import INITIAL_HARD_STATE, HardState
-from glassraft.raft.server import Role, Server
+from glassraft.raft.server import Server
 from glassraft.raft.settings import Settings
 from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
 from glassraft.simulation.world.components import REAL, Components

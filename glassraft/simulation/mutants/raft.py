@@ -57,7 +57,7 @@ SHORT_LOG: Final = {"kept_entries": 4, "kept_for_snapshot": 30, "compact_entries
 LEASED: Final = {"check_quorum": True, "lease_reads": True}
 """Raft settings that enable lease reads, which need no confirmation from followers."""
 
-ONE_BY_ONE: Final = {"raft.server.APPLY_BATCH_ENTRIES": 1}
+ONE_BY_ONE: Final = {"raft.core.APPLY_BATCH_ENTRIES": 1}
 """Tunable overrides that make a node apply committed entries one at a time."""
 
 CHANGES: Final = (AddServer.draw, RemoveServer.draw, Split.draw, Isolate.draw)
@@ -400,7 +400,7 @@ class CompactsWhatCouldBeLost(Server):
     """Mutant that compacts applied entries before their effects are synced to the queue's database."""
 
     def ready(self) -> Ready:
-        self.synced_index = self.last_applied
+        self.compaction.synced_index = self.last_applied
         return super().ready()
 
 
@@ -528,7 +528,7 @@ class LeaseKeptInATransfer(Server):
 
     def ready(self) -> Ready:
         ready = super().ready()
-        self.gave_lease_up = False
+        self.reads.lease_revoked = False
         return ready
 
 
@@ -538,7 +538,7 @@ class ForgetsWhomItHeard(Server):
 
     def __init__(self, *arguments: Any, **options: Any) -> None:
         super().__init__(*arguments, **options)
-        self.leader_heard_at = float("-inf")
+        self.check_quorum.leader_contact_at = float("-inf")
 
 
 @mutant("diss. §6.4.1", "Reads are not stale", Where(3, LEASED, (Silence.draw, Isolate.draw, Split.draw)))

@@ -13,7 +13,7 @@ from glassraft.jobqueue.machine.dispatch.partitions import TO_OPEN
 from glassraft.jobqueue.machine.sessions import TO_CHECK
 from glassraft.jobqueue.machine.store import Rejection
 from glassraft.jobqueue.states import READY
-from glassraft.raft import server as raft_server
+from glassraft.raft import core
 
 Kind = Literal["", "one by one", "in pieces"]
 
@@ -56,20 +56,20 @@ def _waits_to_apply(server: Any) -> bool:
 
 RAFT: Final = (
     Tunable(
-        "raft.server.APPLY_BATCH_ENTRIES",
+        "raft.core.APPLY_BATCH_ENTRIES",
         (1,),
         "batches of committed entries that were full",
-        "raft.server:Server._take_committed",
+        "raft.core:CoreServer._take_committed",
         after=lambda bound, entries, server: len(entries) >= bound,
         kind="one by one",
     ),
     Tunable(
-        "raft.server.APPLY_BATCH_BYTES",
+        "raft.core.APPLY_BATCH_BYTES",
         (1, 1_000),
         "batches of committed entries that ended for their bytes",
-        "raft.server:Server._take_committed",
+        "raft.core:CoreServer._take_committed",
         after=lambda bound, entries, server: (
-            0 < len(entries) < raft_server.APPLY_BATCH_ENTRIES and _waits_to_apply(server)
+            0 < len(entries) < core.APPLY_BATCH_ENTRIES and _waits_to_apply(server)
         ),
         kind="in pieces",
     ),
@@ -88,10 +88,10 @@ RAFT: Final = (
         before=lambda bound, log, *_: log._tail_size > bound * 5 // 4,
     ),
     Tunable(
-        "raft.membership.CATCH_UP_ROUNDS",
+        "raft.extensions.membership.CATCH_UP_ROUNDS",
         (1,),
         "learners that did not catch up within the rounds that they have",
-        "raft.membership:_start_next_round",
+        "raft.extensions.membership:_start_next_round",
         before=lambda bound, server, learner, catch_up: catch_up.round >= bound,
     ),
 )
@@ -119,7 +119,7 @@ REPLICA: Final = (
         "turns that ended after so many rounds, with more to do",
         "replica.ready_loop:run_once",
         after=lambda bound, has_more, replica, inputs: (
-            has_more and raft_server.APPLY_BATCH_ENTRIES > 1 and not _waits_to_apply(replica.server)
+            has_more and core.APPLY_BATCH_ENTRIES > 1 and not _waits_to_apply(replica.server)
         ),
         kind="in pieces",
     ),
@@ -526,19 +526,20 @@ TAKES: Final = (
 
 RESTS: Final = (
     Tunable(
-        "raft.replication.MAX_DEFERRED_BYTES",
+        "raft.extensions.flow_control.MAX_DEFERRED_BYTES",
         (1, 500),
         "followers that rested no longer, since much had gathered for them",
-        "raft.replication:_rests_until",
+        "raft.extensions.flow_control:_deferred_until",
         after=lambda bound, until, server, progress: (
-            server.now < progress.deferred_until and server.proposed_bytes > progress.deferred_until_bytes
+            server.now < progress.deferred_until
+            and server.flow_control.proposed_bytes > progress.deferred_until_bytes
         ),
     ),
     Tunable(
-        "raft.replication.REPLY_WAIT_FRACTION",
+        "raft.extensions.flow_control.REPLY_WAIT_FRACTION",
         (0.0, 0.1),
         "followers that rested no longer, since another had not answered soon",
-        "raft.replication:_rests_until",
+        "raft.extensions.flow_control:_deferred_until",
         after=lambda bound, until, server, progress: 0.0 < until <= server.now < progress.deferred_until,
     ),
 )
@@ -587,8 +588,8 @@ KEPT: Final[Mapping[str, str]] = {
         jobqueue.machine.timers.KIND_LEASE jobqueue.fields jobqueue.ids jobqueue.machine.initial_state
         jobqueue.machine.jobs.counts jobqueue.machine.restoring jobqueue.machine.schema jobqueue.machine.dispatch.limits
         jobqueue.machine.versions
-        raft.election.NEVER raft.log.CATCH_UP_TAIL_FACTOR raft.log.SIZE_AVERAGE_ENTRIES raft.rules.CLOCK_DRIFT
-        raft.transfer
+        raft.log.CATCH_UP_TAIL_FACTOR raft.log.SIZE_AVERAGE_ENTRIES raft.rules.CLOCK_DRIFT
+        raft.extensions.transfer
         replica.replica.NEVER
         jobqueue.machine.dispatch.matching.NEVER replica.disk_space.GIB replica.long_polls.NEVER storage.identity
         replica.digests.LENGTH storage.raft_store.PAGE_BYTES""",

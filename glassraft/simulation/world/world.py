@@ -15,9 +15,9 @@ from typing import Protocol
 
 from glassraft.jobqueue.machine.machine import Outcome
 from glassraft.raft.configuration import Address, Configuration
+from glassraft.raft.extensions.reads import has_lease
 from glassraft.raft.inputs import LeaderGone
 from glassraft.raft.messages import Entry, Message
-from glassraft.raft.reads import has_lease
 from glassraft.raft.ready import TraceEvent
 from glassraft.replica.cluster_clock import ClusterClock
 from glassraft.replica.interfaces import Watchers
@@ -429,7 +429,7 @@ class World:
     def node_settled(self, node: Node) -> None:
         """Check the invariants after a node's Ready loop iteration, and advance any targeted fault."""
         self.checks.settled(node)
-        if node.server.spared:
+        if node.server.flow_control.paused_followers:
             self.coverage.saw("turns_that_spared")
         if self.fault is not None:
             self.fault.look()

@@ -64,7 +64,7 @@ def overtaken_snapshot(fault: TargetedFault) -> FaultScript:
     fault.only([leader, returning])
     fault.restart(returning)
     yield lambda: _has_all_of_a_snapshot(returning)
-    incoming = returning.server.incoming
+    incoming = returning.server.snapshots.incoming
     assert incoming is not None
     last_index = incoming.snapshot.last.index
     fault.only([returning, *rest])
@@ -75,7 +75,7 @@ def overtaken_snapshot(fault: TargetedFault) -> FaultScript:
     else:
         yield lambda: returning.server.last_applied >= last_index
     returning.queue_stands = False
-    yield lambda: returning.server.incoming is None
+    yield lambda: returning.server.snapshots.incoming is None
 
 
 def _is_out_of_reach(node: Node, returning: Node) -> bool:
@@ -89,7 +89,7 @@ def _know_less(followers: Sequence[Node], leader: Node) -> bool:
 
 
 def _has_all_of_a_snapshot(node: Node) -> bool:
-    incoming = node.server.incoming
+    incoming = node.server.snapshots.incoming
     return incoming is not None and incoming.is_verifying
 
 

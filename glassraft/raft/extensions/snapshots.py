@@ -1,30 +1,70 @@
-"""Snapshots on their way to followers whose next entry is gone from the leader's log (§7).
+"""InstallSnapshot, for followers whose next entry has been compacted out of the leader's log (§7).
 
-A leader sends one snapshot in chunks, one under way a follower, and goes on where the follower
-says. A follower has the chunks written, then the whole checked, then installs it in one step. No
-disk is touched here: `Ready` says what is to be made, written, checked and installed.
-Next: compaction.py, why an entry can be gone; Server.install, what installing does to the log.
+The leader sends a snapshot in chunks, one at a time per follower, and continues at the offset that the follower
+requests. The follower writes the chunks, verifies the whole snapshot, and then installs it in one step
+(`Server.install`). This module touches no disk: `Ready` specifies what to create, write, verify and
+install.
 """
 
+import math
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from glassraft.raft import election
-from glassraft.raft.messages import InstallSnapshot, InstallSnapshotReply, SnapshotMeta
+from glassraft.raft.messages import AppendEntriesReply, InstallSnapshot, InstallSnapshotReply, SnapshotMeta
 from glassraft.raft.progress import SnapshotTransfer
 from glassraft.raft.ready import SnapshotChunk
 
 if TYPE_CHECKING:
-    from glassraft.raft.inputs import SnapshotDamaged, SnapshotFailed, SnapshotMade, SnapshotVerified
+    from glassraft.raft.inputs import (
+        SnapshotDamaged,
+        SnapshotFailed,
+        SnapshotMade,
+        SnapshotVerified,
+        Undelivered,
+    )
     from glassraft.raft.progress import Progress
     from glassraft.raft.server import Server
+
+
+@dataclass(slots=True)
+class IncomingSnapshot:
+    """A snapshot that a follower is receiving or verifying."""
+
+    snapshot: SnapshotMeta
+    offset: int = 0
+    """The number of bytes received so far."""
+    is_verifying: bool = False
+    """Whether all bytes have arrived and verification has been requested."""
+
+
+@dataclass(slots=True)
+class SnapshotState:
+    """The snapshot that a server has created for its followers, and the one that it is receiving."""
+
+    local: SnapshotMeta | None = None
+    suspect: SnapshotMeta | None = None
+    """A local snapshot that a follower may have found damaged. It is not sent again."""
+    creating_after: int | None = None
+    """While a snapshot is being created: the last applied index at the time it was requested."""
+    retry_at: float = -math.inf
+    """The earliest time at which another snapshot may be requested."""
+    incoming: IncomingSnapshot | None = None
 
 
 # The leader's side
 
 
+def on_append_entries_reply(server: "Server", progress: "Progress", reply: AppendEntriesReply) -> None:
+    """Start, resume or finish a snapshot transfer, according to a follower's updated progress."""
+    if reply.success:
+        finish_transfer_if_done(server, progress)
+    elif reply.sender not in server.flow_control.paused_followers:
+        start_or_resume_transfer(server, progress)
+
+
 def start_or_resume_transfer(server: "Server", progress: "Progress") -> None:
-    """A follower that is there refused: if its next entry is gone, it gets a snapshot (§7)."""
+    """After a rejection, allow the next chunk to be sent if the follower's next entry is compacted (§7)."""
     if not server.rules.needs_snapshot(server.log, progress.next_index):
         return
     if progress.transfer is None:
@@ -33,7 +73,7 @@ def start_or_resume_transfer(server: "Server", progress: "Progress") -> None:
 
 
 def finish_transfer_if_done(server: "Server", progress: "Progress") -> None:
-    """A follower agrees: it has the snapshot, or never needed it. What it lacks then must stay in the log."""
+    """After a successful reply, end a transfer that is no longer needed, and retain the entries that follow."""
     if progress.transfer is not None and not server.rules.needs_snapshot(server.log, progress.next_index):
         progress.transfer = None
         progress.retain_after = progress.match_index
@@ -46,19 +86,19 @@ def finish_transfer_if_done(server: "Server", progress: "Progress") -> None:
 
 
 def retain_after(server: "Server") -> int | None:
-    """Entries after this index are needed because of a snapshot; None where there is none."""
+    """Return the index above which entries must be retained for a snapshot's receiver, or None."""
     needed = [
         progress.retain_after for _, progress in server.followers() if progress.retain_after is not None
     ]
-    if server.making_snapshot_after is not None:
-        needed.append(server.making_snapshot_after)
-    if server.snapshot is not None:
-        needed.append(server.snapshot.last.index)
+    if server.snapshots.creating_after is not None:
+        needed.append(server.snapshots.creating_after)
+    if server.snapshots.local is not None:
+        needed.append(server.snapshots.local.last.index)
     return min(needed, default=None)
 
 
 def send_chunk_if_due(server: "Server", peer: int, transfer: SnapshotTransfer) -> None:
-    """The next chunk to a follower that waits for one; a new snapshot is asked for where there is none."""
+    """Send the next chunk to a follower that is waiting for it, or request a snapshot if none is usable."""
     if not transfer.may_send or transfer.round_in_flight is not None:
         return
     if _usable_snapshot(server) is None:
@@ -68,31 +108,31 @@ def send_chunk_if_due(server: "Server", peer: int, transfer: SnapshotTransfer) -
 
 
 def drop_if_unused(server: "Server") -> bool:
-    """Whether the snapshot that was made may go: nobody waits for it, or the log no longer goes on from it."""
-    if server.snapshot is None:
+    """Forget the local snapshot if no follower needs it or it is unusable. Return True if it was dropped."""
+    if server.snapshots.local is None:
         return False
     if _usable_snapshot(server) and any(progress.transfer for _, progress in server.followers()):
         return False
-    server.snapshot = None
+    server.snapshots.local = None
     return True
 
 
 def _usable_snapshot(server: "Server") -> SnapshotMeta | None:
-    """The snapshot at hand, if the log still has what follows it, and nobody found it damaged."""
-    snapshot = server.snapshot
-    if snapshot is None or snapshot == server.doubted_snapshot:
+    """Return the local snapshot, if the log still has the entries that follow it and it is not suspect."""
+    snapshot = server.snapshots.local
+    if snapshot is None or snapshot == server.snapshots.suspect:
         return None
     return snapshot if snapshot.last.index >= server.log.base.index else None
 
 
 def _request_snapshot(server: "Server") -> None:
-    if server.making_snapshot_after is None and server.now >= server.next_snapshot_at:
-        server.making_snapshot_after = server.last_applied
+    if server.snapshots.creating_after is None and server.now >= server.snapshots.retry_at:
+        server.snapshots.creating_after = server.last_applied
         server.next_ready.snapshot_wanted = True
 
 
 def _send_chunk(server: "Server", peer: int, transfer: SnapshotTransfer) -> None:
-    snapshot = server.snapshot
+    snapshot = server.snapshots.local
     assert snapshot is not None
     if transfer.snapshot != snapshot:
         transfer.snapshot, transfer.offset = snapshot, 0
@@ -115,7 +155,7 @@ def _send_chunk(server: "Server", peer: int, transfer: SnapshotTransfer) -> None
 
 
 def on_install_snapshot_reply(server: "Server", reply: InstallSnapshotReply) -> None:
-    """A follower says from where on it wants the snapshot, or that it has it."""
+    """Continue at the offset that the follower requests, or resume replication if it has the snapshot."""
     if server.role != "leader" or server.rules.term_is_stale(reply.term, server.current_term):
         return
     progress = server.progress_of(reply.sender)
@@ -125,7 +165,7 @@ def on_install_snapshot_reply(server: "Server", reply: InstallSnapshotReply) -> 
     transfer.round_in_flight = None
     assert transfer.snapshot is not None
     if reply.installed:
-        # Whether it agrees up to there, and beyond, its answer to the next AppendEntries tells.
+        # The reply to the next AppendEntries shows how far its log matches.
         progress.next_index = max(progress.next_index, transfer.snapshot.last.index + 1)
         progress.must_send = True
         server.trace(
@@ -139,22 +179,22 @@ def on_install_snapshot_reply(server: "Server", reply: InstallSnapshotReply) -> 
         if server.rules.snapshot_is_doubted(transfer.offset, transfer.snapshot.size, reply.offset):
             _mark_suspect(server, transfer.snapshot)
         transfer.offset = min(reply.offset, transfer.snapshot.size)
-        # With all of it, the follower checks and installs: its answers to heartbeats tell when to ask.
+        # After the last chunk the follower verifies and installs. Its heartbeat replies prompt the next request.
         transfer.may_send = transfer.offset < transfer.snapshot.size
 
 
 def _mark_suspect(server: "Server", snapshot: SnapshotMeta) -> None:
-    """A snapshot that may be damaged is not sent for ever: another is made, but not at once."""
-    if snapshot == server.snapshot and snapshot != server.doubted_snapshot:
-        server.doubted_snapshot = snapshot
-        server.next_snapshot_at = server.now + server.settings.snapshot_again_s
+    """Stop sending a snapshot that may be damaged, and schedule the creation of another after a delay."""
+    if snapshot == server.snapshots.local and snapshot != server.snapshots.suspect:
+        server.snapshots.suspect = snapshot
+        server.snapshots.retry_at = server.now + server.settings.snapshot_again_s
         _trace(server, "doubt", "snapshot_is_doubted", snapshot)
 
 
 def expire_transfer(server: "Server", progress: "Progress") -> None:
-    """A chunk without an answer for so long is lost; the follower's next answer to a heartbeat goes on.
+    """Treat a chunk as lost after an election timeout without a reply. The next heartbeat reply resumes it.
 
-    A follower that has been silent for much longer is not waited for: it gets another snapshot if it comes back.
+    The transfer to a follower that has been silent for much longer is abandoned, and restarts if it returns.
     """
     if server.now - progress.last_reply_at >= server.settings.silent_given_up_s:
         progress.transfer = progress.retain_after = None
@@ -163,55 +203,45 @@ def expire_transfer(server: "Server", progress: "Progress") -> None:
         transfer.round_in_flight = None
 
 
-def on_chunk_undelivered(progress: "Progress", round: int) -> None:
-    """The transport lost a chunk: go on when the follower is heard again."""
-    transfer = progress.transfer
-    if transfer and transfer.round_in_flight == round:
+def on_chunk_undelivered(server: "Server", event: "Undelivered") -> None:
+    """Pause a transfer whose chunk the transport could not deliver, until the follower replies again."""
+    progress = server.progress_of(event.peer)
+    transfer = progress.transfer if progress else None
+    if transfer and transfer.round_in_flight == event.round:
         transfer.round_in_flight = None
         transfer.may_send = False
 
 
-# On the server that makes one
+# Creating a snapshot
 
 
 def on_snapshot_made(server: "Server", event: "SnapshotMade") -> None:
-    """The state machine's snapshot is on disk. It is not doubted, even if it is like the one before to the byte."""
-    server.making_snapshot_after = None
-    server.snapshot, server.doubted_snapshot = event.snapshot, None
+    """Record a new local snapshot. It is not suspect, even if it is identical to the previous one."""
+    server.snapshots.creating_after = None
+    server.snapshots.local, server.snapshots.suspect = event.snapshot, None
     _trace(server, "snapshot", "needs_snapshot", event.snapshot)
 
 
 def on_snapshot_failed(server: "Server", event: "SnapshotFailed") -> None:
-    """It could not be made: try again later, not at once."""
-    server.making_snapshot_after = None
-    server.next_snapshot_at = server.now + server.settings.snapshot_again_s
+    """Schedule another attempt to create the snapshot after a delay."""
+    server.snapshots.creating_after = None
+    server.snapshots.retry_at = server.now + server.settings.snapshot_again_s
 
 
 # The follower's side
 
 
-@dataclass(slots=True)
-class IncomingSnapshot:
-    """A snapshot that is being received, and then checked."""
-
-    snapshot: SnapshotMeta
-    offset: int = 0
-    """How much of it there is."""
-    is_verifying: bool = False
-    """All of it is there, and it is being checked."""
-
-
 def on_install_snapshot(server: "Server", request: InstallSnapshot) -> None:
-    """A chunk of a snapshot (§7: InstallSnapshot RPC)."""
+    """Accept one chunk of a snapshot from the leader (Figure 13, InstallSnapshot RPC)."""
     if server.rules.term_is_stale(request.term, server.current_term):
         return _reply(server, request, 0, "term_is_stale")
     election.follow_leader(server, request.term, request.sender)
     snapshot = request.snapshot
     if not server.rules.snapshot_is_ahead(snapshot.last, server.commit_index):
         return _reply(server, request, snapshot.size, "snapshot_is_ahead", installed=True)
-    incoming = server.incoming
+    incoming = server.snapshots.incoming
     if incoming is None or not server.rules.chunk_is_of(incoming.snapshot, snapshot):
-        incoming = server.incoming = IncomingSnapshot(snapshot)
+        incoming = server.snapshots.incoming = IncomingSnapshot(snapshot)
     if request.data and server.rules.chunk_follows(incoming.offset, request.offset):
         server.next_ready.chunks.append(SnapshotChunk(snapshot, request.offset, request.data))
         incoming.offset += len(request.data)
@@ -238,19 +268,19 @@ def _reply(
 
 
 def on_snapshot_verified(server: "Server", event: "SnapshotVerified") -> None:
-    """It is whole and sound: install it, if it is still ahead of what is applied (§7)."""
-    incoming = server.incoming
+    """Install a verified snapshot, if it is still ahead of the state machine (§7)."""
+    incoming = server.snapshots.incoming
     if incoming is None or incoming.snapshot != event.snapshot or not incoming.is_verifying:
-        return  # another was begun meanwhile, or the same one anew
-    server.incoming = None
+        return  # A transfer has started again in the meantime.
+    server.snapshots.incoming = None
     if server.rules.snapshot_is_ahead(event.snapshot.last, server.last_applied):
         server.install(event.snapshot)
 
 
 def on_snapshot_damaged(server: "Server", event: "SnapshotDamaged") -> None:
-    """It is not what its leader said that it is: receive it anew."""
-    if server.incoming is not None and server.incoming.snapshot == event.snapshot:
-        server.incoming = None
+    """Forget a snapshot that failed verification, so that it is received again from the start."""
+    if server.snapshots.incoming is not None and server.snapshots.incoming.snapshot == event.snapshot:
+        server.snapshots.incoming = None
 
 
 def _trace(server: "Server", event: str, why: str, snapshot: SnapshotMeta) -> None:

@@ -1,54 +1,56 @@
-"""Leadership transfer: a leader hands its place over to a server of its choice (dissertation §3.10).
+"""Leadership transfer (diss. §3.10).
 
-It takes no proposals meanwhile, brings the target's log up to its own, and tells it to stand at
-once. If nobody else leads within an election timeout it gives up, and goes on as before. Where
-anybody will do, it turns to another as soon as the one it asked is silent or declines.
+The leader stops accepting proposals, brings the target's log up to date, and sends it TimeoutNow, which starts an
+election. If no other server is leader within an election timeout, the leader aborts the transfer and resumes. If
+the request named no target, the leader tries another one as soon as its choice is unresponsive or declines.
 """
 
+import math
 from collections.abc import Collection
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from glassraft.raft import election, membership
-from glassraft.raft.messages import TimeoutNow, TimeoutNowReply
+from glassraft.raft.extensions import membership
+from glassraft.raft.messages import RequestVote, TimeoutNow, TimeoutNowReply
+from glassraft.raft.ready import LeadershipTransferred
 
 if TYPE_CHECKING:
     from glassraft.raft.inputs import TransferLeadership
     from glassraft.raft.server import Server
 
 FRESH_HEARTBEATS = 2
-"""Who has answered none of the last ones may be paused or gone: such a follower is asked after all others."""
+"""A follower that missed this many heartbeats may be paused or down, so it is the last choice as a target."""
 
 
 @dataclass(slots=True)
 class LeadershipTransfer:
-    """A transfer under way: to whom, and until when it is waited for (monotonic seconds)."""
+    """A leadership transfer in progress: its target, and the monotonic time at which it is aborted."""
 
     completion: Any
     target: int
     deadline: float
     any_target: bool = False
-    """Whether another target will do as well."""
+    """Whether the leader may choose a different target."""
     timeout_now_sent: bool = False
-    """Whether TimeoutNow has gone out since the last heartbeat: it may be lost."""
+    """Whether TimeoutNow has been sent since the last heartbeat. It is repeated, because it may be lost."""
     declined: set[int] = field(default_factory=set)
-    """Who was told, and does not stand: it is about to stop."""
+    """The servers that received TimeoutNow but started no election, because they are stopping."""
 
 
 # The leader's side
 
 
 def on_transfer(server: "Server", event: "TransferLeadership") -> None:
-    """Somebody wants another leader: the one named, or the follower that is furthest."""
+    """Start a transfer to the requested server, or to the most up-to-date follower."""
     if server.role != "leader":
         return server.reject(event.completion, "not_leader")
     if server.transfer is not None:
         return server.reject(event.completion, "transfer_under_way")
     if event.target == server.id:
-        return server.report_transferred(event.completion)
+        return _report_success(server, event.completion)
     if event.target is not None and event.target not in server.configuration.voters:
         return server.reject(event.completion, "not_voter")
-    if event.target in server.spared:
+    if event.target in server.flow_control.paused_followers:
         return server.reject(event.completion, "target_spared")
     target = _best_target(server) if event.target is None else event.target
     if target is None:
@@ -59,32 +61,32 @@ def on_transfer(server: "Server", event: "TransferLeadership") -> None:
 
 
 def _best_target(server: "Server", excluded: Collection[int] = ()) -> int | None:
-    """The voter that answers and whose log is the longest, `but` none of these; None where nobody answers."""
+    """Return the responsive voter with the longest log that is not in `excluded`, or None if there is none."""
     since = server.now - server.settings.election_shortest_s
     fresh_since = server.now - FRESH_HEARTBEATS * server.settings.heartbeat_s
     answering = [
         (progress.last_reply_at >= fresh_since, progress.match_index, -voter)
         for voter in server.configuration.voters
-        if voter != server.id and voter not in excluded and voter not in server.spared
+        if voter != server.id and voter not in excluded and voter not in server.flow_control.paused_followers
         if (progress := server.progress[voter]).last_reply_at > since
     ]
     return -max(answering)[2] if answering else None
 
 
 def send_timeout_now(server: "Server") -> None:
-    """Tell the target to stand as soon as it has every entry."""
+    """Send TimeoutNow to the target as soon as it has every entry."""
     transfer = server.transfer
     if transfer is None or transfer.timeout_now_sent:
         return
     progress = server.progress.get(transfer.target)
     if progress and server.rules.target_may_stand(progress.match_index, server.log.last_index):
         transfer.timeout_now_sent = True
-        server.gave_lease_up = True  # it can be voted out at any moment (diss. §6.4.1)
+        server.reads.lease_revoked = True  # From now on it can be deposed at any time (diss. §6.4.1).
         server.send(TimeoutNow(server.id, transfer.target, server.current_term))
 
 
 def on_heartbeat(server: "Server") -> None:
-    """A heartbeat is due and this server leads still: TimeoutNow may have been lost, or the target is paused."""
+    """Retry a transfer in progress, because TimeoutNow may have been lost or the target may be paused."""
     if server.transfer is not None:
         _retry(server, server.transfer)
 
@@ -99,14 +101,14 @@ def _retry(server: "Server", transfer: LeadershipTransfer) -> None:
 
 
 def nominate_successor(server: "Server") -> None:
-    """A leader that was removed steps down (diss. §4.2.2): nobody need wait an election timeout for the next one."""
+    """Send TimeoutNow as a removed leader steps down, to save an election timeout (diss. §4.2.2)."""
     target = _best_target(server)
     if target is not None:
         server.send(TimeoutNow(server.id, target, server.current_term))
 
 
 def on_timeout_now_reply(server: "Server", reply: TimeoutNowReply) -> None:
-    """Where the target stands, its newer term has told this server to step down (§5.1). Else it declines."""
+    """Record that the target declined. Had it started an election, its term would have deposed this leader."""
     transfer = server.transfer
     if transfer is None or reply.sender != transfer.target:
         return
@@ -116,16 +118,16 @@ def on_timeout_now_reply(server: "Server", reply: TimeoutNowReply) -> None:
             _retry(server, transfer)
 
 
-# How it ends
+# The end of a transfer
 
 
 def deadline(server: "Server") -> float:
-    """When a transfer under way is given up (monotonic seconds)."""
-    return server.transfer.deadline if server.transfer is not None else election.NEVER
+    """Return the monotonic time at which the transfer in progress is aborted, or infinity if there is none."""
+    return math.inf if server.transfer is None else server.transfer.deadline
 
 
 def abort(server: "Server", why: str, rejection: str = "transfer_failed") -> None:
-    """Nobody else leads: proposals are welcome again, if this server leads still."""
+    """Abort the transfer in progress, if any. If this server is still the leader, it accepts proposals again."""
     transfer, server.transfer = server.transfer, None
     if transfer is not None:
         server.trace("transfer", why, target=transfer.target, state="given up")
@@ -133,19 +135,28 @@ def abort(server: "Server", why: str, rejection: str = "transfer_failed") -> Non
 
 
 def finish(server: "Server") -> None:
-    """Another server is heard that leads."""
+    """Complete the transfer in progress, if any, because another server has become the leader."""
     transfer, server.transfer = server.transfer, None
     if transfer is not None:
         server.trace("transfer", "heard_leader", target=transfer.target, state="done")
-        server.report_transferred(transfer.completion)
+        _report_success(server, transfer.completion)
+
+
+def _report_success(server: "Server", completion: Any) -> None:
+    assert server.leader_id is not None
+    server.next_ready.transferred.append(
+        LeadershipTransferred(completion, server.leader_id, server.current_term)
+    )
 
 
 # The target's side
 
 
 def on_timeout_now(server: "Server", request: TimeoutNow) -> None:
-    """The leader wants this server in its place: it stands at once, and voters know why (diss. §3.10)."""
+    """Start an election at the leader's request, and mark it so that voters do not ignore it (diss. §3.10)."""
     is_stale = server.rules.term_is_stale(request.term, server.current_term)
     if not is_stale and membership.may_campaign(server):
-        election.start_election(server, "leader_wants_it", transfer=True)
+        server.become_candidate("leader_wants_it")
+        for peer in server.peers:
+            server.send(RequestVote(server.id, peer, server.current_term, server.log.last, transfer=True))
     server.send(TimeoutNowReply(server.id, request.sender, server.current_term))

@@ -1,15 +1,15 @@
-"""Changes of membership, one server at a time (dissertation §4).
+"""Membership changes, one server at a time (diss. §4).
 
-A leader appends the new configuration as an entry, and it counts from then on. Two changes never
-overlap, and none begins before the leader has committed an entry of its own term: without that
-second condition, found in 2015, two leaders could decide by majorities that share nobody. A new
-server is a learner first; its leader makes it a voter once it has caught up (diss. §4.2.1). A
-leader that removes itself goes on, without counting itself, until that is committed (diss. §4.2.2).
-Next: configuration.py, what a configuration is.
+The leader appends the new configuration as an entry, which takes effect immediately. Changes never overlap, and
+none starts before the leader has committed an entry of its own term. Without that second condition, which was
+added in 2015, two leaders could decide with disjoint majorities. A new server joins as a learner, and the leader
+promotes it once it has caught up (diss. §4.2.1). A leader that removes itself continues, without counting itself,
+until the removal is committed (diss. §4.2.2).
 """
 
+import math
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from glassraft.raft.messages import (
@@ -29,12 +29,12 @@ if TYPE_CHECKING:
     from glassraft.raft.server import Server
 
 CATCH_UP_ROUNDS = 10
-"""After so many slow rounds who asked is told; the learner stays, and may catch up later (diss. §4.2.1)."""
+"""The number of slow rounds after which a request to add a server fails. The learner may still catch up later."""
 
 
 @dataclass(slots=True)
 class CatchUp:
-    """How a learner comes along: in each round it is to get all that the log held when the round began."""
+    """A learner's current catch-up round, which ends when it has the entries up to `target` (diss. §4.2.1)."""
 
     target: int
     started_at: float
@@ -43,7 +43,7 @@ class CatchUp:
 
 @dataclass(frozen=True, slots=True)
 class PendingAdd:
-    """Somebody waits until this learner has become a voter."""
+    """A request to add a server that waits for the learner to be promoted."""
 
     completion: Any
     learner: int
@@ -51,26 +51,35 @@ class PendingAdd:
 
 @dataclass(slots=True)
 class RemovedPeer:
-    """A server that was removed and is still sent entries, so that it learns of it where it can be reached."""
+    """A removed server to which the leader still replicates, so that it can learn of its removal."""
 
     progress: "Progress"
     index: int
-    """Of the configuration's entry without it."""
-    deadline: float = float("inf")
-    """When it is given up: some time after the entry was committed."""
+    """The index of the configuration entry that removed the server."""
+    deadline: float = math.inf
+    """The time at which the leader stops trying: an election timeout after the removal is committed."""
     notified_in_round: int | None = None
-    """The first AppendEntries that told it that the entry is committed."""
+    """The sequence number of the first AppendEntries that showed the removal as committed."""
 
 
-# Whom the newest configuration names
+@dataclass(slots=True)
+class MembershipState:
+    """A leader's state for the membership changes in progress. The dictionaries are keyed by server ID."""
+
+    catch_ups: dict[int, CatchUp] = field(default_factory=dict)
+    pending_adds: list[PendingAdd] = field(default_factory=list)
+    removed_peers: dict[int, RemovedPeer] = field(default_factory=dict)
+
+
+# The configuration in effect
 
 
 def use_newest_configuration(server: "Server", why: str) -> None:
-    """Another configuration counts from now on, committed or not (diss. §4.1)."""
+    """Put the newest configuration in the log into effect, whether or not it is committed (diss. §4.1)."""
     configuration = server.configuration
     server.members = configuration.members
     server.peers = tuple(member for member in server.members if member != server.id)
-    server.quorum_due = 0.0  # a majority of others
+    server.check_quorum.next_check_at = 0.0  # The majority has changed.
     server.next_ready.members_changed = True
     if server.role == "leader":
         _update_progress_table(server)
@@ -85,24 +94,33 @@ def use_newest_configuration(server: "Server", why: str) -> None:
 
 def _update_progress_table(server: "Server") -> None:
     for peer in server.progress.keys() - set(server.peers):
-        server.leavers[peer] = RemovedPeer(server.progress.pop(peer), server.configurations.newest_index)
+        server.membership.removed_peers[peer] = RemovedPeer(
+            server.progress.pop(peer), server.configurations.newest_index
+        )
     for peer in server.peers:
-        server.leavers.pop(peer, None)
+        server.membership.removed_peers.pop(peer, None)
         server.progress.setdefault(peer, server.new_progress())
     track_learners(server)
 
 
 def track_learners(server: "Server") -> None:
-    """A leader follows each learner's rounds, those of an earlier leader's too."""
+    """Track the catch-up of every learner in the configuration, including those that an earlier leader added."""
     learners = server.configuration.learners
-    for gone in server.catch_ups.keys() - set(learners):
-        del server.catch_ups[gone]
+    for gone in server.membership.catch_ups.keys() - set(learners):
+        del server.membership.catch_ups[gone]
     for learner in learners:
-        server.catch_ups.setdefault(learner, CatchUp(server.log.last_index, server.now))
+        server.membership.catch_ups.setdefault(learner, CatchUp(server.log.last_index, server.now))
+
+
+def on_step_down(server: "Server") -> None:
+    """Abandon the membership changes that this server was tracking as leader."""
+    server.membership.catch_ups.clear()
+    server.membership.removed_peers.clear()
+    reject_pending_adds(server, "deposed")
 
 
 def may_campaign(server: "Server") -> bool:
-    """Whether this server may stand for election. One that stops would leave the others without a leader again."""
+    """Return True if this server may start an election. One that is stopping would only cause another."""
     if server.is_stopping:
         return False
     committed = server.configurations.at(server.commit_index)[1]
@@ -110,20 +128,20 @@ def may_campaign(server: "Server") -> bool:
 
 
 def accepts_message(server: "Server", message: Message) -> bool:
-    """Whether a message means anything here, for who sent it (diss. §4.1)."""
+    """Return True if the sender is a server whose messages this server processes (diss. §4.1)."""
     if message.sender in server.peers:
         return True
     if isinstance(message, RequestVote | AppendEntries | InstallSnapshot | TimeoutNow):
-        return message.sender != server.id  # its configuration may be newer (diss. §4.1)
-    # A removed server's answers say how far it got; its term, which nobody follows, deposes no leader.
-    return message.sender in server.leavers and message.term <= server.current_term
+        return message.sender != server.id  # The sender's configuration may be newer.
+    # Replies from a removed server report its progress, but its higher term must not depose the leader.
+    return message.sender in server.membership.removed_peers and message.term <= server.current_term
 
 
-# A change is asked for
+# Requests to add or remove a server
 
 
 def on_change_membership(server: "Server", event: "ChangeMembership") -> None:
-    """An operator adds or removes a server."""
+    """Start adding or removing a server, or reject the request."""
     if server.role != "leader":
         return server.reject(event.completion, "not_leader")
     if server.transfer is not None:
@@ -139,7 +157,7 @@ def _add(server: "Server", event: "ChangeMembership") -> None:
         if why:
             return server.reject(event.completion, why)
         _append(server, server.configuration.with_learner(event.server))
-    server.waiting_adds.append(PendingAdd(event.completion, event.server))
+    server.membership.pending_adds.append(PendingAdd(event.completion, event.server))
 
 
 def _remove(server: "Server", event: "ChangeMembership") -> None:
@@ -156,7 +174,7 @@ CHANGES: Mapping[str, Callable[["Server", "ChangeMembership"], None]] = {"add": 
 
 def _reason_not_to_remove(server: "Server", id: int) -> str:
     if id not in server.members:
-        # Who hears that it is none gives its files up, and another leader may undo what is not committed.
+        # A server that is reported as removed discards its files, so wait until the removal cannot be undone.
         return _reason_to_wait(server) or "not_member"
     if id not in server.configuration.voters:
         return ""
@@ -169,7 +187,7 @@ def _reason_not_to_remove(server: "Server", id: int) -> str:
 
 
 def _reason_to_wait(server: "Server") -> str:
-    """The rule that forbids a change at this moment; "" where none does."""
+    """Return the reason why no membership change can start now, or "" if one can."""
     if not server.rules.term_allows_change(server.log, server.commit_index, server.current_term):
         return "term_not_committed"
     if not server.rules.no_change_is_under_way(server.configurations.newest_index, server.commit_index):
@@ -182,12 +200,12 @@ def _append(server: "Server", configuration: "Configuration") -> None:
     server.append(Entry(server.log.last_index + 1, server.current_term, "configuration", text))
 
 
-# A learner catches up (diss. §4.2.1)
+# Promotion of learners (diss. §4.2.1)
 
 
 def on_learner_progress(server: "Server", learner: int) -> None:
-    """A learner has got so far: perhaps its round is over, and perhaps it was fast enough to vote from now on."""
-    catch_up = server.catch_ups.get(learner)
+    """If a learner has completed its round, promote it, or start another round if it was too slow."""
+    catch_up = server.membership.catch_ups.get(learner)
     if catch_up is None or server.progress[learner].match_index < catch_up.target:
         return
     took_s = server.now - catch_up.started_at
@@ -211,8 +229,8 @@ def on_learner_progress(server: "Server", learner: int) -> None:
 
 def _promote(server: "Server", learner: int) -> None:
     _append(server, server.configuration.with_voter(learner))
-    waiting = [add for add in server.waiting_adds if add.learner == learner]
-    server.waiting_adds = [add for add in server.waiting_adds if add.learner != learner]
+    waiting = [add for add in server.membership.pending_adds if add.learner == learner]
+    server.membership.pending_adds = [add for add in server.membership.pending_adds if add.learner != learner]
     for add in waiting:
         server.report_appended(add.completion, server.log.last_index)
 
@@ -225,57 +243,57 @@ def _start_next_round(server: "Server", learner: int, catch_up: CatchUp) -> None
 
 
 def reject_pending_adds(server: "Server", why: str, learner: int | None = None) -> None:
-    """Tell who waits for this learner, or for any, that it is no voter."""
-    still_waiting = []
-    for add in server.waiting_adds:
+    """Reject the pending requests to add `learner`, or all of them if `learner` is None."""
+    remaining = []
+    for add in server.membership.pending_adds:
         if learner in (None, add.learner):
             server.reject(add.completion, why)
         else:
-            still_waiting.append(add)
-    server.waiting_adds = still_waiting
+            remaining.append(add)
+    server.membership.pending_adds = remaining
 
 
-# A server is removed (diss. §4.2.2)
+# Removed servers (diss. §4.2.2)
 
 
 def record_removal_sent(server: "Server", request: AppendEntries) -> None:
-    """An AppendEntries goes to a removed server; perhaps it tells that the removal is committed."""
-    removed = server.leavers[request.receiver]
+    """Remember the first request that shows a removed server that its removal is committed."""
+    removed = server.membership.removed_peers[request.receiver]
     told = min(request.leader_commit, request.prev_log.index + len(request.entries))
     if removed.notified_in_round is None and told >= removed.index:
         removed.notified_in_round = request.round
 
 
 def notify_removed_peers(server: "Server") -> None:
-    """A removed server whose removal is committed hears of it at once."""
-    for removed in server.leavers.values():
+    """Schedule an immediate AppendEntries for each removed server whose removal has been committed."""
+    for removed in server.membership.removed_peers.values():
         if removed.notified_in_round is None and removed.index <= server.commit_index:
             removed.progress.must_send = True
 
 
 def on_removed_peer_reply(server: "Server", reply: AppendEntriesReply) -> None:
-    """A removed server has got so far; when it knows all, it is left alone."""
-    removed = server.leavers[reply.sender]
+    """Stop replicating to a removed server once it has acknowledged that its removal is committed."""
+    removed = server.membership.removed_peers[reply.sender]
     if removed.notified_in_round is None:
-        # Once it has the entry: a message for each answer would be a storm where messages are doubled.
+        # Wait until it has the entry. One request per reply would flood a network that duplicates messages.
         if removed.progress.match_index >= removed.index <= server.commit_index:
             removed.progress.must_send = True
     elif reply.success and reply.round >= removed.notified_in_round:
-        del server.leavers[reply.sender]
+        del server.membership.removed_peers[reply.sender]
         server.next_ready.members_changed = True
 
 
 def expire_removed_peers(server: "Server") -> None:
-    """What a removed server does not hear within an election timeout after its removal, it never will."""
-    for id, removed in list(server.leavers.items()):
+    """Stop replicating to removed servers an election timeout after their removal was committed."""
+    for id, removed in list(server.membership.removed_peers.items()):
         if removed.index <= server.commit_index:
             removed.deadline = min(removed.deadline, server.now + server.settings.election_longest_s)
         if server.now >= removed.deadline:
-            del server.leavers[id]
+            del server.membership.removed_peers[id]
             server.next_ready.members_changed = True
 
 
 def is_removed(server: "Server") -> bool:
-    """Whether this leader's own removal is committed, so that it leads no longer."""
+    """Return True if this leader's own removal is committed, so that it must step down."""
     is_committed = server.configurations.newest_index <= server.commit_index
     return server.rules.removed_leader_steps_down(server.id, server.configuration, is_committed)

@@ -1,0 +1,110 @@
+"""Flow control: limits on what a leader accepts, and on what it sends to each follower.
+
+A leader rejects proposals while too many entries are uncommitted. It sends only heartbeats to a *paused* follower,
+whose disk is nearly full. It may also *defer* a follower that the majority does not need: that follower receives
+larger batches less often (`Settings.rest_every_s`), which saves messages and disk syncs. None of this affects safety,
+because Raft tolerates slow followers.
+"""
+
+import math
+from collections.abc import Iterable
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Final
+
+from glassraft.raft import replication
+from glassraft.raft.extensions import membership, reads, snapshots
+from glassraft.raft.inputs import PauseReplication
+from glassraft.raft.progress import Progress
+
+if TYPE_CHECKING:
+    from glassraft.raft.server import Server
+
+REPLY_WAIT_FRACTION: Final = 1 / 3
+"""How long the leader relies on a follower that has not replied, as a fraction of `Settings.rest_every_s`."""
+
+MAX_DEFERRED_BYTES: Final = 64 * 1024
+"""Maximum number of bytes to accumulate for a deferred follower. A larger batch would cost more than it saves."""
+
+
+@dataclass(slots=True)
+class FlowControlState:
+    """A leader's state for pausing and deferring followers."""
+
+    paused_followers: frozenset[int] = frozenset()
+    """The followers that are sent no entries, because they are low on disk space."""
+    entries_due: float = math.inf
+    """The time at which the next deferred follower must be sent its entries."""
+    proposed_bytes: int = 0
+    """The total size of the commands that this server has appended as leader."""
+
+
+def is_backlog_full(server: "Server") -> bool:
+    return server.log.last_index - server.commit_index >= server.settings.uncommitted_entries
+
+
+def on_pause_replication(server: "Server", event: PauseReplication) -> None:
+    """Replace the set of paused followers. One that resumes catches up from the log or from a snapshot (§7)."""
+    server.flow_control.paused_followers = event.servers
+    for peer in event.servers & server.progress.keys():
+        server.progress[peer].transfer = server.progress[peer].retain_after = None
+
+
+def send_to_followers(server: "Server") -> None:
+    """Send the requests that are due, like `replication.send_to_followers`, but with flow control.
+
+    A follower that needs a snapshot is sent its chunks, and heartbeats without entries.
+    """
+    state = server.flow_control
+    state.entries_due = math.inf
+    for peer, progress in _fastest_followers_first(server):
+        with_entries = (
+            replication.can_send_entries(server, progress)
+            and peer not in state.paused_followers
+            and not server.rules.needs_snapshot(server.log, progress.next_index)
+        )
+        deferred_until = _deferred_until(server, progress) if with_entries else 0.0
+        if server.now < deferred_until:
+            state.entries_due = min(state.entries_due, deferred_until)
+        elif with_entries or progress.must_send:
+            _send_append_entries(server, peer, progress, with_entries)
+        if progress.transfer is not None:
+            snapshots.send_chunk_if_due(server, peer, progress.transfer)
+
+
+def _fastest_followers_first(server: "Server") -> Iterable[tuple[int, Progress]]:
+    """Return the followers in order of round-trip time, so that the slowest are the ones that are deferred."""
+    followers = server.followers()
+    if not server.settings.rest_every_s:
+        return followers
+    return sorted(followers, key=lambda follower: follower[1].round_trip_s)
+
+
+def _deferred_until(server: "Server", progress: Progress) -> float:
+    """Return the time until which a follower's entries can wait, or 0 if they must be sent now.
+
+    They can wait only while enough other voters to commit the last entry have it, or are expected to acknowledge it
+    soon.
+    """
+    is_due = server.now >= progress.deferred_until
+    if is_due or progress.must_send or server.flow_control.proposed_bytes > progress.deferred_until_bytes:
+        return 0.0
+    voters = server.voters
+    last = server.log.last_index
+    others = [server.progress[voter] for voter in voters if voter != server.id]
+    receiving = [each for each in others if each.expected_index >= last]
+    if len(receiving) + (server.id in voters) <= len(voters) // 2:
+        return 0.0
+    sent_at = [each.sent_at for each in receiving if each.match_index < last]
+    reply_deadline = min(sent_at, default=math.inf) + server.settings.rest_every_s * REPLY_WAIT_FRACTION
+    return min(progress.deferred_until, reply_deadline)
+
+
+def _send_append_entries(server: "Server", peer: int, progress: Progress, with_entries: bool) -> None:
+    request = replication.send_append_entries(server, peer, progress, with_entries)
+    if with_entries:
+        has_all = progress.sent_index == server.log.last_index
+        progress.deferred_until = server.now + server.settings.rest_every_s if has_all else 0.0
+        progress.deferred_until_bytes = server.flow_control.proposed_bytes + MAX_DEFERRED_BYTES
+    reads.record_round_sent(server, progress, request.round)
+    if peer in server.membership.removed_peers:
+        membership.record_removal_sent(server, request)

@@ -1,0 +1,173 @@
+"""The input handlers of `Server`. Most run the extensions before or after the handler of basic Raft."""
+
+from typing import TYPE_CHECKING, Any
+
+from glassraft.raft import dispatch, election, inputs, messages, replication
+from glassraft.raft.dispatch import Handler
+from glassraft.raft.extensions import (
+    check_quorum,
+    compaction,
+    flow_control,
+    membership,
+    pre_vote,
+    reads,
+    snapshots,
+    transfer,
+)
+
+if TYPE_CHECKING:
+    from glassraft.raft.server import Server
+
+
+def with_sender_and_term_check(handler: Handler) -> Handler:
+    """Wrap a message handler, so that it ignores unknown senders and first adopts a higher term (§5.1)."""
+
+    def handle(server: "Server", message: Any) -> None:
+        if not membership.accepts_message(server, message):
+            return
+        if message.term != server.current_term and not ignores_higher_term(server, message):
+            dispatch.update_term(server, message)
+        handler(server, message)
+
+    return handle
+
+
+def ignores_higher_term(server: "Server", message: messages.Message) -> bool:
+    """Return True for a pre-vote, and for a vote request that would disrupt a live leader."""
+    return not server.rules.says_its_term(message) or (
+        isinstance(message, messages.RequestVote) and check_quorum.ignores_vote_request(server, message)
+    )
+
+
+def on_tick(server: "Server", event: inputs.TimerTick) -> None:
+    """Act on expired timers, including those of leadership transfer and check-quorum."""
+    if server.now >= transfer.deadline(server):
+        transfer.abort(server, "election_timeout_elapsed")
+    if server.role == "leader":
+        if server.now >= check_quorum.step_down_deadline(server):
+            server.become_follower(server.current_term, None, "leads_until")
+        elif server.now >= server.heartbeat_due:
+            heartbeat(server)
+    elif server.now >= server.election_deadline:
+        on_election_timeout(server)
+
+
+def on_election_timeout(server: "Server") -> None:
+    """Start a pre-vote or an election, unless this server may not campaign."""
+    if not membership.may_campaign(server):
+        server.start_election_timer("may_campaign")
+    elif server.settings.pre_vote:
+        pre_vote.start(server)
+    else:
+        election.start_election(server, "election_timeout_elapsed")
+
+
+def heartbeat(server: "Server") -> None:
+    """Schedule a heartbeat, and run the timeouts that the extensions check once per heartbeat."""
+    transfer.on_heartbeat(server)
+    reads.reject_overdue(server)
+    membership.expire_removed_peers(server)
+    replication.heartbeat(server)
+    for _, progress in server.followers():
+        snapshots.expire_transfer(server, progress)
+
+
+def on_propose(server: "Server", event: inputs.Propose) -> None:
+    """Append a command, unless leadership is being transferred or too many entries are uncommitted."""
+    if server.role == "leader":
+        if server.transfer is not None:
+            return server.reject(event.completion, "transferring")
+        if flow_control.is_backlog_full(server):
+            return server.reject(event.completion, "full")
+        server.flow_control.proposed_bytes += len(event.command)
+    replication.on_propose(server, event)
+
+
+def on_request_vote(server: "Server", request: messages.RequestVote) -> None:
+    """Handle a vote or pre-vote request. Deny it if this server knows no voters, or has a live leader."""
+    deny = pre_vote.deny if request.pre_vote else election.deny_vote
+    if server.rules.term_is_stale(request.term, server.current_term):
+        deny(server, request, "term_is_stale")
+    elif not server.rules.knows_its_cluster(server.configuration):
+        deny(server, request, "knows_its_cluster")
+    elif check_quorum.ignores_vote_request(server, request):
+        deny(server, request, "leader_is_alive")
+    elif request.pre_vote:
+        pre_vote.on_request(server, request)
+    else:
+        election.on_request_vote(server, request)
+
+
+def on_request_vote_reply(server: "Server", reply: messages.RequestVoteReply) -> None:
+    if reply.pre_vote:
+        pre_vote.on_reply(server, reply)
+    else:
+        election.on_request_vote_reply(server, reply)
+
+
+def on_append_entries(server: "Server", request: messages.AppendEntries) -> None:
+    replication.on_append_entries(server, compaction.skip_compacted_entries(server, request))
+
+
+def on_append_entries_reply(server: "Server", reply: messages.AppendEntriesReply) -> None:
+    """Update a follower's progress, and pass the reply on to reads, snapshots and membership changes."""
+    progress = server.progress_of(reply.sender)
+    if progress is None or not replication.is_current_reply(server, reply):
+        return
+    reads.record_round_acknowledged(progress, reply.round)
+    if reply.sender in server.membership.removed_peers:  # It counts towards no majority.
+        replication.update_progress(server, progress, reply)
+        snapshots.on_append_entries_reply(server, progress, reply)
+        membership.on_removed_peer_reply(server, reply)
+    else:
+        replication.on_append_entries_reply(server, reply)
+        snapshots.on_append_entries_reply(server, progress, reply)
+        reads.record_confirmation(server, reply)
+        membership.on_learner_progress(server, reply.sender)
+
+
+def on_undelivered(server: "Server", event: inputs.Undelivered) -> None:
+    replication.on_undelivered(server, event)
+    snapshots.on_chunk_undelivered(server, event)
+
+
+def on_partly_applied(server: "Server", event: inputs.PartlyApplied) -> None:
+    """Return the entries that the caller has not applied yet, and the reads behind them, to the next `Ready`."""
+    reads.requeue(server, event.reads)
+    server.last_applied = event.index
+
+
+def on_stopping(server: "Server", event: inputs.Stopping) -> None:
+    """Reject all pending requests. The server starts no more elections."""
+    server.is_stopping = True
+    reads.reject_all(server, "shutting_down")
+    membership.reject_pending_adds(server, "shutting_down")
+    transfer.abort(server, "shutting_down", "shutting_down")
+
+
+HANDLERS: dict[type, Handler] = {
+    inputs.TimerTick: on_tick,
+    inputs.Persisted: dispatch.on_persisted,
+    inputs.Propose: on_propose,
+    inputs.Undelivered: on_undelivered,
+    inputs.PartlyApplied: on_partly_applied,
+    inputs.Stopping: on_stopping,
+    inputs.LeaderGone: check_quorum.on_leader_gone,
+    inputs.Read: reads.on_read,
+    inputs.ChangeMembership: membership.on_change_membership,
+    inputs.TransferLeadership: transfer.on_transfer,
+    inputs.PauseReplication: flow_control.on_pause_replication,
+    inputs.StateMachineSynced: compaction.on_state_machine_synced,
+    inputs.SnapshotMade: snapshots.on_snapshot_made,
+    inputs.SnapshotFailed: snapshots.on_snapshot_failed,
+    inputs.SnapshotVerified: snapshots.on_snapshot_verified,
+    inputs.SnapshotDamaged: snapshots.on_snapshot_damaged,
+    messages.RequestVote: with_sender_and_term_check(on_request_vote),
+    messages.RequestVoteReply: with_sender_and_term_check(on_request_vote_reply),
+    messages.AppendEntries: with_sender_and_term_check(on_append_entries),
+    messages.AppendEntriesReply: with_sender_and_term_check(on_append_entries_reply),
+    messages.InstallSnapshot: with_sender_and_term_check(snapshots.on_install_snapshot),
+    messages.InstallSnapshotReply: with_sender_and_term_check(snapshots.on_install_snapshot_reply),
+    messages.TimeoutNow: with_sender_and_term_check(transfer.on_timeout_now),
+    messages.TimeoutNowReply: with_sender_and_term_check(transfer.on_timeout_now_reply),
+}
