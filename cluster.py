@@ -29,74 +29,82 @@ import time
 from pathlib import Path
 from typing import Any
 
-from glassraft.client.addresses import cluster_meant
+from glassraft.client.addresses import resolve_cluster
 from glassraft.config import DEFAULT_PATH
 from glassraft.errors import GlassraftError
-from glassraft.gui import DisplayMissing, needing_tk
+from glassraft.gui import DisplayMissing, require_tk
 from glassraft.gui.controllers.live import ProcessControls
 from glassraft.gui.drawing.theme import LIGHT, Theme
-from glassraft.node.preflight import prepare
+from glassraft.node.preflight import run_preflight
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import LeaderWatch, StopSignals, Supervisor
-from glassraft.supervisor.admin_client import add_server, make_leader, members_of, remove_server
-from glassraft.supervisor.reporter import Reporter, complain, say
+from glassraft.supervisor.admin_client import add_server, fetch_members, remove_server, transfer_leadership
+from glassraft.supervisor.reporter import Reporter, print_error, print_status
 from glassraft.util import console, host_port
-from glassraft.util.paths import PROGRAMS
-from visualizer import add_look, run_window, theme_of
+from glassraft.util.paths import SCRIPTS_DIR
+from visualizer import add_display_options, run_window, theme_from_arguments
 
 START_TIMEOUT_S = 60.0
 """Seconds to wait for the nodes to start serving. This allows for loading a million jobs on a busy host."""
 
-CHANGE_TIMEOUT_S = 120.0
+MEMBERSHIP_TIMEOUT_S = 120.0
 """Seconds that the `add` and `remove` commands wait for the membership change."""
 
-REFUSED = 2
+EXIT_ERROR = 2
 
 
-@console.program
+@console.cli_entry_point
 def main() -> int:
     """Run the cluster or a subcommand. Return 0 after a clean stop, or 2 if it cannot start or the command fails."""
     arguments = parse_arguments()
     try:
         if arguments.lesson is not None:
-            return teach(arguments.lesson, theme_of(arguments))
+            return run_live_lesson(arguments.lesson, theme_from_arguments(arguments))
         if arguments.command:
-            ask_members(arguments)
+            run_admin_command(arguments)
             return 0
-        config = prepare(arguments)
+        config = run_preflight(arguments)
     except GlassraftError as error:
-        complain(str(error))
-        return REFUSED
+        print_error(str(error))
+        return EXIT_ERROR
     signals, reporter = StopSignals(), Reporter(config)
     with Supervisor(
         config,
         tasks=arguments.tasks,
         backup=arguments.restore,
-        on_exit=reporter.exited,
-        on_line=reporter.said,
+        on_exit=reporter.report_exit,
+        on_line=reporter.report_output_line,
     ) as supervisor:
         try:
-            if not start(supervisor, reporter, signals):
-                return 0 if signals.came else REFUSED
-            with contextlib.closing(LeaderWatch(config, reporter.leads, reporter.warns)):
+            if not start_nodes(supervisor, reporter, signals):
+                return 0 if signals.came else EXIT_ERROR
+            with contextlib.closing(
+                LeaderWatch(config, reporter.report_leader_change, reporter.report_health_warning)
+            ):
                 if not arguments.no_worker:
                     supervisor.worker.start()
-                run(arguments.headless, supervisor, signals, theme_of(arguments), arguments.may_glance)
+                run_until_stopped(
+                    arguments.headless,
+                    supervisor,
+                    signals,
+                    theme_from_arguments(arguments),
+                    arguments.may_glance,
+                )
         finally:
-            stop(supervisor, reporter, signals)
+            stop_processes(supervisor, reporter, signals)
     return 0
 
 
 def parse_arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(
-        description="Run a Glassraft cluster on this machine.", parents=[with_config()]
+        description="Run a Glassraft cluster on this machine.", parents=[make_config_parser()]
     )
     parser.add_argument("--headless", action="store_true", help="without a window")
     parser.add_argument("--nodes", type=int, metavar="N", help="a cluster of N nodes, whatever is listed")
     parser.add_argument("--fresh", action="store_true", help="remove the old cluster's data and logs first")
     parser.add_argument("--restore", type=Path, metavar="FILE", help="a new cluster, with a backup's queue")
     parser.add_argument("--lesson", type=int, metavar="N", help="a lesson on processes of its own")
-    add_look(parser)
+    add_display_options(parser)
     worker = parser.add_mutually_exclusive_group()
     worker.add_argument(
         "--tasks",
@@ -108,7 +116,7 @@ def parse_arguments() -> argparse.Namespace:
     worker.add_argument("--no-worker", action="store_true", help="no worker: jobs wait for one of yours")
     commands = parser.add_subparsers(dest="command", metavar="members | lead | add | remove")
     # SUPPRESS keeps a subcommand's default from overwriting a --config given before the subcommand.
-    shared = [with_config(argument_default=argparse.SUPPRESS)]
+    shared = [make_config_parser(argument_default=argparse.SUPPRESS)]
     commands.add_parser("members", parents=shared, help="who belongs to the cluster that runs")
     lead = commands.add_parser(
         "lead", parents=shared, help="hand the lead over, so that the leader's machine may be stopped"
@@ -120,7 +128,7 @@ def parse_arguments() -> argparse.Namespace:
         "add", parents=shared, help="make a server that runs a member, once it has caught up"
     )
     add.add_argument("id", type=int)
-    add.add_argument("address", metavar="HOST:PORT", type=address)
+    add.add_argument("address", metavar="HOST:PORT", type=parse_address)
     remove = commands.add_parser(
         "remove", parents=shared, help="let a member be none any more, once that is committed"
     )
@@ -128,14 +136,14 @@ def parse_arguments() -> argparse.Namespace:
     return parser.parse_args()
 
 
-def with_config(**defaults: Any) -> argparse.ArgumentParser:
+def make_config_parser(**defaults: Any) -> argparse.ArgumentParser:
     """Return a parent parser that defines the `--config` option."""
     parser = argparse.ArgumentParser(add_help=False, **defaults)
     parser.add_argument("--config", metavar="FILE", help="the configuration (default: the config.json here)")
     return parser
 
 
-def address(text: str) -> tuple[str, int]:
+def parse_address(text: str) -> tuple[str, int]:
     """Parse a `HOST:PORT` argument."""
     try:
         return host_port.from_text(text)
@@ -143,42 +151,47 @@ def address(text: str) -> tuple[str, int]:
         raise argparse.ArgumentTypeError(str(error)) from None
 
 
-def ask_members(arguments: argparse.Namespace) -> None:
+def run_admin_command(arguments: argparse.Namespace) -> None:
     """Run `members`, `lead`, `add` or `remove` against a local or remote cluster, and wait for it to complete."""
-    addresses, access = cluster_meant(arguments.config or DEFAULT_PATH)
-    with contextlib.closing(LeaderClient(addresses, access=access)) as calls:
+    addresses, access = resolve_cluster(arguments.config or DEFAULT_PATH)
+    with contextlib.closing(LeaderClient(addresses, access=access)) as client:
         if arguments.command == "members":
-            leader, places = members_of(calls)
-            for id, (place, votes) in places.items():
-                does = "votes" if votes else "learns"
-                say(f"n{id}  {place}  {does}{', leads' if id == leader else ''}")
+            leader, members = fetch_members(client)
+            for id, (node_address, is_voter) in members.items():
+                role = "votes" if is_voter else "learns"
+                print_status(f"n{id}  {node_address}  {role}{', leads' if id == leader else ''}")
         elif arguments.command == "lead":
-            leader = make_leader(calls, arguments.id)
-            wanted = "" if arguments.id in (0, leader) else f", not n{arguments.id}: it may be asked again"
-            say(f"n{leader} leads{wanted}.")
+            leader = transfer_leadership(client, arguments.id)
+            mismatch = "" if arguments.id in (0, leader) else f", not n{arguments.id}: it may be asked again"
+            print_status(f"n{leader} leads{mismatch}.")
         elif arguments.command == "add":
-            add_server(calls, arguments.id, arguments.address, CHANGE_TIMEOUT_S, say)
-            say(f"n{arguments.id} is a member, and votes.")
+            add_server(client, arguments.id, arguments.address, MEMBERSHIP_TIMEOUT_S, print_status)
+            print_status(f"n{arguments.id} is a member, and votes.")
         else:
-            remove_server(calls, arguments.id, CHANGE_TIMEOUT_S)
-            say(f"n{arguments.id} is no member any more. Its process may be stopped, and its files removed.")
+            remove_server(client, arguments.id, MEMBERSHIP_TIMEOUT_S)
+            print_status(
+                f"n{arguments.id} is no member any more. Its process may be stopped, and its files removed."
+            )
 
 
-def teach(lesson: int, theme: Theme) -> int:
+def run_live_lesson(lesson: int, theme: Theme) -> int:
     """Run a lesson on a temporary cluster that stops when the lesson's window is closed."""
-    from glassraft.learning.progress import Progress, usual_file  # lazy: only lessons need these
-    from glassraft.learning.translations import chosen, read_texts
+    from glassraft.learning.progress import (  # lazy: only lessons need these
+        LearnerProgress,
+        default_progress_file,
+    )
+    from glassraft.learning.translations import load_translators, preferred_translator
 
-    with needing_tk():
+    with require_tk():
         from glassraft.gui.windows import live_lesson
-    folder = PROGRAMS / "lessons"
-    language = chosen(read_texts(folder), Progress(usual_file()))
+    directory = SCRIPTS_DIR / "lessons"
+    language = preferred_translator(load_translators(directory), LearnerProgress(default_progress_file()))
     with contextlib.suppress(KeyboardInterrupt):
-        live_lesson.teach(folder, lesson, theme, language)
+        live_lesson.run_live_lesson(directory, lesson, theme, language)
     return 0
 
 
-def start(supervisor: Supervisor, reporter: Reporter, signals: StopSignals) -> bool:
+def start_nodes(supervisor: Supervisor, reporter: Reporter, signals: StopSignals) -> bool:
     """Start the nodes. Return False if a stop signal arrives first or fewer than a majority start."""
     config = supervisor.config
     with_files = config.nodes_with_files()
@@ -188,40 +201,40 @@ def start(supervisor: Supervisor, reporter: Reporter, signals: StopSignals) -> b
         if signals.wait():
             return False
     serving = [node_id for node_id, status in supervisor.statuses().items() if status == "running"]
-    reporter.started(serving)
+    reporter.report_started(serving)
     if len(serving) >= config.majority:
         return True
-    reporter.too_few(serving, with_files)
+    reporter.report_too_few_nodes(serving, with_files)
     return False
 
 
-def run(
+def run_until_stopped(
     headless: bool,
     supervisor: Supervisor,
     signals: StopSignals,
     theme: Theme = LIGHT,
-    may_glance: bool = True,
+    allow_low_rate: bool = True,
 ) -> None:
     """Show the window, or wait if there is none, until the window is closed or a stop signal arrives."""
     if not headless:
         try:
             with contextlib.closing(ProcessControls(supervisor)) as controls, signals.interrupting():
-                run_window(supervisor.config, controls, theme=theme, may_glance=may_glance)
+                run_window(supervisor.config, controls, theme=theme, allow_low_rate=allow_low_rate)
             return
         except DisplayMissing as error:
-            complain(f"{error}; run without one (--headless)")
+            print_error(f"{error}; run without one (--headless)")
         except KeyboardInterrupt:
             return
-    say("Running without a window; Ctrl-C stops the cluster.")
+    print_status("Running without a window; Ctrl-C stops the cluster.")
     while not signals.wait():
         pass
 
 
-def stop(supervisor: Supervisor, reporter: Reporter, signals: StopSignals) -> None:
+def stop_processes(supervisor: Supervisor, reporter: Reporter, signals: StopSignals) -> None:
     """Stop all processes and wait for them to exit. A second stop signal kills them immediately."""
     reporter.stopping = True
     if supervisor.alive():
-        say("Stopping the nodes (Ctrl-C again: at once).")
+        print_status("Stopping the nodes (Ctrl-C again: at once).")
     stopping = threading.Thread(target=supervisor.stop_all, name="stopping")
     stopping.start()
     while stopping.is_alive():

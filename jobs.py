@@ -75,24 +75,24 @@ def pi(samples: int, seed: int = 0) -> float:
 @task
 def mandelbrot(path: str = "", width: int = 640, height: int = 480, depth: int = 80) -> dict[str, object]:
     """Render the Mandelbrot set to a PNG file, by default in the temporary directory."""
-    colours = [_colour(step / depth) for step in range(depth)] + [b"\0\0\0"]
+    colours = [_gradient_colour(step / depth) for step in range(depth)] + [b"\0\0\0"]
     rows = bytearray()
     for y in range(height):
         imaginary = 2.4 * y / height - 1.2
         rows += b"\0"  # PNG filter type 0: the row is unfiltered
         for x in range(width):
-            rows += colours[_escape(complex(3.2 * x / width - 2.3, imaginary), depth)]
+            rows += colours[_escape_time(complex(3.2 * x / width - 2.3, imaginary), depth)]
     file = Path(path) if path else Path(tempfile.gettempdir()) / "glassraft-mandelbrot.png"
     size = file.write_bytes(
         b"\x89PNG\r\n\x1a\n"
-        + _chunk(b"IHDR", struct.pack(">IIBBBBB", width, height, 8, 2, 0, 0, 0))
-        + _chunk(b"IDAT", zlib.compress(bytes(rows)))
-        + _chunk(b"IEND", b"")
+        + _png_chunk(b"IHDR", struct.pack(">IIBBBBB", width, height, 8, 2, 0, 0, 0))
+        + _png_chunk(b"IDAT", zlib.compress(bytes(rows)))
+        + _png_chunk(b"IEND", b"")
     )
     return {"path": str(file.resolve()), "bytes": size}
 
 
-def _escape(point: complex, depth: int) -> int:
+def _escape_time(point: complex, depth: int) -> int:
     """Return the number of iterations of z*z + point before z diverges, or `depth` if it does not."""
     z = 0j
     for step in range(depth):
@@ -102,13 +102,13 @@ def _escape(point: complex, depth: int) -> int:
     return depth
 
 
-def _colour(part: float) -> bytes:
+def _gradient_colour(fraction: float) -> bytes:
     """Map a fraction from 0 to 1 to an RGB colour, from dark blue through teal to pale yellow."""
-    glow = math.sqrt(part)
+    glow = math.sqrt(fraction)
     return bytes((int(250 * glow**2), int(40 + 205 * glow), int(80 + 60 * math.sin(math.pi * glow))))
 
 
-def _chunk(kind: bytes, data: bytes) -> bytes:
+def _png_chunk(kind: bytes, data: bytes) -> bytes:
     return struct.pack(">I", len(data)) + kind + data + struct.pack(">I", zlib.crc32(kind + data))
 
 
@@ -132,10 +132,10 @@ def sorting_race(size: int = 2_000, seed: int = 0) -> dict[str, float]:
     """Time four sorting algorithms on the same numbers, and return their milliseconds, fastest first."""
     numbers = random.Random(seed).sample(range(size), size)
     times = {}
-    for racer in (_bubble, _insertion, _merge, sorted):
-        began = time.perf_counter()
-        assert racer(numbers) == list(range(size))
-        times[racer.__name__.strip("_")] = round((time.perf_counter() - began) * 1000, 2)
+    for algorithm in (_bubble, _insertion, _merge, sorted):
+        started = time.perf_counter()
+        assert algorithm(numbers) == list(range(size))
+        times[algorithm.__name__.strip("_")] = round((time.perf_counter() - started) * 1000, 2)
     return dict(sorted(times.items(), key=lambda item: item[1]))
 
 

@@ -32,50 +32,55 @@ from pathlib import Path
 from typing import Any
 
 from glassraft import __version__
-from glassraft.auth.credentials import guard_of, own_access, peer_access, server_tls
+from glassraft.auth.credentials import (
+    load_access_policy,
+    load_peer_credentials,
+    load_server_tls_context,
+    load_user_credentials,
+)
 from glassraft.config import Config, NodeAddress, load
 from glassraft.errors import ConfigError, GlassraftError, StorageError
 from glassraft.events.writer import EventWriter
-from glassraft.node.bootstrap_server import found_cluster, identity_of
-from glassraft.node.fencing import tell_left_behind
+from glassraft.node.bootstrap_server import bootstrap_node, identity_from_config
+from glassraft.node.fencing import start_fencing_old_nodes
 from glassraft.node.join import (
-    address_for_join,
-    as_a_member,
-    ask_to_be_added,
-    contact_named,
-    make_joining_files,
-    refuse_lost_member,
-    refuse_moved_member,
+    create_files_for_join,
+    explain_auth_failure,
+    parse_join_address,
+    reject_changed_address,
+    reject_member_without_files,
+    resolve_listen_address,
+    start_join_thread,
 )
-from glassraft.node.recovery import lost_nodes, recover
-from glassraft.node.resources import give_memory_back, raise_limits
-from glassraft.node.shutdown import Ending, end_on_signals, end_with_parent
+from glassraft.node.recovery import parse_lost_nodes, recover
+from glassraft.node.resources import configure_malloc, raise_open_file_limit
+from glassraft.node.shutdown import ShutdownRequest, install_signal_handlers, shut_down_with_parent
 from glassraft.raft.server import Server
 from glassraft.raft.settings import Settings
 from glassraft.replica.cluster_clock import ClusterClock
-from glassraft.replica.disk_space import DiskSpace, Room
+from glassraft.replica.disk_space import DiskSpace, DiskSpaceMonitor
 from glassraft.replica.driver import Driver
-from glassraft.replica.link_faults import Links
+from glassraft.replica.link_faults import LinkFaults
 from glassraft.replica.peers import Peer, PeerNetwork
 from glassraft.replica.recorder import Recorder
 from glassraft.replica.replica import Replica
-from glassraft.replica.snapshots import OwnThread, SnapshotKeeper
-from glassraft.replica.state import event_state
-from glassraft.rpc.authorization import Guard
+from glassraft.replica.snapshots import BackgroundThread, SnapshotManager
+from glassraft.replica.state import state_event_fields
+from glassraft.rpc.authorization import AccessPolicy
 from glassraft.rpc.server import RpcServer, ServerLimits
-from glassraft.rpc.sockets import AddressInUse, AddressMissing
+from glassraft.rpc.sockets import AddressInUse, AddressNotAvailable
 from glassraft.service.leader_watch import LeaderWatch
 from glassraft.service.service import Service
 from glassraft.storage import node_files
 from glassraft.storage.identity import DiskFailed, FileInUse
-from glassraft.storage.recovery import left_behind, what_to_do_when_retired
-from glassraft.storage.snapshot_file import SnapshotNames
-from glassraft.supervisor.admin_client import cluster_of
+from glassraft.storage.recovery import format_retirement_message, read_abandoned_nodes
+from glassraft.storage.snapshot_file import SnapshotPaths
+from glassraft.supervisor.admin_client import fetch_cluster_id
 from glassraft.util import host_port
-from glassraft.util.diagnostics import be_quiet, log_info, log_warning
+from glassraft.util.diagnostics import disable_info_logging, log_info, log_warning
 
-EXIT_REFUSED = 2
-EXIT_NO_ADDRESS = 3
+EXIT_REJECTED = 2
+EXIT_ADDRESS_UNAVAILABLE = 3
 EXIT_DISK_FAILED = 4
 EXIT_BUG = 70
 
@@ -85,16 +90,16 @@ EVENTS_IN_MEMORY = 16_384
 CONTACT_TIMEOUT_S = 10.0
 """Seconds for which a joining node tries to reach the member named by `--join`."""
 
-CLOCKS_HEARD_FOR_HEARTBEATS = 5
-HAND_OVER_S = 2.0
+CLOCK_SAMPLE_TTL_HEARTBEATS = 5
+TRANSFER_TIMEOUT_S = 2.0
 """Maximum seconds that a stopping leader waits for a successor, regardless of the configured timings."""
 STOP_GRACE_S = 1.0
-REST_EVERY_S = 0.03
+DEFERRED_REPLICATION_INTERVAL_S = 0.03
 """With `raft.fewer_messages`, seconds between batches for followers that the majority does not need.
 
 The interval spans many commits but is short compared with an election.
 """
-SWITCH_INTERVAL_S = 0.001
+THREAD_SWITCH_INTERVAL_S = 0.001
 """Python's thread switch interval. With the default of 5 ms, one switch can take as long as five commits."""
 
 
@@ -116,9 +121,9 @@ class Node:
         self,
         config: Config,
         id: int,
-        ending: Ending,
+        shutdown: ShutdownRequest,
         address: NodeAddress | None = None,
-        founders: Mapping[str, Any] | None = None,
+        bootstrap_info: Mapping[str, Any] | None = None,
     ) -> None:
         """Open and lock the data files and create the components. Nothing runs until `start` is called.
 
@@ -127,41 +132,43 @@ class Node:
         """
         self.config = config
         self.id = id
-        self.ending = ending
-        self.founders = founders
-        self.files = node_files.open_files(config.raft_file(id), identity_of(config, id, ""))
+        self.shutdown = shutdown
+        self.bootstrap_info = bootstrap_info
+        self.files = node_files.open_files(config.raft_file(id), identity_from_config(config, id, ""))
         try:
             self.addresses = self.files.raft.load_addresses()
-            self.left_behind = left_behind(self.files.raft.connection)
-            known = self.addresses.get(id)
-            self.address = address or (NodeAddress(id, *known) if known else config.node(id))
-            self._put_together()
+            self.nodes_to_retire = read_abandoned_nodes(self.files.raft.connection)
+            stored_address = self.addresses.get(id)
+            self.address = address or (
+                NodeAddress(id, *stored_address) if stored_address else config.node(id)
+            )
+            self._create_components()
         except BaseException:
             self.files.close()
             raise
 
-    def _put_together(self) -> None:
+    def _create_components(self) -> None:
         self.cluster_id = self.files.raft.identity.cluster_id
-        self._access = peer_access(self.config)
-        links, guard = Links(may_be_cut=self.config.allow_faults), guard_of(self.config)
-        self.network = self._make_network(links)
-        self.service = Service(self.id, self.cluster_id, links, self.founders, guard, self._retire)
+        self._access = load_peer_credentials(self.config)
+        links, guard = LinkFaults(allow_faults=self.config.allow_faults), load_access_policy(self.config)
+        self.network = self._create_network(links)
+        self.service = Service(self.id, self.cluster_id, links, self.bootstrap_info, guard, self._retire)
         # Bind the port before using anything else that a second process for this node would compete for.
-        self.rpc = self._make_rpc(guard)
-        self.writer = self._make_writer(links)
-        self.own_thread = OwnThread(lambda arrival: self.driver.enqueue(arrival))
-        self.snapshots = SnapshotKeeper(
-            SnapshotNames(self.config.raft_file(self.id)),
+        self.rpc_server = self._create_rpc_server(guard)
+        self.event_writer = self._create_event_writer(links)
+        self.background_thread = BackgroundThread(lambda item: self.driver.enqueue(item))
+        self.snapshots = SnapshotManager(
+            SnapshotPaths(self.config.raft_file(self.id)),
             self.files.raft.identity,
             self.files.queue,
-            self.own_thread.later,
+            self.background_thread.submit,
         )
-        self.replica = self._make_replica()
-        self.driver = Driver(self.replica, self._failed)
+        self.replica = self._create_replica()
+        self.driver = Driver(self.replica, self._on_failure)
         self.leader_watch = LeaderWatch(self.replica, self.driver.enqueue, links, self._access)
-        self.service.serve(self.replica, self.driver, self.files.queue, self.writer)
+        self.service.attach(self.replica, self.driver, self.files.queue, self.event_writer)
 
-    def _make_network(self, links: Links) -> PeerNetwork:
+    def _create_network(self, links: LinkFaults) -> PeerNetwork:
         return PeerNetwork(
             links=links,
             make_peer=lambda id, address: Peer(
@@ -169,38 +176,38 @@ class Node:
                 *address,
                 node=self.id,
                 cluster_id=self.cluster_id,
-                bring=lambda arrival: self.driver.enqueue(arrival),
+                enqueue=lambda item: self.driver.enqueue(item),
                 links=links,
                 access=self._access,
             ),
         )
 
-    def _make_rpc(self, guard: Guard | None) -> RpcServer:
+    def _create_rpc_server(self, guard: AccessPolicy | None) -> RpcServer:
         """Create the XML-RPC server and register RequestVote, AppendEntries and all other methods.
 
         `RpcServer` is a threaded subclass of the standard library's `SimpleXMLRPCServer`.
         """
         limits = self.config.limits
-        rpc = RpcServer(
+        server = RpcServer(
             self.address.host,
             self.address.port,
             limits=ServerLimits(max_body=limits.max_body_bytes, max_connections=limits.max_connections),
             name=self.address.name,
-            vital=("RequestVote", "AppendEntries", "TimeoutNow"),
-            pages=self.service.pages(),
-            guard=guard,
-            tls=server_tls(self.config, self.id),
+            priority_methods=("RequestVote", "AppendEntries", "TimeoutNow"),
+            pages=self.service.http_pages(),
+            access_policy=guard,
+            tls=load_server_tls_context(self.config, self.id),
         )
-        paper = self.service.peer_calls
-        rpc.register_function(paper.request_vote, "RequestVote")
-        rpc.register_function(paper.append_entries, "AppendEntries")
-        rpc.register_function(paper.install_snapshot, "InstallSnapshot")
-        rpc.register_function(paper.timeout_now, "TimeoutNow")
+        raft = self.service.raft_methods
+        server.register_function(raft.request_vote, "RequestVote")
+        server.register_function(raft.append_entries, "AppendEntries")
+        server.register_function(raft.install_snapshot, "InstallSnapshot")
+        server.register_function(raft.timeout_now, "TimeoutNow")
         for name, function in self.service.methods().items():  # Submit, Take, Get, State and so on
-            rpc.register_function(function, name)
-        return rpc
+            server.register_function(function, name)
+        return server
 
-    def _make_writer(self, links: Links) -> EventWriter:
+    def _create_event_writer(self, links: LinkFaults) -> EventWriter:
         limits = self.config.limits
         return EventWriter(
             self.id,
@@ -209,12 +216,16 @@ class Node:
             keep=limits.event_files_kept,
             ring=EVENTS_IN_MEMORY,
             whole_state=lambda: (
-                event_state(self.replica)
-                | {"cut": sorted(links.cut), "ways": links.rows(self.id), "cluster_id": self.cluster_id}
+                state_event_fields(self.replica)
+                | {
+                    "cut": sorted(links.cut_peers),
+                    "ways": links.as_event_rows(self.id),
+                    "cluster_id": self.cluster_id,
+                }
             ),
         )
 
-    def _make_replica(self) -> Replica:
+    def _create_replica(self) -> Replica:
         """Create the Raft server and connect it to the disk, the job queue, the network and the clocks."""
         clock = SystemClock()
         return Replica(
@@ -227,8 +238,8 @@ class Node:
                 hard_state=self.files.raft.hard_state,
                 log=self.files.log,
                 applied=self.files.queue.machine.applied_index,
-                history=self.files.raft.load_history(),
-                settings=settings_of(self.config),
+                history=self.files.raft.load_configurations(),
+                settings=raft_settings(self.config),
                 read_chunk=self.snapshots.read,
             ),
             disk=self.files.raft,
@@ -236,30 +247,35 @@ class Node:
             network=self.network,
             clock=clock,
             cluster_clock=ClusterClock(
-                self.id, (), CLOCKS_HEARD_FOR_HEARTBEATS * self.config.timings.heartbeat_s + 1.0
+                self.id, (), CLOCK_SAMPLE_TTL_HEARTBEATS * self.config.timings.heartbeat_s + 1.0
             ),
             make_recorder=lambda replica: Recorder(
-                self.id, self.writer, lambda: replica.server.current_term, life=f"{clock.wall_ms():x}"
+                self.id,
+                self.event_writer,
+                lambda: replica.server.current_term,
+                incarnation=f"{clock.wall_ms():x}",
             ),
-            watchers=self.service.finished,
+            job_notifier=self.service.job_waiters,
             snapshots=self.snapshots,
             addresses=self.addresses,
-            meet=self.network.meet,
-            room=Room(self._disk_space, self.config.disk.min_free_bytes, self.config.disk.min_free_percent),
+            set_peers=self.network.set_peers,
+            disk_monitor=DiskSpaceMonitor(
+                self._measure_disk_space, self.config.disk.min_free_bytes, self.config.disk.min_free_percent
+            ),
         )
 
-    def _disk_space(self) -> DiskSpace:
+    def _measure_disk_space(self) -> DiskSpace:
         disk = shutil.disk_usage(self.files.queue.path.parent)
         files = self.files
         reusable = files.queue.free_bytes() + files.raft.free_bytes()
         return DiskSpace(files.queue.used_bytes(), disk.free, disk.total, reusable)
 
-    def _failed(self, error: BaseException) -> None:
+    def _on_failure(self, error: BaseException) -> None:
         """Exit after an error in the Ready loop, since the node can no longer keep Raft's guarantees."""
         if isinstance(error, StorageError | sqlite3.Error):
-            self.ending.tell(EXIT_DISK_FAILED, str(error))
+            self.shutdown.request(EXIT_DISK_FAILED, str(error))
         else:
-            self.ending.tell(
+            self.shutdown.request(
                 EXIT_BUG, f"stopped rather than carry on wrongly: {type(error).__name__}: {error}"
             )
             if not isinstance(error, GlassraftError):
@@ -267,8 +283,8 @@ class Node:
 
     def _retire(self, successor: str) -> None:
         """Record on disk that a recovered cluster at the address `successor` has replaced this one, then exit."""
-        self.driver.look(lambda replica: self.files.raft.retire(successor))
-        self.ending.tell(EXIT_REFUSED, f"retired: {what_to_do_when_retired(self.id, successor)}")
+        self.driver.inspect(lambda replica: self.files.raft.retire(successor))
+        self.shutdown.request(EXIT_REJECTED, f"retired: {format_retirement_message(self.id, successor)}")
 
     def start(self) -> None:
         """Log the start event, connect to the peers, and start the RPC server and the Raft timers."""
@@ -276,7 +292,7 @@ class Node:
         addresses = {
             str(id): host_port.to_text(*address) for id, address in self.addresses.items() if id in members
         }
-        self.writer.write(
+        self.event_writer.write(
             "start",
             self.replica.server.current_term,
             pid=os.getpid(),
@@ -288,31 +304,31 @@ class Node:
             names=addresses,
             reason="started",
         )
-        self.own_thread.start()
-        self.replica.meet_members()
-        self.rpc.start()
+        self.background_thread.start()
+        self.replica.update_peers()
+        self.rpc_server.start()
         self.driver.start()
         if self.config.raft.quick_elections:
             self.leader_watch.start()
         log_info(f"{self.address.name} serves {self.address} (pid {os.getpid()})")
-        tell_left_behind(self.left_behind, str(self.address), self._access)
+        start_fencing_old_nodes(self.nodes_to_retire, str(self.address), self._access)
 
     def stop(self, reason: str) -> None:
         """Transfer leadership, finish the current batch, respond to waiting clients and close the files."""
         self.leader_watch.stop()
-        self.driver.hand_over(HAND_OVER_S)
+        self.driver.transfer_leadership(TRANSFER_TIMEOUT_S)
         self.driver.shut_down()
-        self.service.finished.close()
-        self.rpc.stop(STOP_GRACE_S)
+        self.service.job_waiters.close()
+        self.rpc_server.stop(STOP_GRACE_S)
         self.network.stop()
         self.driver.stop()
-        self.own_thread.stop()
-        self.writer.write("stop", self.replica.server.current_term, reason=reason)
-        self.writer.close()
+        self.background_thread.stop()
+        self.event_writer.write("stop", self.replica.server.current_term, reason=reason)
+        self.event_writer.close()
         self.files.close()
 
 
-def settings_of(config: Config) -> Settings:
+def raft_settings(config: Config) -> Settings:
     """Return the Raft settings that correspond to the cluster configuration."""
     shortest_s, longest_s = config.timings.election_timeout_s
     return Settings(
@@ -326,7 +342,7 @@ def settings_of(config: Config) -> Settings:
         compact_entries=min(Settings().compact_entries, max(1, config.limits.kept_log_entries // 10)),
         chunk_bytes=min(Settings().chunk_bytes, config.limits.max_batch_bytes),
         lease_reads=config.raft.lease_reads,
-        rest_every_s=REST_EVERY_S if config.raft.fewer_messages else 0.0,
+        rest_every_s=DEFERRED_REPLICATION_INTERVAL_S if config.raft.fewer_messages else 0.0,
     )
 
 
@@ -366,7 +382,7 @@ def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
     return parser.parse_args(arguments)
 
 
-def run(options: argparse.Namespace, ending: Ending) -> int:
+def run(options: argparse.Namespace, shutdown: ShutdownRequest) -> int:
     """Prepare the data files, run the node until it is asked to stop, and return the exit status."""
     config = load(options.config)
     for warning in () if options.supervised else config.warnings:  # cluster.py has already logged them
@@ -375,66 +391,70 @@ def run(options: argparse.Namespace, ending: Ending) -> int:
         options.new = options.new or ""
     if options.backup and (options.join or (options.new is None and not options.new_once)):
         raise ConfigError("--from makes a new cluster of a backup: it goes with --new, and not with --join")
-    address = address_for_join(config, options) if options.join else None
+    address = resolve_listen_address(config, options) if options.join else None
     if address is not None:
-        contact, access = contact_named(options.join), own_access(config)
+        contact, access = parse_join_address(options.join), load_user_credentials(config)
         if config.raft_file(options.id).exists():
-            refuse_moved_member(config, address, contact, access)
+            reject_changed_address(config, address, contact, access)
         else:
-            with as_a_member(config):
-                refuse_lost_member(options.id, contact, access)
-                make_joining_files(config, options.id, cluster_of(contact, CONTACT_TIMEOUT_S, access))
+            with explain_auth_failure(config):
+                reject_member_without_files(options.id, contact, access)
+                create_files_for_join(
+                    config, options.id, fetch_cluster_id(contact, CONTACT_TIMEOUT_S, access)
+                )
     if options.recover:
-        recover(config, options.id, lost_nodes(options.recover), options.host or "", options.port or 0)
-    founding = None
+        recover(config, options.id, parse_lost_nodes(options.recover), options.host or "", options.port or 0)
+    bootstrap = None
     if options.new is not None and not options.join:
-        founding = found_cluster(config, options.id, options.new, ending, options.backup)
-        if founding is None:
-            return ending.status
-    raise_limits(config)
+        bootstrap = bootstrap_node(config, options.id, options.new, shutdown, options.backup)
+        if bootstrap is None:
+            return shutdown.status
+    raise_open_file_limit(config)
     try:
-        node = Node(config, options.id, ending, address, founding.founders() if founding else None)
+        node = Node(
+            config, options.id, shutdown, address, bootstrap.handshake_response() if bootstrap else None
+        )
     except GlassraftError:
         # Undo the bootstrap, so that the node can start as a new one again. The others wait for it.
-        if founding is not None and not founding.is_counted_on():
+        if bootstrap is not None and not bootstrap.may_be_known_to_peers():
             config.raft_file(options.id).unlink()
         raise
     node.start()
     if address is not None:
-        ask_to_be_added(node.address, node.cluster_id, contact, access)
-    while not ending.told.wait(1.0):  # on Windows, a wait without a timeout would block signals
+        start_join_thread(node.address, node.cluster_id, contact, access)
+    while not shutdown.requested.wait(1.0):  # on Windows, a wait without a timeout would block signals
         pass
-    node.stop(ending.reason)
-    return ending.status
+    node.stop(shutdown.reason)
+    return shutdown.status
 
 
-def status_of(error: GlassraftError) -> int:
+def exit_status_for(error: GlassraftError) -> int:
     """Return the exit status for an error that prevented the node from starting."""
-    if isinstance(error, AddressInUse | AddressMissing):
-        return EXIT_NO_ADDRESS
-    is_the_disks = isinstance(error, DiskFailed) and not isinstance(error, FileInUse)
-    return EXIT_DISK_FAILED if is_the_disks else EXIT_REFUSED
+    if isinstance(error, AddressInUse | AddressNotAvailable):
+        return EXIT_ADDRESS_UNAVAILABLE
+    is_disk_failure = isinstance(error, DiskFailed) and not isinstance(error, FileInUse)
+    return EXIT_DISK_FAILED if is_disk_failure else EXIT_REJECTED
 
 
 def main() -> int:
     """Parse the command line, install the signal handlers, run the node and return the exit status."""
     options = parse_arguments()
-    ending = Ending()
+    shutdown = ShutdownRequest()
     if options.quiet and not options.supervised:  # the supervisor waits for the startup message
-        be_quiet()
+        disable_info_logging()
     if options.supervised:
-        end_with_parent(ending)
-    end_on_signals(ending)
-    sys.setswitchinterval(SWITCH_INTERVAL_S)
-    give_memory_back()
+        shut_down_with_parent(shutdown)
+    install_signal_handlers(shutdown)
+    sys.setswitchinterval(THREAD_SWITCH_INTERVAL_S)
+    configure_malloc()
     name = f"n{options.id}"
     try:
-        status = run(options, ending)
+        status = run(options, shutdown)
     except GlassraftError as error:
         log_warning(f"{name}: {error}")
-        return status_of(error)
+        return exit_status_for(error)
     if status:
-        log_warning(f"{name}: {ending.reason}")
+        log_warning(f"{name}: {shutdown.reason}")
     return status
 
 

@@ -8,20 +8,20 @@ from pathlib import Path
 from setuptools import setup
 from setuptools.command.build_py import build_py
 
-PROGRAMS = ("node.py", "cluster.py", "visualizer.py", "jobs.py")
-PLAN = "docs/lessons.md"
+SCRIPTS = ("node.py", "cluster.py", "visualizer.py", "jobs.py")
+LESSON_PLAN_PATH = "docs/lessons.md"
 """Document from which the lesson window shows the teacher's plan."""
 
 
-class BuildWithPrograms(build_py):
+class BuildWithScripts(build_py):
     """A `build_py` command that also copies the scripts and lessons into glassraft/programs."""
 
     def run(self) -> None:
         super().run()
-        for name in (*PROGRAMS, PLAN, *map(str, Path("lessons").glob("**/*.txt"))):
+        for name in (*SCRIPTS, LESSON_PLAN_PATH, *map(str, Path("lessons").glob("**/*.txt"))):
             target = Path(self.build_lib, "glassraft", "programs", name)
             self.mkpath(str(target.parent))
             self.copy_file(name, str(target))
 
 
-setup(cmdclass={"build_py": BuildWithPrograms})
+setup(cmdclass={"build_py": BuildWithScripts})

@@ -25,48 +25,49 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from glassraft.auth.credentials import cluster_of, own_access
+from glassraft.auth.credentials import load_cluster_endpoints, load_user_credentials
 from glassraft.client.client import JobQueue
 from glassraft.config import DEFAULT_PATH, Config, load
 from glassraft.errors import ConfigError, GlassraftError
-from glassraft.gui import DisplayMissing, needing_tk
-from glassraft.gui.controllers.base import CLICK_TIMEOUT_S, Controls, ReadOnlyControls
-from glassraft.gui.drawing.layout import MINIMUM, WISHED
-from glassraft.gui.drawing.theme import DARK, GREY, LARGE, LIGHT, Theme
+from glassraft.gui import DisplayMissing, require_tk
+from glassraft.gui.controllers.base import ACTION_TIMEOUT_S, Controls, ReadOnlyControls
+from glassraft.gui.drawing.layout import DEFAULT_WINDOW_SIZE, MIN_WINDOW_SIZE
+from glassraft.gui.drawing.theme import DARK, GREY, LIGHT, PROJECTOR_ZOOM, Theme
 from glassraft.gui.event_sources.archive import pack
-from glassraft.gui.event_sources.base import RecordedSource, Source
+from glassraft.gui.event_sources.base import EventSource, RecordedSource
 from glassraft.gui.event_sources.live import LiveSource
-from glassraft.gui.export.screenshot import Still, save
-from glassraft.gui.lesson_catalog import NUMBERED, Lesson, chapters, lessons_in
+from glassraft.gui.export.screenshot import ScreenshotOptions
+from glassraft.gui.export.screenshot import save_screenshot as save
+from glassraft.gui.lesson_catalog import LESSONS_CHAPTER, Lesson, read_chapters, read_lessons
 from glassraft.gui.state.view_state import TABS
-from glassraft.gui.subwindows import lessons_beside, start
-from glassraft.playground.goal import beginning, progress
+from glassraft.gui.subwindows import make_launchers, spawn_window
+from glassraft.playground.goal import evaluate_goal, script_up_to_goal
 from glassraft.util import console, text_input
-from glassraft.util.console import command_line
+from glassraft.util.console import quote_command
 
 ROOT = Path(__file__).parent
 
-LARGEST = 8000
+MAX_IMAGE_SIZE = 8000
 """Maximum width and height of an exported image, in pixels."""
 
 SWITCH_INTERVAL_S = 0.001
 """Thread switch interval. It is below Python's 5 ms, so that event parsing delays drawing less."""
 
-WITHOUT_A_WINDOW = (
+NO_DISPLAY_HINT = (
     "--png FILE or --svg FILE makes a picture of a finished run (--logs or --play) without a window"
 )
 
-GIVES_WAY = 10
+NICE_INCREMENT = 10
 """Niceness increment of a read-only window, which gives nodes on the same host priority."""
 
 
 def run_window(
     config: Config,
     controls: Controls | None = None,
-    sources: Source | None = None,
+    sources: EventSource | None = None,
     theme: Theme = LIGHT,
     *,
-    may_glance: bool = True,
+    allow_low_rate: bool = True,
 ) -> None:
     """Show a live cluster until the window is closed.
 
@@ -76,34 +77,51 @@ def run_window(
     Raises `DisplayMissing` if no window can be opened, and `KeyboardInterrupt` after Ctrl-C.
     """
     if controls is None:
-        queue = JobQueue(cluster_of(config), timeout_s=CLICK_TIMEOUT_S)
+        queue = JobQueue(load_cluster_endpoints(config), timeout_s=ACTION_TIMEOUT_S)
         controls = ReadOnlyControls("this window did not start the nodes", config.folders.logs, queue.why)
-    _show(
+    _show_main_window(
         f"Glassraft: {config.cluster}",
         config.members(),
         controls,
-        sources or LiveSource(config.nodes, config.log_file, own_access(config), may_glance=may_glance),
+        sources
+        or LiveSource(
+            config.nodes, config.log_file, load_user_credentials(config), allow_low_rate=allow_low_rate
+        ),
         theme=theme,
         config=config.path,
     )
 
 
 def run_recorded(
-    folder: Path, label: str = "", *, plays: bool = False, theme: Theme = LIGHT, config: Path = DEFAULT_PATH
+    directory: Path,
+    label: str = "",
+    *,
+    autoplay: bool = False,
+    theme: Theme = LIGHT,
+    config: Path = DEFAULT_PATH,
 ) -> None:
     """Show a recorded run until the window is closed. Raises the same errors as `run_window`.
 
     `config` identifies the cluster that the course window links back to.
     """
-    source, label = RecordedSource(folder), label or f"recorded in {folder}"
-    controls = ReadOnlyControls("this is a recorded run", source.folder)
-    _show(f"Glassraft: {label}", source.ids, controls, source, label, plays=plays, theme=theme, config=config)
+    source, label = RecordedSource(directory), label or f"recorded in {directory}"
+    controls = ReadOnlyControls("this is a recorded run", source.directory)
+    _show_main_window(
+        f"Glassraft: {label}",
+        source.ids,
+        controls,
+        source,
+        label,
+        autoplay=autoplay,
+        theme=theme,
+        config=config,
+    )
 
 
 def run_scenario(
     file: Path,
     part: int,
-    use: Callable[..., None] | None = None,
+    export: Callable[..., None] | None = None,
     theme: Theme = LIGHT,
     config: Path = DEFAULT_PATH,
 ) -> None:
@@ -112,27 +130,27 @@ def run_scenario(
     If `export` is given, it receives the run instead, with the arguments of `run_recorded`. Otherwise a script
     that has a goal opens as a playground, in which the user tries to reach that goal.
     """
-    from glassraft.playground.job_names import NamingScenario  # lazy: loads the simulator
-    from glassraft.simulation.scenario import played
+    from glassraft.playground.job_names import JobNamingScenario  # lazy: loads the simulator
+    from glassraft.simulation.scenario import run_transcript
 
     title, script = _read_script(file, part)
-    if use is None and beginning(script):
+    if export is None and script_up_to_goal(script):
         return _open_playground(
-            beginning(script), title, theme=theme, config=config, game=f"{file.stem} {part}"
+            script_up_to_goal(script), title, theme=theme, config=config, game=f"{file.stem} {part}"
         )
-    use = use or partial(run_recorded, theme=theme, config=config)
-    with tempfile.TemporaryDirectory() as folder:
-        scenario = NamingScenario(Path(folder))
-        played(script, scenario)
-        scenario.name_recorded()
-        use(Path(folder), title, plays=True)
+    export = export or partial(run_recorded, theme=theme, config=config)
+    with tempfile.TemporaryDirectory() as directory:
+        scenario = JobNamingScenario(Path(directory))
+        run_transcript(script, scenario)
+        scenario.write_job_names_to_files()
+        export(Path(directory), title, autoplay=True)
 
 
 def _read_script(file: Path, part: int) -> tuple[str, str]:
     """Return the title and script of cluster number `part` in a scenario file. Raises `GlassraftError`."""
-    from glassraft.simulation.scenario import clusters
+    from glassraft.simulation.scenario import split_by_cluster
 
-    lessons, scenarios = lessons_in(file), clusters(text_input.text(file))
+    lessons, scenarios = read_lessons(file), split_by_cluster(text_input.read_text(file))
     if not lessons:
         raise ConfigError(f"{file} is no scenario: it needs a line such as: cluster 3")
     if not 1 <= part <= len(lessons):
@@ -140,9 +158,9 @@ def _read_script(file: Path, part: int) -> tuple[str, str]:
     return lessons[part - 1].title, scenarios[part - 1]
 
 
-def _all_chapters() -> Mapping[str, Sequence[Lesson]]:
+def _read_bundled_chapters() -> Mapping[str, Sequence[Lesson]]:
     """Return the bundled scenarios by chapter title. Raises `ConfigError` if they are missing."""
-    found = chapters(ROOT)
+    found = read_chapters(ROOT)
     if not found:
         raise ConfigError(f"{ROOT} has no lessons: a packed run leaves them out, and a checkout has them")
     return found
@@ -150,7 +168,7 @@ def _all_chapters() -> Mapping[str, Sequence[Lesson]]:
 
 def find_lesson(number: int, part: int) -> Lesson:
     """Return one part of a numbered lesson. Raises `ConfigError` if the lesson or the part does not exist."""
-    lessons = _all_chapters().get(NUMBERED, ())
+    lessons = _read_bundled_chapters().get(LESSONS_CHAPTER, ())
     parts = [lesson for lesson in lessons if lesson.number == number]
     if not parts:
         last = max((lesson.number for lesson in lessons), default=0)
@@ -160,21 +178,26 @@ def find_lesson(number: int, part: int) -> Lesson:
     return parts[part - 1]
 
 
-def save_picture(
-    wanted: Still, files: Sequence[Path], folder: Path, label: str = "", *, plays: bool = False
+def save_screenshot(
+    options: ScreenshotOptions,
+    files: Sequence[Path],
+    directory: Path,
+    label: str = "",
+    *,
+    autoplay: bool = False,
 ) -> None:
     """Write a screenshot of a recorded run to each of `files`, without a window. Raises `GlassraftError`."""
-    save(folder, label or f"recorded in {folder}", wanted, files, plays=plays)
+    save(directory, label or f"recorded in {directory}", options, files, real_timing=autoplay)
 
 
-def pack_run(file: Path, folder: Path, label: str = "", *, plays: bool = False) -> None:
+def pack_run(file: Path, directory: Path, label: str = "", *, autoplay: bool = False) -> None:
     """Pack a recorded run into one portable archive. Raises `GlassraftError`."""
-    source = RecordedSource(folder)
+    source = RecordedSource(directory)
     try:
-        pack(source.folder, file, ROOT)
+        pack(source.directory, file, ROOT)
     finally:
         source.stop()
-    print(f"{file} opens with `{command_line('python', file)}`, or with {command_line('--logs', file)}")
+    print(f"{file} opens with `{quote_command('python', file)}`, or with {quote_command('--logs', file)}")
 
 
 def run_playground(
@@ -196,33 +219,35 @@ def _open_playground(
     """Run a playground window. If `game` is given, save the user's best score under that key."""
     from glassraft.playground.playground import Playground  # lazy: loads the simulator
 
-    with needing_tk():
+    with require_tk():
         from glassraft.gui.windows.playground import PlaygroundWindow
-    playground = Playground.of(script) if isinstance(script, int) else Playground.of_script(script)
+    playground = Playground.with_nodes(script) if isinstance(script, int) else Playground.from_script(script)
     for _ in range(back):
         playground.undo()
     try:
-        PlaygroundWindow(playground, lessons_beside(config), label, theme).run()
+        PlaygroundWindow(playground, make_launchers(config), label, theme).run()
         if game:
-            _note_best(game, [found.moves for found in map(progress, playground.steps) if found])
+            _save_best_score(
+                game, [found.winning_moves for found in map(evaluate_goal, playground.steps) if found]
+            )
     finally:
         playground.close()
 
 
-def _note_best(game: str, results: Sequence[int | None]) -> None:
+def _save_best_score(game: str, results: Sequence[int | None]) -> None:
     """Save the fewest moves that reached a game's goal. None in `results` means that the goal was not reached."""
-    from glassraft.learning.progress import Progress, usual_file
+    from glassraft.learning.progress import LearnerProgress, default_progress_file
 
-    known = Progress(usual_file())
-    reached = [moves for moves in (*results, known.best(game)) if moves is not None]
+    saved = LearnerProgress(default_progress_file())
+    reached = [moves for moves in (*results, saved.best_score(game)) if moves is not None]
     if reached:
-        known.note(game, best=min(reached))
+        saved.update(game, best=min(reached))
 
 
 def list_scenarios() -> None:
     """Print the bundled scenarios by chapter. Raises `ConfigError` if they are missing."""
     lines = []
-    for chapter, lessons in _all_chapters().items():
+    for chapter, lessons in _read_bundled_chapters().items():
         lines += ["", chapter, ""]
         for title, file, part, _ in lessons:
             lines += [
@@ -232,39 +257,48 @@ def list_scenarios() -> None:
     print("\n".join(lines[1:]))
 
 
-def run_learning(theme: Theme = LIGHT, config: Path = DEFAULT_PATH) -> None:
+def run_course(theme: Theme = LIGHT, config: Path = DEFAULT_PATH) -> None:
     """Show the course window until it is closed. Raises the same errors as `run_window`."""
-    from glassraft.learning.progress import Progress, usual_file  # lazy: loads the simulator
+    from glassraft.learning.progress import (  # lazy: loads the simulator
+        LearnerProgress,
+        default_progress_file,
+    )
 
-    _all_chapters()
-    with needing_tk():
-        from glassraft.gui.windows.course import LearnWindow
-    LearnWindow(ROOT, Progress(usual_file()), lessons_beside(config), partial(start, config), theme).run()
+    _read_bundled_chapters()
+    with require_tk():
+        from glassraft.gui.windows.course import CourseWindow
+    CourseWindow(
+        ROOT,
+        LearnerProgress(default_progress_file()),
+        make_launchers(config),
+        partial(spawn_window, config),
+        theme,
+    ).run()
 
 
-def _show(
+def _show_main_window(
     title: str,
     members: tuple[int, ...],
     controls: Controls,
-    source: Source,
+    source: EventSource,
     label: str = "",
     *,
-    plays: bool = False,
+    autoplay: bool = False,
     theme: Theme,
     config: Path,
 ) -> None:
-    with needing_tk():
-        from glassraft.gui.windows.main import Window
+    with require_tk():
+        from glassraft.gui.windows.main import MainWindow
     interval = sys.getswitchinterval()
     sys.setswitchinterval(SWITCH_INTERVAL_S)
     try:
-        lessons = lessons_beside(config)
-        Window(title, members, controls, source, label, lessons, plays=plays, theme=theme).run()
+        launchers = make_launchers(config)
+        MainWindow(title, members, controls, source, label, launchers, autoplay=autoplay, theme=theme).run()
     finally:
         sys.setswitchinterval(interval)
 
 
-def _add_outputs(parser: argparse.ArgumentParser) -> None:
+def _add_export_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that write a run from `--logs` or `--play` to a file instead of showing it."""
     outputs = parser.add_argument_group("a finished run as a file, without a window")
     outputs.add_argument("--svg", type=Path, metavar="FILE", help="a picture, which needs no font here")
@@ -272,7 +306,13 @@ def _add_outputs(parser: argparse.ArgumentParser) -> None:
     outputs.add_argument(
         "--at", type=float, metavar="S", help="of this moment, seconds from the beginning (its end)"
     )
-    outputs.add_argument("--size", type=_size, default=WISHED, metavar="WxH", help="in pixels (1360x860)")
+    outputs.add_argument(
+        "--size",
+        type=_parse_image_size,
+        default=DEFAULT_WINDOW_SIZE,
+        metavar="WxH",
+        help="in pixels (1360x860)",
+    )
     outputs.add_argument(
         "--tab", choices=[name for name, _ in TABS], default="story", help="the tab to show (story)"
     )
@@ -281,15 +321,19 @@ def _add_outputs(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def _size(text: str) -> tuple[int, int]:
+def _parse_image_size(text: str) -> tuple[int, int]:
     width, _, height = text.partition("x")
     size = int(width), int(height)
-    if not all(least <= side <= LARGEST for least, side in zip(MINIMUM, size, strict=True)):
-        raise argparse.ArgumentTypeError(f"from {MINIMUM[0]}x{MINIMUM[1]} to {LARGEST}x{LARGEST}")
+    if not all(
+        minimum <= side <= MAX_IMAGE_SIZE for minimum, side in zip(MIN_WINDOW_SIZE, size, strict=True)
+    ):
+        raise argparse.ArgumentTypeError(
+            f"from {MIN_WINDOW_SIZE[0]}x{MIN_WINDOW_SIZE[1]} to {MAX_IMAGE_SIZE}x{MAX_IMAGE_SIZE}"
+        )
     return size
 
 
-def _named(file: Path, part: int) -> tuple[Path, int]:
+def _resolve_scenario(file: Path, part: int) -> tuple[Path, int]:
     """Return the file and part for the argument of `--play`, which is a path or a lesson number."""
     if not str(file).isdecimal() or file.exists():
         return file, part
@@ -297,13 +341,15 @@ def _named(file: Path, part: int) -> tuple[Path, int]:
     return lesson.file, lesson.part
 
 
-def _use(arguments: argparse.Namespace, parser: argparse.ArgumentParser) -> Callable[..., None] | None:
+def _make_exporter(
+    arguments: argparse.Namespace, parser: argparse.ArgumentParser
+) -> Callable[..., None] | None:
     """Validate the export options and return the function that writes the run, or None to show it in a window."""
-    wished = {".svg": arguments.svg, ".png": arguments.png}
-    files = [file for file in wished.values() if file is not None]
-    for ending, file in wished.items():
-        if file is not None and file.suffix.lower() != ending:
-            parser.error(f"--{ending[1:]} {file}: the name of that picture ends in {ending}")
+    requested = {".svg": arguments.svg, ".png": arguments.png}
+    files = [file for file in requested.values() if file is not None]
+    for suffix, file in requested.items():
+        if file is not None and file.suffix.lower() != suffix:
+            parser.error(f"--{suffix[1:]} {file}: the name of that picture ends in {suffix}")
     if arguments.at is not None and not files:
         parser.error("--at says of which moment --svg or --png makes a picture")
     if not files and arguments.pack is None:
@@ -314,11 +360,11 @@ def _use(arguments: argparse.Namespace, parser: argparse.ArgumentParser) -> Call
         parser.error("a file is made of a finished run: name it with --logs or --play")
     if arguments.pack is not None:
         return partial(pack_run, arguments.pack)
-    wanted = Still(arguments.at, arguments.size, theme_of(arguments), arguments.tab)
-    return partial(save_picture, wanted, files)
+    options = ScreenshotOptions(arguments.at, arguments.size, theme_from_arguments(arguments), arguments.tab)
+    return partial(save_screenshot, options, files)
 
 
-def add_look(parser: argparse.ArgumentParser) -> None:
+def add_display_options(parser: argparse.ArgumentParser) -> None:
     """Add the options that select the theme and disable low-rate polling."""
     colours = parser.add_mutually_exclusive_group()
     colours.add_argument("--dark", action="store_true", help="in dark colours")
@@ -332,12 +378,12 @@ def add_look(parser: argparse.ArgumentParser) -> None:
     )
 
 
-def theme_of(arguments: argparse.Namespace) -> Theme:
+def theme_from_arguments(arguments: argparse.Namespace) -> Theme:
     theme = DARK if arguments.dark else GREY if arguments.grey else LIGHT
-    return replace(theme, zoom=LARGE) if arguments.large else theme
+    return replace(theme, zoom=PROJECTOR_ZOOM) if arguments.large else theme
 
 
-@console.program
+@console.cli_entry_point
 def main() -> int:
     """Run the command. Return 0 on success, 1 without a display, and 2 for invalid arguments or files."""
     parser = argparse.ArgumentParser(description="The window on a Glassraft cluster, running or recorded.")
@@ -376,27 +422,31 @@ def main() -> int:
         metavar="N",
         help="in a script's playground, stand N steps before its end",
     )
-    add_look(parser)
-    _add_outputs(parser)
+    add_display_options(parser)
+    _add_export_options(parser)
     arguments = parser.parse_args()
-    use, theme, config = _use(arguments, parser), theme_of(arguments), arguments.config
+    export, theme, config = (
+        _make_exporter(arguments, parser),
+        theme_from_arguments(arguments),
+        arguments.config,
+    )
     try:
         if arguments.learn:
-            run_learning(theme, config)
+            run_course(theme, config)
         elif arguments.play == Path():
             list_scenarios()
         elif arguments.play is not None:
-            run_scenario(*_named(arguments.play, arguments.part), use, theme, config)
+            run_scenario(*_resolve_scenario(arguments.play, arguments.part), export, theme, config)
         elif arguments.playground is not None:
             run_playground(arguments.playground, arguments.part, arguments.back, theme, config)
         elif arguments.logs is not None:
-            (use or partial(run_recorded, theme=theme, config=config))(arguments.logs)
+            (export or partial(run_recorded, theme=theme, config=config))(arguments.logs)
         else:
             if hasattr(os, "nice"):
-                os.nice(GIVES_WAY)
-            run_window(load(config), theme=theme, may_glance=arguments.may_glance)
+                os.nice(NICE_INCREMENT)
+            run_window(load(config), theme=theme, allow_low_rate=arguments.may_glance)
     except DisplayMissing as error:
-        print(f"visualizer: {error}; {WITHOUT_A_WINDOW}", file=sys.stderr)
+        print(f"visualizer: {error}; {NO_DISPLAY_HINT}", file=sys.stderr)
         return 1
     except GlassraftError as error:
         print(f"visualizer: {error}", file=sys.stderr)

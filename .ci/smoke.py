@@ -16,22 +16,22 @@ sys.path.insert(0, str(ROOT))
 from tests.cluster.cluster_process import Program, is_running  # noqa: E402 - needs the sys.path entry above
 from tests.support.live_cluster import Ports, write_config  # noqa: E402
 
-NODES = 5
+NODE_COUNT = 5
 TIMEOUT_S = 120
-PRIMES = "17984"
+EXPECTED_PRIME_COUNT = "17984"
 """Number of primes up to 200,000."""
 
 
 def main() -> int:
     ports = Ports()
-    with tempfile.TemporaryDirectory() as folder:
-        config = write_config(Path(folder), ports.take(NODES))
-        program = Program(config, "--headless")
+    with tempfile.TemporaryDirectory() as directory:
+        config = write_config(Path(directory), ports.take(NODE_COUNT))
+        cluster = Program(config, "--headless")
         try:
-            leader = program.leader()
+            leader = cluster.leader()
             print(f"n{leader} leads", flush=True)
             submit = [sys.executable, str(ROOT / "jobs.py"), "submit", "--config", str(config.path)]
-            done = subprocess.run(
+            result = subprocess.run(
                 [*submit, "primes", "1", "200000", "--wait"],
                 stdin=subprocess.DEVNULL,
                 capture_output=True,
@@ -39,16 +39,20 @@ def main() -> int:
                 timeout=TIMEOUT_S,
                 check=False,
             )
-            print((done.stdout + done.stderr).strip(), flush=True)
-            started = program.descendants()
-            program.signal(signal.SIGTERM)
-            status = program.end()
-            left = [pid for pid in started if is_running(pid)]
+            print((result.stdout + result.stderr).strip(), flush=True)
+            started = cluster.descendants()
+            cluster.signal(signal.SIGTERM)
+            status = cluster.end()
+            orphans = [pid for pid in started if is_running(pid)]
         finally:
-            program.close()
+            cluster.close()
             ports.close()
-    print(f"cluster.py ended with {status}; {len(started)} processes were started, {len(left)} are left")
-    return 0 if (done.returncode, status, left) == (0, 0, []) and PRIMES in done.stdout else 1
+    print(f"cluster.py ended with {status}; {len(started)} processes were started, {len(orphans)} are left")
+    return (
+        0
+        if (result.returncode, status, orphans) == (0, 0, []) and EXPECTED_PRIME_COUNT in result.stdout
+        else 1
+    )
 
 
 if __name__ == "__main__":

@@ -51,7 +51,7 @@ if TYPE_CHECKING:
     from glassraft.tasks.registry import Task, task
     from glassraft.worker import Worker
 
-_WHERE = {
+_EXPORTS_BY_MODULE = {
     "glassraft.errors": (
         "BadArgument",
         "ConfigError",
@@ -79,7 +79,7 @@ _WHERE = {
     "glassraft.client.workflows": ("chain", "group", "map", "on_failure", "on_success"),
     "glassraft.rpc.faults": ("Fault",),
 }
-_MODULES = {name: module for module, names in _WHERE.items() for name in names}
+_MODULE_BY_NAME = {name: module for module, names in _EXPORTS_BY_MODULE.items() for name in names}
 
 __all__ = [
     "AsyncJob",
@@ -124,10 +124,10 @@ __all__ = [
 
 def __getattr__(name: str) -> object:
     """Import a public name on first access."""
-    if name not in _MODULES:
+    if name not in _MODULE_BY_NAME:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     check_python()
-    value = getattr(import_module(_MODULES[name]), name)
+    value = getattr(import_module(_MODULE_BY_NAME[name]), name)
     globals()[name] = value
     return value
 

@@ -44,7 +44,7 @@ class Answer:
         return "\n".join([f"{self.question} {self.section}".rstrip(), *rows, self.conclusion])
 
 
-def answer(question: str, conditions: Sequence[Condition], conclusion: str) -> Answer:
+def build_answer(question: str, conditions: Sequence[Condition], conclusion: str) -> Answer:
     """Build an `Answer` in which all conditions after the first unmet one are marked as not evaluated."""
     reached = []
     is_reached = True

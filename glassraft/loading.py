@@ -15,10 +15,12 @@ except ImportError as error:
     sys.exit(str(error))
 
 
-def _tell(kind: "type[BaseException]", error: BaseException, trace: "TracebackType | None") -> None:
+def _excepthook(
+    error_type: "type[BaseException]", error: BaseException, traceback: "TracebackType | None"
+) -> None:
     """Print the traceback of any uncaught exception except `KeyboardInterrupt`."""
-    if not issubclass(kind, KeyboardInterrupt):
-        sys.__excepthook__(kind, error, trace)
+    if not issubclass(error_type, KeyboardInterrupt):
+        sys.__excepthook__(error_type, error, traceback)
 
 
-sys.excepthook = _tell
+sys.excepthook = _excepthook

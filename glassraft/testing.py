@@ -42,8 +42,8 @@ def drain(queue: JobQueue | None = None) -> Sequence[Job[Any]]:
     Raises:
         NoQueue: `queue` is None and no default queue is set.
     """
-    drained = queue or default_queue()
-    return [drained.job(job) for job in run_ready(drained)]
+    target = queue or default_queue()
+    return [target.job(job) for job in run_ready(target)]
 
 
 def submitted(
@@ -61,13 +61,13 @@ def submitted(
     Raises:
         NoQueue: `queue` is None and no default queue is set.
     """
-    asked = queue or default_queue()
+    target = queue or default_queue()
     name = task if isinstance(task, str) else task.name
     after = ""
     while True:
-        page = asked.list(task=name, after=after)
-        for shown in page["jobs"]:
-            job = asked.job(shown["id"])
+        page = target.list(task=name, after=after)
+        for details in page["jobs"]:
+            job = target.job(details["id"])
             yield job, job.refresh()
         after = page["next"]
         if not after:
@@ -94,28 +94,28 @@ def assert_submitted(task: Submittable[Any, Any], /, *args: Any, **kwargs: Any) 
         BadArgument: The arguments do not fit the task's signature.
         NoQueue: No default queue is set.
     """
-    wanted = _arguments(task, args, kwargs) if args or kwargs else None
+    expected = _encode_arguments(task, args, kwargs) if args or kwargs else None
     seen = []
-    for job, shown in submitted(task):
-        found = _arguments(task, shown["args"], shown["kwargs"])
-        if wanted in (None, found) and all(
-            shown.get(option) == task.job_options[option]
-            for option in _COMPARED
+    for job, details in submitted(task):
+        actual = _encode_arguments(task, details["args"], details["kwargs"])
+        if expected in (None, actual) and all(
+            details.get(option) == task.job_options[option]
+            for option in _COMPARED_OPTIONS
             if option in task.job_options
         ):
             return job
-        seen.append(f"{shown['queue']}: {task.name}({', '.join(_spelt(shown))})")
-    there = "; there are " + ", ".join(seen[:10]) if seen else "; there is none"
-    raise AssertionError(f"no job was submitted of {task.name} as expected{there}")
+        seen.append(f"{details['queue']}: {task.name}({', '.join(_format_arguments(details))})")
+    hint = "; there are " + ", ".join(seen[:10]) if seen else "; there is none"
+    raise AssertionError(f"no job was submitted of {task.name} as expected{hint}")
 
 
-_COMPARED = ("queue", "priority", "max_attempts", "key")
+_COMPARED_OPTIONS = ("queue", "priority", "max_attempts", "key")
 
 
-def _arguments(task: Submittable[Any, Any], args: Sequence[Any], kwargs: Mapping[str, Any]) -> str:
+def _encode_arguments(task: Submittable[Any, Any], args: Sequence[Any], kwargs: Mapping[str, Any]) -> str:
     """Return the bound arguments as canonical JSON, in which tuples and lists compare equal."""
     return canonical(task.arguments(args, kwargs))
 
 
-def _spelt(shown: Mapping[str, Any]) -> Sequence[str]:
-    return [*map(repr, shown["args"]), *(f"{name}={value!r}" for name, value in shown["kwargs"].items())]
+def _format_arguments(details: Mapping[str, Any]) -> Sequence[str]:
+    return [*map(repr, details["args"]), *(f"{name}={value!r}" for name, value in details["kwargs"].items())]

@@ -23,13 +23,13 @@ from itertools import count, pairwise
 from pathlib import Path
 from typing import NamedTuple
 
-from glassraft.auth.credentials import own_access
+from glassraft.auth.credentials import load_user_credentials
 from glassraft.client.client import JobQueue
 from glassraft.config import Config, load
 from glassraft.errors import GlassraftError, OutcomeUnknown
-from glassraft.evaluation.benchmarks.exactly_once import Kills, look
-from glassraft.evaluation.harness.audit import Promises
-from glassraft.evaluation.harness.effect_store import RECORD, Sink
+from glassraft.evaluation.benchmarks.exactly_once import KillCounts, check_effects
+from glassraft.evaluation.harness.audit import SubmissionLog
+from glassraft.evaluation.harness.effect_store import RECORD_EFFECT_TASK, EffectStore
 from glassraft.jobqueue.states import UNFINISHED
 from glassraft.rpc.client import Connection
 from tests.support.live_cluster import eventually
@@ -115,7 +115,7 @@ class Machine:
 
     def is_ready(self, config: Config, port: int = PORT) -> bool:
         """Whether its node answers and has caught up, as /readyz tells."""
-        connection = Connection(self.address, port, access=own_access(config))
+        connection = Connection(self.address, port, access=load_user_credentials(config))
         try:
             state = connection.call("State", timeout_s=2.0)
         except GlassraftError:
@@ -137,7 +137,7 @@ class Load:
     """Clients that submit all the while, and workers."""
 
     def __init__(self, config: Path, sink: Path) -> None:
-        self.promises, self.calls, self.refused = Promises(), list[Call](), list[str]()
+        self.promises, self.calls, self.refused = SubmissionLog(), list[Call](), list[str]()
         self.during = "beginning"
         self._config, self._sink = config, sink
         self._marks, self._lock = count(1), threading.Lock()
@@ -201,11 +201,11 @@ class Load:
             mark = next(self._marks)
         began, during = time.monotonic(), self.during
         try:
-            job = queue.submit(RECORD, str(self._sink), mark)
+            job = queue.submit(RECORD_EFFECT_TASK, str(self._sink), mark)
         except OutcomeUnknown:
             self.promises.unknown.add(mark)
         except GlassraftError as error:
-            self.promises.refused.add(mark)
+            self.promises.rejected.add(mark)
             self.refused.append(f"{during}: {error}")
         else:
             self.promises.acknowledged[mark] = str(job)
@@ -243,8 +243,8 @@ class Years:
         self._give_config(*self.machines)
         self.load = Load(self._here / "config.json", folder / "sink.db")
         stack.callback(self.load.close)
-        with Sink(folder / "sink.db") as sink:
-            sink.create()
+        with EffectStore(folder / "sink.db") as sink:
+            sink.create_tables()
 
     def stages(self) -> Iterator[tuple[str, Callable[[], None]]]:
         """In order."""
@@ -444,11 +444,11 @@ def main() -> int:
             raise
         load = years.load
         load.end()
-        with JobQueue(years.here.path) as queue, Sink(folder / "sink.db") as sink:
+        with JobQueue(years.here.path) as queue, EffectStore(folder / "sink.db") as sink:
             eventually(lambda: not unfinished(queue), timeout_s=SERVES_WITHIN_S)
-            outcome = look(load.promises, queue, sink, Kills(), time.monotonic() - began)
-        print("\n".join([*load.report(), *load.refused[:20], *list(outcome.sentences())[1:]]))
-        return 0 if outcome.kept and not load.refused else 1
+            outcome = check_effects(load.promises, queue, sink, KillCounts(), time.monotonic() - began)
+        print("\n".join([*load.report(), *load.refused[:20], *list(outcome.summary_lines())[1:]]))
+        return 0 if outcome.passed and not load.refused else 1
 
 
 if __name__ == "__main__":

@@ -14,89 +14,101 @@ from glassraft.rpc.authorization import RIGHTS, Account, Accounts
 from glassraft.util import text_input
 from glassraft.util.diagnostics import log_warning
 
-VARIABLE: Final = "GLASSRAFT_SECRETS"
+SECRETS_ENV_VAR: Final = "GLASSRAFT_SECRETS"
 """The environment variable whose JSON content, if set, is used instead of the secrets file."""
 
-LOOK_EVERY_S: Final = 1.0
-LEAST_LENGTH: Final = 16
+RELOAD_INTERVAL_S: Final = 1.0
+MIN_SECRET_LENGTH: Final = 16
 """Minimum number of characters in a secret. Short, hand-picked secrets are easy to guess."""
 
 
 class AccountsFile:
     """A thread-safe view of the secrets file that reloads it when it changes."""
 
-    def __init__(self, path: Path, *, is_nodes: bool = False) -> None:
+    def __init__(self, path: Path, *, require_peer: bool = False) -> None:
         """Load the secrets file or raise `ConfigError`. Nodes set `require_peer`, since they need a peer account."""
-        self._path, self._is_nodes = path, is_nodes
-        text = os.environ.get(VARIABLE)
-        self._is_fixed = text is not None
-        self._stamp = _stamp(path)  # before reading, so that a concurrent change triggers a reload
-        self._accounts = self._checked(_read(path) if text is None else accounts_in(text, VARIABLE))
-        self._look_at = time.monotonic() + LOOK_EVERY_S
+        self._path, self._require_peer = path, require_peer
+        text = os.environ.get(SECRETS_ENV_VAR)
+        self._is_from_environment = text is not None
+        self._fingerprint = _file_fingerprint(
+            path
+        )  # before reading, so that a concurrent change triggers a reload
+        self._accounts = self._require_peer_account(
+            _read_accounts(path) if text is None else parse_accounts(text, SECRETS_ENV_VAR)
+        )
+        self._next_check_at = time.monotonic() + RELOAD_INTERVAL_S
 
     def __call__(self) -> Accounts:
         """Return the current accounts. If the file has become invalid, log a warning and keep the previous ones."""
         now = time.monotonic()
-        if now >= self._look_at and not self._is_fixed:
-            self._look_at = now + LOOK_EVERY_S
-            self._look()
+        if now >= self._next_check_at and not self._is_from_environment:
+            self._next_check_at = now + RELOAD_INTERVAL_S
+            self._reload_if_changed()
         return self._accounts
 
-    def _look(self) -> None:
-        stamp = _stamp(self._path)
-        if stamp == self._stamp:
+    def _reload_if_changed(self) -> None:
+        fingerprint = _file_fingerprint(self._path)
+        if fingerprint == self._fingerprint:
             return
-        self._stamp = stamp
+        self._fingerprint = fingerprint
         try:
-            self._accounts = self._checked(_read(self._path))
+            self._accounts = self._require_peer_account(_read_accounts(self._path))
         except ConfigError as error:
             log_warning(f"{error}; the secrets stay as they were")
 
-    def _checked(self, accounts: Accounts) -> Accounts:
-        if self._is_nodes and not any("peer" in account.may for account in accounts.by_name.values()):
+    def _require_peer_account(self, accounts: Accounts) -> Accounts:
+        if self._require_peer and not any("peer" in account.rights for account in accounts.by_name.values()):
             raise ConfigError(f'{self._path}: nobody has the right "peer", which nodes need for each other')
         return accounts
 
 
-def _stamp(path: Path) -> tuple[int, int, int, int] | None:
+def _file_fingerprint(path: Path) -> tuple[int, int, int, int] | None:
     """Return a value that changes with the file's contents or permissions, or None if the file is inaccessible."""
     try:
-        found = path.stat()
+        status = path.stat()
     except OSError:
         return None
-    return found.st_mtime_ns, found.st_ctime_ns, found.st_size, found.st_ino
+    return status.st_mtime_ns, status.st_ctime_ns, status.st_size, status.st_ino
 
 
-def _read(path: Path) -> Accounts:
+def _read_accounts(path: Path) -> Accounts:
     try:
-        text = text_input.text(path)
+        text = text_input.read_text(path)
         if os.name == "posix" and stat.S_IMODE(path.stat().st_mode) & 0o077:
             raise ConfigError(f"{path}: others on this machine can read the secrets; chmod 600 {path}")
     except (BadArgument, OSError) as error:
         raise ConfigError(str(error)) from error
-    return accounts_in(text, path)
+    return parse_accounts(text, path)
 
 
-def accounts_in(text: str, name: object) -> Accounts:
+def parse_accounts(text: str, source: object) -> Accounts:
     """Parse the JSON of a secrets file. Raises `ConfigError`, whose message never contains a secret."""
     try:
-        value = text_input.parse(text, name)
+        value = text_input.parse_json(text, source)
     except BadArgument as error:
         raise ConfigError(str(error)) from error
     if not isinstance(value, dict) or not value:
-        raise ConfigError(f'{name}: write names, such as {{"nodes": {{"secret": "...", "may": ["peer"]}}}}')
-    return Accounts([_account(name, who, row) for who, row in value.items()])
+        raise ConfigError(f'{source}: write names, such as {{"nodes": {{"secret": "...", "may": ["peer"]}}}}')
+    return Accounts([_parse_account(source, account_name, row) for account_name, row in value.items()])
 
 
-def _account(file: object, who: str, row: Any) -> Account:
-    if not who or not who.isascii() or not who.isprintable() or ":" in who or " " in who:
-        raise ConfigError(f"{file}: {who[:40]!r} is no name: write letters, digits, - or _")
+def _parse_account(source: object, account_name: str, row: Any) -> Account:
+    if (
+        not account_name
+        or not account_name.isascii()
+        or not account_name.isprintable()
+        or ":" in account_name
+        or " " in account_name
+    ):
+        raise ConfigError(f"{source}: {account_name[:40]!r} is no name: write letters, digits, - or _")
     if not isinstance(row, dict) or row.keys() != {"secret", "may"}:
-        raise ConfigError(f'{file}: {who} has "secret" and "may", and nothing else')
+        raise ConfigError(f'{source}: {account_name} has "secret" and "may", and nothing else')
     secrets = row["secret"] if isinstance(row["secret"], list) else [row["secret"]]
-    if not secrets or not all(isinstance(each, str) and len(each) >= LEAST_LENGTH for each in secrets):
-        raise ConfigError(f"{file}: the secret of {who} has fewer than {LEAST_LENGTH} characters")
+    if not secrets or not all(isinstance(each, str) and len(each) >= MIN_SECRET_LENGTH for each in secrets):
+        raise ConfigError(
+            f"{source}: the secret of {account_name} has fewer than {MIN_SECRET_LENGTH} characters"
+        )
     rights = row["may"]
     if not isinstance(rights, list) or not rights or not set(map(str, rights)) <= set(RIGHTS):
-        raise ConfigError(f"{file}: what {who} may do is a list of some of {', '.join(RIGHTS)}")
-    return Account(who, tuple(secrets), frozenset(rights))
+        raise ConfigError(f"{source}: what {account_name} may do is a list of some of {', '.join(RIGHTS)}")
+    return Account(account_name, tuple(secrets), frozenset(rights))

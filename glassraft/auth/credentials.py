@@ -9,39 +9,39 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from glassraft.auth.accounts import VARIABLE, AccountsFile
+from glassraft.auth.accounts import SECRETS_ENV_VAR, AccountsFile
 from glassraft.config import Config
 from glassraft.errors import ConfigError
-from glassraft.rpc.authorization import Account, Guard, Right
-from glassraft.rpc.client_credentials import Access, Cluster, basic
-from glassraft.rpc.tls import AUTHORITY, for_server
+from glassraft.rpc.authorization import AccessPolicy, Account, Right
+from glassraft.rpc.client_credentials import ClientCredentials, ClusterEndpoints, encode_basic_token
+from glassraft.rpc.tls import CA_FILE_NAME, make_server_context
 
-OWN_SECRET: Final = "GLASSRAFT_SECRET"
+CLIENT_SECRET_ENV_VAR: Final = "GLASSRAFT_SECRET"
 """The environment variable with NAME:SECRET for a client that does not use the secrets file."""
 
-OWN_AUTHORITY: Final = "GLASSRAFT_AUTHORITY"
+CA_FILE_ENV_VAR: Final = "GLASSRAFT_AUTHORITY"
 """The environment variable with the path of the CA certificate, for clients that are given only addresses."""
 
 
-def guard_of(config: Config) -> Guard | None:
+def load_access_policy(config: Config) -> AccessPolicy | None:
     """Return a node's access policy, or None if neither secrets nor TLS are configured. Raises `ConfigError`."""
     if config.secrets is None and config.tls is None:
         return None
-    return Guard(
-        (lambda: None) if config.secrets is None else AccountsFile(config.secrets, is_nodes=True),
-        RIGHTS_OF,
-        open_pages=OPEN_PAGES,
+    return AccessPolicy(
+        (lambda: None) if config.secrets is None else AccountsFile(config.secrets, require_peer=True),
+        REQUIRED_RIGHTS,
+        open_pages=UNAUTHENTICATED_PAGES,
         is_strict=config.access == "required",
         needs_tls=config.tls is not None,
     )
 
 
-def server_tls(config: Config, node: int) -> ssl.SSLContext | None:
+def load_server_tls_context(config: Config, node: int) -> ssl.SSLContext | None:
     """Return a node's TLS context, or None if TLS is off. Raises `ConfigError` if its certificate is unusable."""
     if config.tls is None:
         return None
     try:
-        return for_server(config.tls, node)
+        return make_server_context(config.tls, node)
     except OSError as error:
         raise ConfigError(
             f"{config.tls}: node-{node}.pem and node-{node}.key cannot be used ({error.strerror or error}); "
@@ -49,86 +49,90 @@ def server_tls(config: Config, node: int) -> ssl.SSLContext | None:
         ) from error
 
 
-def peer_access(config: Config) -> Access:
+def load_peer_credentials(config: Config) -> ClientCredentials:
     """Return the credentials with which a node calls its peers. Raises `ConfigError`."""
     if config.secrets is None:
-        return _access(config, tuple)
-    accounts = AccountsFile(config.secrets, is_nodes=True)
-    return _access(
-        config, lambda: next(each.tokens() for each in accounts().by_name.values() if "peer" in each.may)
+        return _credentials_from_config(config, tuple)
+    accounts = AccountsFile(config.secrets, require_peer=True)
+    return _credentials_from_config(
+        config,
+        lambda: next(each.basic_tokens() for each in accounts().by_name.values() if "peer" in each.rights),
     )
 
 
-def own_access(config: Config) -> Access:
+def load_user_credentials(config: Config) -> ClientCredentials:
     """Return credentials from GLASSRAFT_SECRET, or else those of the most privileged account in the secrets file."""
-    tokens = own_tokens()
-    is_known = VARIABLE in os.environ or (config.secrets is not None and os.access(config.secrets, os.R_OK))
-    if tokens or config.secrets is None or not is_known:
-        return _access(config, lambda: tokens)
+    tokens = tokens_from_environment()
+    has_accounts = SECRETS_ENV_VAR in os.environ or (
+        config.secrets is not None and os.access(config.secrets, os.R_OK)
+    )
+    if tokens or config.secrets is None or not has_accounts:
+        return _credentials_from_config(config, lambda: tokens)
     accounts = AccountsFile(config.secrets)
 
     def rank(account: Account) -> int:
-        return len(account.may - {"peer"})
+        return len(account.rights - {"peer"})
 
-    return _access(config, lambda: max(accounts().by_name.values(), key=rank).tokens())
+    return _credentials_from_config(config, lambda: max(accounts().by_name.values(), key=rank).basic_tokens())
 
 
-def cluster_of(config: Config) -> Cluster:
+def load_cluster_endpoints(config: Config) -> ClusterEndpoints:
     """Return the configured node addresses together with the user's credentials. Raises `ConfigError`."""
-    return Cluster([(node.host, node.port) for node in config.nodes], own_access(config))
+    return ClusterEndpoints([(node.host, node.port) for node in config.nodes], load_user_credentials(config))
 
 
-def own_tokens() -> Sequence[bytes]:
+def tokens_from_environment() -> Sequence[bytes]:
     """Return the HTTP Basic token for GLASSRAFT_SECRET, if it is set. Raises `ConfigError` if it is malformed."""
-    text = os.environ.get(OWN_SECRET, "")
+    text = os.environ.get(CLIENT_SECRET_ENV_VAR, "")
     name, colon, secret = text.partition(":")
     if text and not (name and colon and secret):
-        raise ConfigError(f"{OWN_SECRET} is not NAME:SECRET")
-    return [basic(name, secret)] if text else ()
+        raise ConfigError(f"{CLIENT_SECRET_ENV_VAR} is not NAME:SECRET")
+    return [encode_basic_token(name, secret)] if text else ()
 
 
-def access_by_environment(tokens: Sequence[bytes], *, speaks_tls: bool) -> Access:
+def credentials_from_environment(tokens: Sequence[bytes], *, uses_tls: bool) -> ClientCredentials:
     """Return credentials for a client without a config file, trusting GLASSRAFT_AUTHORITY. Raises `ConfigError`."""
-    file = os.environ.get(OWN_AUTHORITY)
-    return _believing(Path(file) if file and speaks_tls else None, lambda: tokens, speaks_tls=speaks_tls)
+    file = os.environ.get(CA_FILE_ENV_VAR)
+    return _make_credentials(Path(file) if file and uses_tls else None, lambda: tokens, uses_tls=uses_tls)
 
 
-def _access(config: Config, tokens: Callable[[], Sequence[bytes]]) -> Access:
-    authority = None if config.tls is None else config.tls / AUTHORITY
-    may_be_plain = config.access == "offered"
-    return _believing(authority, tokens, speaks_tls=authority is not None, may_be_plain=may_be_plain)
+def _credentials_from_config(config: Config, tokens: Callable[[], Sequence[bytes]]) -> ClientCredentials:
+    ca_file = None if config.tls is None else config.tls / CA_FILE_NAME
+    allow_plaintext = config.access == "offered"
+    return _make_credentials(ca_file, tokens, uses_tls=ca_file is not None, allow_plaintext=allow_plaintext)
 
 
-def _believing(authority: Path | None, tokens: Callable[[], Sequence[bytes]], **how: bool) -> Access:
+def _make_credentials(
+    ca_file: Path | None, tokens: Callable[[], Sequence[bytes]], **options: bool
+) -> ClientCredentials:
     try:
-        return Access(tokens, authority=authority, **how)
+        return ClientCredentials(tokens, ca_file=ca_file, **options)
     except OSError as error:
-        raise ConfigError(
-            f"{authority}: cannot be used as an authority: {error.strerror or error}"
-        ) from error
+        raise ConfigError(f"{ca_file}: cannot be used as an authority: {error.strerror or error}") from error
 
 
-_SUBMIT: Final[tuple[Right, ...]] = ("client",)
-_WORK: Final[tuple[Right, ...]] = ("worker",)
-_READ: Final[tuple[Right, ...]] = ("client", "worker", "watch", "admin")
-_ADMIN: Final[tuple[Right, ...]] = ("admin",)
+_SUBMIT_RIGHTS: Final[tuple[Right, ...]] = ("client",)
+_WORKER_RIGHTS: Final[tuple[Right, ...]] = ("worker",)
+_READ_RIGHTS: Final[tuple[Right, ...]] = ("client", "worker", "watch", "admin")
+_ADMIN_RIGHTS: Final[tuple[Right, ...]] = ("admin",)
 
-_METHODS: Final[Mapping[tuple[Right, ...], str]] = {
+_METHODS_BY_RIGHTS: Final[Mapping[tuple[Right, ...], str]] = {
     ("peer",): "RequestVote AppendEntries InstallSnapshot TimeoutNow Founders Retire",
-    _SUBMIT: "Submit SubmitMany Cancel Retry Purge Update SetQueue DropQueue SetSchedule DropSchedule RunSchedule "
+    _SUBMIT_RIGHTS: "Submit SubmitMany Cancel Retry Purge Update SetQueue DropQueue SetSchedule DropSchedule "
+    "RunSchedule "
     "OpenBatch CloseBatch",
-    _WORK: "Take Extend Complete CompleteMany Fail FailMany Release ReleaseMany TellTasks TellEnd",
-    _READ: "Get List Why Stats Wait GetQueue GetSchedule ListSchedules GetBatch ListBatches GetBulk GetCluster "
+    _WORKER_RIGHTS: "Take Extend Complete CompleteMany Fail FailMany Release ReleaseMany TellTasks TellEnd",
+    _READ_RIGHTS: "Get List Why Stats Wait GetQueue GetSchedule ListSchedules GetBatch ListBatches GetBulk GetCluster "
     "ListWorkers",
     ("watch", "admin"): "State Events /metrics /",
-    _ADMIN: "AddServer RemoveServer TransferLeadership SetCluster QuietWorker MakeBackup ReadBackup",
+    _ADMIN_RIGHTS: "AddServer RemoveServer TransferLeadership SetCluster QuietWorker MakeBackup ReadBackup",
     ("faults",): "SetLinks",
 }
 
-OPEN_PAGES: Final = frozenset({"/healthz", "/readyz"})
+UNAUTHENTICATED_PAGES: Final = frozenset({"/healthz", "/readyz"})
 """Pages that need no authentication, because the process supervisors that poll them have no secret."""
 
-RIGHTS_OF: Final[Mapping[str, tuple[Right, ...]]] = {
-    what: rights for rights, methods in _METHODS.items() for what in methods.split()
+REQUIRED_RIGHTS: Final[Mapping[str, tuple[Right, ...]]] = {
+    what: rights for rights, methods in _METHODS_BY_RIGHTS.items() for what in methods.split()
 }
 """The rights that allow each method or page. Unlisted methods, such as Ping, are open to every account."""

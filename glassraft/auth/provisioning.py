@@ -14,19 +14,19 @@ from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any, Final
 
-from glassraft.auth.accounts import accounts_in
+from glassraft.auth.accounts import parse_accounts
 from glassraft.errors import ConfigError
 from glassraft.rpc.authorization import Right
-from glassraft.rpc.sockets import without_interface
-from glassraft.rpc.tls import AUTHORITY
+from glassraft.rpc.sockets import strip_ipv6_zone
+from glassraft.rpc.tls import CA_FILE_NAME
 from glassraft.util import text_input
 
-DAYS: Final = "3650"
+CERTIFICATE_VALIDITY_DAYS: Final = "3650"
 
-LONGEST_NAME: Final = 64
+MAX_COMMON_NAME_LENGTH: Final = 64
 """Maximum length of the CA's common name (RFC 5280, ub-common-name)."""
 
-EVERYBODY: Final[Mapping[str, Collection[Right]]] = {
+DEFAULT_ACCOUNTS: Final[Mapping[str, Collection[Right]]] = {
     "nodes": ["peer"],
     "operator": ["client", "worker", "watch", "admin", "faults"],
     "apps": ["client", "worker"],
@@ -34,12 +34,14 @@ EVERYBODY: Final[Mapping[str, Collection[Right]]] = {
 """The accounts in a new secrets file and their rights: for nodes, operators and applications."""
 
 
-def make_secrets(path: Path) -> None:
+def create_secrets_file(path: Path) -> None:
     """Create a secrets file that only its owner can read. Raises `ConfigError` if the file exists."""
-    rows = {name: {"secret": _new(), "may": list(rights)} for name, rights in EVERYBODY.items()}
+    rows = {
+        name: {"secret": _generate_secret(), "may": list(rights)} for name, rights in DEFAULT_ACCOUNTS.items()
+    }
     try:
         with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w") as file:
-            file.write(_text(rows))
+            file.write(_format_secrets_file(rows))
     except FileExistsError:
         raise ConfigError(
             f"{path} is there already: name somebody in it, to give him another secret"
@@ -48,48 +50,48 @@ def make_secrets(path: Path) -> None:
         raise ConfigError(f"{path}: cannot be written: {error.strerror or error}") from error
 
 
-def change_secret(path: Path, name: str, may: Collection[str], *, only_new: bool) -> None:
+def change_secret(path: Path, name: str, rights: Collection[str], *, only_new: bool) -> None:
     """Add a new secret to an account, creating the account if necessary. Non-empty `rights` replace its rights.
 
     With `only_new`, an existing account gets no new secret and keeps only its newest one.
     """
-    rows = text_input.parse(text_input.text(path), path)
-    known = accounts_in(json.dumps(rows), path).by_name.get(name)
-    if known is None and not may:
+    rows = text_input.parse_json(text_input.read_text(path), path)
+    account = parse_accounts(json.dumps(rows), path).by_name.get(name)
+    if account is None and not rights:
         raise ConfigError(f"{path}: {name} is new: say with --may what he may do")
-    old = known.secrets if known else ()
-    own = old[:1] if only_new and old else (_new(), *old)
-    rows[name] = {"secret": own[0] if len(own) == 1 else own, "may": list(may) or rows[name]["may"]}
-    accounts_in(json.dumps(rows), path)
-    _replace(path, _text(rows))
+    old = account.secrets if account else ()
+    kept = old[:1] if only_new and old else (_generate_secret(), *old)
+    rows[name] = {"secret": kept[0] if len(kept) == 1 else kept, "may": list(rights) or rows[name]["may"]}
+    parse_accounts(json.dumps(rows), path)
+    _write_atomically(path, _format_secrets_file(rows))
 
 
-def _new() -> str:
+def _generate_secret() -> str:
     return secrets.token_urlsafe(24)
 
 
-def _text(rows: Mapping[str, Any]) -> str:
+def _format_secrets_file(rows: Mapping[str, Any]) -> str:
     return json.dumps(rows, indent=2) + "\n"
 
 
-def _replace(path: Path, text: str, mode: int = 0o600) -> None:
+def _write_atomically(path: Path, text: str, mode: int = 0o600) -> None:
     """Replace a file atomically, since running nodes may read it. It is private until `mode` is applied.
 
     Symbolic links are followed, and root preserves the owner, because nodes often run as another user.
     """
-    there = path.resolve()
+    target = path.resolve()
     try:
-        file, name = tempfile.mkstemp(dir=there.parent, prefix=f".{there.name}.")
+        file, name = tempfile.mkstemp(dir=target.parent, prefix=f".{target.name}.")
     except OSError as error:
         raise ConfigError(f"{path}: cannot be written: {error.strerror or error}") from error
     try:
         with os.fdopen(file, "w") as opened:
             opened.write(text)
         if os.name == "posix":
-            if there.exists() and os.geteuid() == 0:
-                os.chown(name, there.stat().st_uid, there.stat().st_gid)
+            if target.exists() and os.geteuid() == 0:
+                os.chown(name, target.stat().st_uid, target.stat().st_gid)
             os.chmod(name, mode)
-        os.replace(name, there)
+        os.replace(name, target)
     except OSError as error:
         Path(name).unlink(missing_ok=True)
         raise ConfigError(f"{path}: cannot be written: {error.strerror or error}") from error
@@ -98,7 +100,7 @@ def _replace(path: Path, text: str, mode: int = 0o600) -> None:
 # Certificates
 
 # These include the extensions that Python 3.13 requires (VERIFY_X509_STRICT; RFC 5280 §4.2.1).
-_EXTENSIONS: Final = """\
+_OPENSSL_CONFIG_TEMPLATE: Final = """\
 [req]
 distinguished_name = name
 [name]
@@ -116,7 +118,7 @@ subjectAltName = {names}
 """
 
 
-def make_certificates(folder: Path, cluster: str, hosts: Mapping[int, str]) -> list[str]:
+def make_certificates(directory: Path, cluster: str, hosts: Mapping[int, str]) -> list[str]:
     """Create a key and a certificate for each node, and a CA if there is none. Return the new certificates' names.
 
     Existing files are replaced only after everything has been generated. Raises `ConfigError` if `openssl` is
@@ -126,50 +128,61 @@ def make_certificates(folder: Path, cluster: str, hosts: Mapping[int, str]) -> l
     if openssl is None:
         raise ConfigError("certificates are made by the program openssl: install it first")
     try:
-        folder.mkdir(parents=True, exist_ok=True)
+        directory.mkdir(parents=True, exist_ok=True)
     except OSError as error:
-        raise ConfigError(f"{folder}: no folder for certificates: {error.strerror or error}") from error
-    authority, authority_key = folder / AUTHORITY, folder / "authority.key"
-    if authority.exists() != authority_key.exists():
-        there, missing = sorted((authority, authority_key), key=Path.exists, reverse=True)
+        raise ConfigError(f"{directory}: no folder for certificates: {error.strerror or error}") from error
+    ca_file, ca_key = directory / CA_FILE_NAME, directory / "authority.key"
+    if ca_file.exists() != ca_key.exists():
+        present, missing = sorted((ca_file, ca_key), key=Path.exists, reverse=True)
         raise ConfigError(
-            f"{folder} has {there.name} and not {missing.name}, and both are needed for more certificates: "
+            f"{directory} has {present.name} and not {missing.name}, and both are needed for more certificates: "
             "make them where you keep both"
         )
     subject = f"/CN={_common_name(cluster)}"
     with tempfile.TemporaryDirectory() as scratch:
         extensions, request = Path(scratch) / "extensions", Path(scratch) / "request"
-        made: list[Path] = []  # each certificate's key is in the same directory
+        created: list[Path] = []  # each certificate's key is in the same directory
 
-        def run(*words: object) -> None:
-            _run(openssl, *map(str, words))
+        def run(*args: object) -> None:
+            _run_openssl(openssl, *map(str, args))
 
-        if not authority.exists():
-            authority, authority_key = Path(scratch) / AUTHORITY, Path(scratch) / authority_key.name
-            extensions.write_text(_EXTENSIONS.format(names="DNS:localhost"))
-            run("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", authority_key)
+        if not ca_file.exists():
+            ca_file, ca_key = Path(scratch) / CA_FILE_NAME, Path(scratch) / ca_key.name
+            extensions.write_text(_OPENSSL_CONFIG_TEMPLATE.format(names="DNS:localhost"))
+            run("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", ca_key)
             run(
-                *("req", "-x509", "-new", "-sha256", "-key", authority_key, "-days", DAYS, "-subj", subject),
-                *("-config", extensions, "-extensions", "authority", "-out", authority),
+                *(
+                    "req",
+                    "-x509",
+                    "-new",
+                    "-sha256",
+                    "-key",
+                    ca_key,
+                    "-days",
+                    CERTIFICATE_VALIDITY_DAYS,
+                    "-subj",
+                    subject,
+                ),
+                *("-config", extensions, "-extensions", "authority", "-out", ca_file),
             )
-            made.append(authority)
+            created.append(ca_file)
         for id, host in hosts.items():
             certificate = Path(scratch) / f"node-{id}.pem"
             key = certificate.with_suffix(".key")
-            extensions.write_text(_EXTENSIONS.format(names=_names(host)))
+            extensions.write_text(_OPENSSL_CONFIG_TEMPLATE.format(names=_subject_alt_names(host)))
             run("ecparam", "-name", "prime256v1", "-genkey", "-noout", "-out", key)
             run("req", "-new", "-key", key, "-subj", f"/CN=n{id}", "-config", extensions, "-out", request)
             run(
-                *("x509", "-req", "-sha256", "-in", request, "-CA", authority, "-CAkey", authority_key),
-                *("-set_serial", f"0x{secrets.token_hex(16)}", "-days", DAYS),
+                *("x509", "-req", "-sha256", "-in", request, "-CA", ca_file, "-CAkey", ca_key),
+                *("-set_serial", f"0x{secrets.token_hex(16)}", "-days", CERTIFICATE_VALIDITY_DAYS),
                 *("-extfile", extensions, "-extensions", "node", "-out", certificate),
             )
-            made.append(certificate)
-        for certificate in made:
+            created.append(certificate)
+        for certificate in created:
             key = certificate.with_suffix(".key")
-            _replace(folder / key.name, key.read_text())
-            _replace(folder / certificate.name, certificate.read_text(), 0o644)
-    return [certificate.name for certificate in made]
+            _write_atomically(directory / key.name, key.read_text())
+            _write_atomically(directory / certificate.name, certificate.read_text(), 0o644)
+    return [certificate.name for certificate in created]
 
 
 def _common_name(cluster: str) -> str:
@@ -177,24 +190,24 @@ def _common_name(cluster: str) -> str:
     accepts.
     """
     letters = [letter for letter in cluster if letter.isascii() and (letter.isalnum() or letter in " -_.")]
-    return "".join(letters).strip()[:LONGEST_NAME] or "glassraft"
+    return "".join(letters).strip()[:MAX_COMMON_NAME_LENGTH] or "glassraft"
 
 
-def _names(host: str) -> str:
+def _subject_alt_names(host: str) -> str:
     """Return the subjectAltName value for a node: its own host, localhost and 127.0.0.1."""
     names = {"DNS:localhost", "IP:127.0.0.1"}
     try:
-        names.add(f"IP:{ipaddress.ip_address(without_interface(host))}")
+        names.add(f"IP:{ipaddress.ip_address(strip_ipv6_zone(host))}")
     except ValueError:
         names.add(f"DNS:{host}")
     return ", ".join(sorted(names))
 
 
-def _run(*words: str) -> None:
+def _run_openssl(*args: str) -> None:
     """Run an `openssl` command with a umask that keeps keys private. Raises `ConfigError` if it fails."""
     private = {"umask": 0o077} if os.name == "posix" else {}
-    done = subprocess.run(words, capture_output=True, text=True, stdin=subprocess.DEVNULL, **private)  # type: ignore[call-overload]
-    if done.returncode:
+    result = subprocess.run(args, capture_output=True, text=True, stdin=subprocess.DEVNULL, **private)  # type: ignore[call-overload]
+    if result.returncode:
         raise ConfigError(
-            f"openssl {words[1]} refused: {done.stderr.strip().splitlines()[-1:] or 'no reason'}"
+            f"openssl {args[1]} refused: {result.stderr.strip().splitlines()[-1:] or 'no reason'}"
         )

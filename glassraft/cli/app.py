@@ -30,14 +30,14 @@ from glassraft.cli.commands import (
     watch,
     workers,
 )
-from glassraft.cli.commands.launch import run_program
-from glassraft.cli.options import Commands, OneLineParser, everywhere
+from glassraft.cli.commands.launch import dispatch_to_script
+from glassraft.cli.options import CommandRegistry, OneLineErrorParser, build_global_parser
 from glassraft.errors import GlassraftError
 from glassraft.util import console
-from glassraft.util.build_id import build
-from glassraft.worker.signals import end_program_soon, is_left_behind
+from glassraft.util.build_id import compute_build_id
+from glassraft.worker.signals import has_leftover_threads_or_processes, schedule_forced_exit
 
-GROUPS: Final = (
+COMMAND_MODULES: Final = (
     submit,
     inspect_jobs,
     watch,
@@ -57,54 +57,56 @@ GROUPS: Final = (
 )
 
 
-class ShowVersion(argparse.Action):
+class VersionAction(argparse.Action):
     """A `--version` action that computes the build ID only when the option is used."""
 
     def __call__(self, parser: argparse.ArgumentParser, *_: object) -> None:
         """Print the version and exit."""
-        print(f"glassraft {glassraft.__version__}, build {build()}")
+        print(f"glassraft {glassraft.__version__}, build {compute_build_id()}")
         parser.exit()
 
 
-@console.program
+@console.cli_entry_point
 def main(arguments: Sequence[str] | None = None) -> int:
     """Run one command with the registered tasks, and return its exit status.
 
     Args:
         arguments: The command-line arguments, or None to use `sys.argv`.
     """
-    status = _run(arguments)
-    if arguments is None and is_left_behind():  # a caller that passes arguments may want to keep running
-        end_program_soon(status)
+    status = _run_command(arguments)
+    if (
+        arguments is None and has_leftover_threads_or_processes()
+    ):  # a caller that passes arguments may want to keep running
+        schedule_forced_exit(status)
     return status
 
 
-def _run(arguments: Sequence[str] | None) -> int:
+def _run_command(arguments: Sequence[str] | None) -> int:
     try:
-        run_program(sys.argv[1:] if arguments is None else arguments)
-        options = parser().parse_args(arguments)
+        dispatch_to_script(sys.argv[1:] if arguments is None else arguments)
+        options = build_parser().parse_args(arguments)
         status: int | None = options.run(options)
         return status or 0
     except KeyboardInterrupt:
         return exit_codes.INTERRUPTED
     except GlassraftError as error:
-        print(console.in_line(f"{Path(sys.argv[0]).name}: {error}"), file=sys.stderr)
-        return exit_codes.status_of(error)
+        print(console.escape_line(f"{Path(sys.argv[0]).name}: {error}"), file=sys.stderr)
+        return exit_codes.exit_status_for_error(error)
 
 
-def parser() -> argparse.ArgumentParser:
+def build_parser() -> argparse.ArgumentParser:
     """Build the argument parser for all commands."""
-    made = OneLineParser(
+    root = OneLineErrorParser(
         description="Submit jobs to a Glassraft cluster, see what becomes of them, and run them.",
-        epilog=exit_codes.TEXT,
+        epilog=exit_codes.HELP_EPILOG,
         formatter_class=argparse.RawDescriptionHelpFormatter,
-        parents=[everywhere()],
+        parents=[build_global_parser()],
     )
-    made.add_argument("--version", action=ShowVersion, nargs=0, help="say which version and build this is")
+    root.add_argument("--version", action=VersionAction, nargs=0, help="say which version and build this is")
     # With SUPPRESS, a command's defaults do not overwrite global options given before the command name.
-    shared = everywhere(argument_default=argparse.SUPPRESS)
-    commands = Commands(made.add_subparsers(metavar="COMMAND", required=True), shared)
-    for group in GROUPS:
-        group.add_commands(commands)
-    made.set_defaults(parser=parser)  # used by the `completion` command
-    return made
+    shared = build_global_parser(argument_default=argparse.SUPPRESS)
+    commands = CommandRegistry(root.add_subparsers(metavar="COMMAND", required=True), shared)
+    for module in COMMAND_MODULES:
+        module.add_commands(commands)
+    root.set_defaults(parser=build_parser)  # used by the `completion` command
+    return root

@@ -7,13 +7,13 @@ from glassraft.client.client import JobFailed, NoQuorum, NotFinished, OutcomeUnk
 from glassraft.errors import GlassraftError
 
 JOB_FAILED: Final = 1
-REFUSED: Final = 2
+REJECTED: Final = 2
 NO_QUORUM: Final = 3
-UNKNOWN: Final = 4
+OUTCOME_UNKNOWN: Final = 4
 NOT_FINISHED: Final = 5
 INTERRUPTED: Final = 130
 
-TEXT: Final = """exit status:
+HELP_EPILOG: Final = """exit status:
   0    done; a job that was waited for has succeeded
   1    a job that was waited for is dead or cancelled; or `doctor` found something
   2    refused: wrong arguments, no such job or task, a broken config.json
@@ -24,13 +24,13 @@ TEXT: Final = """exit status:
 """
 
 
-def status_of(error: GlassraftError) -> int:
+def exit_status_for_error(error: GlassraftError) -> int:
     if isinstance(error, PartlySubmitted) and isinstance(error.__cause__, GlassraftError):
         error = error.__cause__
     statuses: Sequence[tuple[type[GlassraftError], int]] = (
         (JobFailed, JOB_FAILED),
         (NoQuorum, NO_QUORUM),
-        (OutcomeUnknown, UNKNOWN),
+        (OutcomeUnknown, OUTCOME_UNKNOWN),
         (NotFinished, NOT_FINISHED),
     )
-    return next((status for kind, status in statuses if isinstance(error, kind)), REFUSED)
+    return next((status for kind, status in statuses if isinstance(error, kind)), REJECTED)

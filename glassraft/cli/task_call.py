@@ -5,52 +5,56 @@ import sys
 from collections.abc import Collection, Mapping, Sequence
 from typing import Any
 
-from glassraft.cli.task_arguments import read_arguments
-from glassraft.cli.task_modules import add_task_modules, load_tasks
+from glassraft.cli.task_arguments import parse_task_arguments
+from glassraft.cli.task_modules import add_tasks_option, load_tasks
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.fields import typed_name, typed_text
+from glassraft.jobqueue.fields import decode_cli_argument, normalise_name
 from glassraft.tasks.registry import TASKS
 from glassraft.util import text_input
 
 
-def add_call(made: argparse.ArgumentParser, nargs: str | None = None) -> None:
+def add_task_call_arguments(parser: argparse.ArgumentParser, nargs: str | None = None) -> None:
     """Add the task name, the task's arguments and the related options to a command's parser."""
-    made.add_argument(
-        "task", type=typed_name, metavar="TASK", nargs=nargs, help="its name; `tasks` lists them"
+    parser.add_argument(
+        "task", type=normalise_name, metavar="TASK", nargs=nargs, help="its name; `tasks` lists them"
     )
-    made.add_argument(
+    parser.add_argument(
         "args",
         nargs="*",
-        type=typed_text,
+        type=decode_cli_argument,
         metavar="ARG",
         help="as its signature says; else JSON where it is JSON, or text",
     )
-    made.add_argument("--kwargs", type=typed_text, metavar="JSON", help="arguments by name, as a JSON object")
-    made.add_argument("--unchecked", action="store_true", help="submit even what this program does not know")
-    add_task_modules(made)
+    parser.add_argument(
+        "--kwargs", type=decode_cli_argument, metavar="JSON", help="arguments by name, as a JSON object"
+    )
+    parser.add_argument(
+        "--unchecked", action="store_true", help="submit even what this program does not know"
+    )
+    add_tasks_option(parser)
 
 
-def call_of(options: argparse.Namespace) -> tuple[list[Any], dict[str, Any]]:
+def parse_task_call(options: argparse.Namespace) -> tuple[list[Any], dict[str, Any]]:
     """Return the task's positional and keyword arguments, validated unless --unchecked is given."""
-    kwargs = _kwargs(options.kwargs)
+    kwargs = _parse_kwargs(options.kwargs)
     load_tasks(options)
-    known = None if options.unchecked else TASKS.get(options.task)
-    arguments = read_arguments(options.args, known and known.function)
+    task = None if options.unchecked else TASKS.get(options.task)
+    arguments = parse_task_arguments(options.args, task and task.function)
     if not options.unchecked:
-        check_call(options.task, arguments, kwargs)
+        check_task_call(options.task, arguments, kwargs)
     return arguments, kwargs
 
 
-def _kwargs(text: str | None) -> dict[str, Any]:
+def _parse_kwargs(text: str | None) -> dict[str, Any]:
     if text is None:
         return {}
-    value = text_input.parse(text, "--kwargs")
+    value = text_input.parse_json(text, "--kwargs")
     if not isinstance(value, dict):
         raise BadArgument(f"--kwargs takes a JSON object such as '{{\"seed\": 7}}', not {text!r}")
     return value
 
 
-def check_call(name: str, arguments: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
+def check_task_call(name: str, arguments: Sequence[Any], kwargs: Mapping[str, Any]) -> None:
     """Raise `BadArgument` for an unknown task or invalid arguments. Check nothing if no tasks are registered."""
     if not TASKS:
         return
@@ -63,12 +67,12 @@ def check_call(name: str, arguments: Sequence[Any], kwargs: Mapping[str, Any]) -
     TASKS[name].check_call(arguments, kwargs)
 
 
-def tell_of_unknown(tasks: Collection[str]) -> None:
+def warn_about_unknown_tasks(tasks: Collection[str]) -> None:
     """Warn about tasks that are not registered here, because the job options in their `@task` do not apply."""
     unknown = sorted(set(tasks) - TASKS.keys())
     if unknown:
-        what = f"the task {unknown[0]!r} is" if len(unknown) == 1 else f"{len(unknown)} of the tasks are"
+        subject = f"the task {unknown[0]!r} is" if len(unknown) == 1 else f"{len(unknown)} of the tasks are"
         print(
-            f"{what} not known here, so no option that its @task gives counts; --tasks names its file",
+            f"{subject} not known here, so no option that its @task gives counts; --tasks names its file",
             file=sys.stderr,
         )

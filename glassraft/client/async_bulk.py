@@ -10,8 +10,16 @@ from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, ParamSpec, TypeVar, overload
 
 from glassraft.client import workflows
-from glassraft.client.batches import Batch, Bulk, BulkProgress, looks, not_done, not_over, progress_of
-from glassraft.client.waiting import as_seconds, or_not_known
+from glassraft.client.batches import (
+    Batch,
+    Bulk,
+    BulkProgress,
+    batch_timeout_error,
+    bulk_timeout_error,
+    parse_bulk_progress,
+    poll_schedule,
+)
+from glassraft.client.waiting import no_quorum_as_timeout, timeout_to_seconds
 from glassraft.tasks.job_specs import Duration, JobSpec
 
 if TYPE_CHECKING:
@@ -27,16 +35,16 @@ class AsyncBatch(str):
     """Async version of `Batch`. Use it as `async with await queue.batch("invoices") as batch`."""
 
     __slots__ = ("_batch", "_queue", "name")
-    _queue: "AsyncManyJobs"
+    _queue: "AsyncBulkMixin"
     _batch: Batch
     name: str
 
     @classmethod
-    def of(cls, queue: "AsyncManyJobs", batch: Batch) -> "AsyncBatch":
+    def of(cls, queue: "AsyncBulkMixin", batch: Batch) -> "AsyncBatch":
         """Async counterpart of `Batch.of`: wrap the synchronous `batch` for use through `queue`. Not a coroutine."""
-        made = cls(batch)
-        made._queue, made._batch, made.name = queue, batch, batch.name
-        return made
+        handle = cls(batch)
+        handle._queue, handle._batch, handle.name = queue, batch, batch.name
+        return handle
 
     @property
     def id(self) -> str:
@@ -64,7 +72,7 @@ class AsyncBatch(str):
 
     async def submit_many(self, jobs: Iterable[JobSpec]) -> "list[AsyncJob[Any]]":
         """Async version of `Batch.submit_many`."""
-        return _twins(self._queue, await self._queue.call(lambda: self._batch.submit_many(jobs)))
+        return _to_async_jobs(self._queue, await self._queue.call(lambda: self._batch.submit_many(jobs)))
 
     async def close(self) -> dict[str, int]:
         """Async version of `Batch.close`."""
@@ -81,30 +89,30 @@ class AsyncBatch(str):
 
     async def wait(self, timeout: Duration | None = None) -> dict[str, int]:
         """Async version of `Batch.wait`."""
-        timeout = as_seconds(timeout)
-        with or_not_known(f"batch {self.name} is over", timeout):
-            for patience_s, pause_s in looks(timeout):
-                found = await self.refresh(patience_s)
-                if found["is_finished"]:
-                    counts: dict[str, int] = found["counts"]
+        timeout = timeout_to_seconds(timeout)
+        with no_quorum_as_timeout(f"batch {self.name} is over", timeout):
+            for call_timeout_s, pause_s in poll_schedule(timeout):
+                status = await self.refresh(call_timeout_s)
+                if status["is_finished"]:
+                    counts: dict[str, int] = status["counts"]
                     return counts
                 await asyncio.sleep(pause_s)  # Sleeping on a pool thread would block other calls.
-        raise not_over(self, timeout)
+        raise batch_timeout_error(self, timeout)
 
 
 class AsyncBulk(str):
     """Async version of `Bulk`."""
 
     __slots__ = ("_bulk", "_queue")
-    _queue: "AsyncManyJobs"
+    _queue: "AsyncBulkMixin"
     _bulk: Bulk
 
     @classmethod
-    def of(cls, queue: "AsyncManyJobs", bulk: Bulk) -> "AsyncBulk":
+    def of(cls, queue: "AsyncBulkMixin", bulk: Bulk) -> "AsyncBulk":
         """Async counterpart of `Bulk.of`: wrap the synchronous `bulk` for use through `queue`. Not a coroutine."""
-        made = cls(bulk)
-        made._queue, made._bulk = queue, bulk
-        return made
+        handle = cls(bulk)
+        handle._queue, handle._bulk = queue, bulk
+        return handle
 
     @property
     def id(self) -> str:
@@ -122,14 +130,14 @@ class AsyncBulk(str):
 
     async def wait(self, timeout: Duration | None = None) -> BulkProgress:
         """Async version of `Bulk.wait`."""
-        timeout = as_seconds(timeout)
-        with or_not_known(f"the operation {self} is done", timeout):
-            for patience_s, pause_s in looks(timeout):
-                found = await self.refresh(patience_s)
-                if found["is_done"]:
-                    return progress_of(found)
+        timeout = timeout_to_seconds(timeout)
+        with no_quorum_as_timeout(f"the operation {self} is done", timeout):
+            for call_timeout_s, pause_s in poll_schedule(timeout):
+                status = await self.refresh(call_timeout_s)
+                if status["is_done"]:
+                    return parse_bulk_progress(status)
                 await asyncio.sleep(pause_s)
-        raise not_done(self, timeout)
+        raise bulk_timeout_error(self, timeout)
 
 
 class AsyncGroup(NamedTuple):
@@ -140,7 +148,7 @@ class AsyncGroup(NamedTuple):
     batch: AsyncBatch | None = None
 
 
-class AsyncManyJobs(ABC):
+class AsyncBulkMixin(ABC):
     """The methods of `AsyncJobQueue` for bulk operations, batches and workflows."""
 
     sync: "JobQueue"
@@ -196,12 +204,14 @@ class AsyncManyJobs(ABC):
 
     async def chain(self, *jobs: JobSpec) -> "Sequence[AsyncJob[Any]]":
         """Async version of `glassraft.chain` that submits to this queue."""
-        return _twins(self, await self.call(lambda: workflows.chain(*jobs, queue=self.sync)))
+        return _to_async_jobs(self, await self.call(lambda: workflows.chain(*jobs, queue=self.sync)))
 
     async def group(self, *jobs: JobSpec, then: JobSpec | None = None) -> AsyncGroup:
         """Async version of `glassraft.group` that submits to this queue."""
-        made = await self.call(lambda: workflows.group(*jobs, then=then, queue=self.sync))
-        return AsyncGroup(_twins(self, made.jobs), None if made.then is None else self.job(made.then))
+        submitted = await self.call(lambda: workflows.group(*jobs, then=then, queue=self.sync))
+        return AsyncGroup(
+            _to_async_jobs(self, submitted.jobs), None if submitted.then is None else self.job(submitted.then)
+        )
 
     async def map(
         self,
@@ -212,14 +222,14 @@ class AsyncManyJobs(ABC):
         name: str = "",
     ) -> AsyncGroup:
         """Async version of `glassraft.map` that submits to this queue and returns an `AsyncGroup`."""
-        made = await self.call(lambda: workflows.map(task, items, then=then, name=name, queue=self.sync))
-        last = None if made.then is None else self.job(made.then)
-        return AsyncGroup(_twins(self, made.jobs), last, AsyncBatch.of(self, made.batch))
+        submitted = await self.call(lambda: workflows.map(task, items, then=then, name=name, queue=self.sync))
+        last = None if submitted.then is None else self.job(submitted.then)
+        return AsyncGroup(_to_async_jobs(self, submitted.jobs), last, AsyncBatch.of(self, submitted.batch))
 
     async def on_success(self, jobs: str | Iterable[str], then: JobSpec) -> "AsyncJob[Any]":
         """Async version of `glassraft.on_success` that submits to this queue."""
         return self.job(await self.call(lambda: workflows.on_success(jobs, then, queue=self.sync)))
 
 
-def _twins(queue: "AsyncManyJobs", jobs: Iterable[str]) -> "list[AsyncJob[Any]]":
+def _to_async_jobs(queue: "AsyncBulkMixin", jobs: Iterable[str]) -> "list[AsyncJob[Any]]":
     return [queue.job(job) for job in jobs]

@@ -12,17 +12,22 @@ from contextvars import copy_context
 from typing import TYPE_CHECKING, Any, Final, Generic, ParamSpec, TypeVar, overload
 
 from glassraft.client.addresses import Nodes
-from glassraft.client.async_bulk import AsyncManyJobs
+from glassraft.client.async_bulk import AsyncBulkMixin
 from glassraft.client.async_managers import AsyncSchedules, AsyncWorkers
 from glassraft.client.client import JobQueue
 from glassraft.client.transport import Transport
-from glassraft.client.waiting import as_seconds, finished_since, or_not_known, value_of
+from glassraft.client.waiting import (
+    no_quorum_as_timeout,
+    recheck_after_timeout,
+    timeout_to_seconds,
+    unwrap_result,
+)
 from glassraft.embedded.clock import Clock
 from glassraft.errors import NotFinished
 from glassraft.explanation import Answer
 from glassraft.jobqueue import ids
 from glassraft.rpc.faults import Fault
-from glassraft.tasks.job import JobId, Progress, progress_of
+from glassraft.tasks.job import JobId, Progress, parse_job_progress
 from glassraft.tasks.job_specs import Duration, JobSpec
 
 if TYPE_CHECKING:
@@ -33,11 +38,11 @@ P = ParamSpec("P")
 R = TypeVar("R")
 R_co = TypeVar("R_co", covariant=True)
 
-THREADS: Final = 32
+THREAD_POOL_SIZE: Final = 32
 """Size of each of the two thread pools: one for ordinary calls and one for waiting on jobs."""
 
-POLL_S: Final = 1.0
-SHORTEST_POLL_S: Final = 0.05
+MAX_POLL_S: Final = 1.0
+MIN_POLL_S: Final = 0.05
 """Lower bound in seconds on a long poll. Polls get shorter as waiters outnumber the threads."""
 
 
@@ -63,7 +68,7 @@ class AsyncJob(JobId, Generic[R_co]):
     @property
     async def progress(self) -> Progress | None:
         """Async version of `Job.progress`. Use it as `await job.progress`."""
-        return progress_of(await self.refresh())
+        return parse_job_progress(await self.refresh())
 
     async def refresh(self) -> dict[str, Any]:
         """Async version of `Job.refresh`."""
@@ -87,7 +92,7 @@ class AsyncJob(JobId, Generic[R_co]):
         return await self._queue.retry(self, attempts)
 
 
-class AsyncJobQueue(AsyncManyJobs):
+class AsyncJobQueue(AsyncBulkMixin):
     """An asyncio client for submitting and managing jobs.
 
     Its methods take the same arguments and raise the same errors as those of `JobQueue`. The workflow functions
@@ -119,9 +124,9 @@ class AsyncJobQueue(AsyncManyJobs):
         """
         self._is_borrowed = isinstance(nodes, JobQueue)
         self.sync = nodes if isinstance(nodes, JobQueue) else JobQueue(nodes, **options)
-        self._threads = ThreadPoolExecutor(THREADS, thread_name_prefix="glassraft-async")
-        self._waits = ThreadPoolExecutor(THREADS, thread_name_prefix="glassraft-waits")
-        self._waiting = 0
+        self._call_pool = ThreadPoolExecutor(THREAD_POOL_SIZE, thread_name_prefix="glassraft-async")
+        self._wait_pool = ThreadPoolExecutor(THREAD_POOL_SIZE, thread_name_prefix="glassraft-waits")
+        self._waiter_count = 0
         self._is_closed = False
         self.schedules = AsyncSchedules(self.sync.schedules, self.call)
         """Async version of `JobQueue.schedules`."""
@@ -133,18 +138,18 @@ class AsyncJobQueue(AsyncManyJobs):
         cls, path: str | os.PathLike[str] | None = None, *, clock: Clock | None = None
     ) -> "AsyncJobQueue":
         """Open an embedded queue, like `JobQueue.embedded`. Not a coroutine."""
-        return cls._owning(JobQueue.embedded(path, clock=clock))
+        return cls._wrap_owned_queue(JobQueue.embedded(path, clock=clock))
 
     @classmethod
     def inline(cls) -> "AsyncJobQueue":
         """Create an inline queue, like `JobQueue.inline`, whose jobs run in the thread pool. Not a coroutine."""
-        return cls._owning(JobQueue.inline())
+        return cls._wrap_owned_queue(JobQueue.inline())
 
     @classmethod
-    def _owning(cls, queue: JobQueue) -> "AsyncJobQueue":
-        made = cls(queue)
-        made._is_borrowed = False
-        return made
+    def _wrap_owned_queue(cls, queue: JobQueue) -> "AsyncJobQueue":
+        client = cls(queue)
+        client._is_borrowed = False
+        return client
 
     async def __aenter__(self) -> "AsyncJobQueue":
         return self
@@ -157,8 +162,8 @@ class AsyncJobQueue(AsyncManyJobs):
         self._is_closed = True
         if not self._is_borrowed:
             await asyncio.to_thread(self.sync.close)
-        for threads in (self._threads, self._waits):
-            await asyncio.to_thread(threads.shutdown)
+        for pool in (self._call_pool, self._wait_pool):
+            await asyncio.to_thread(pool.shutdown)
 
     # Submitting jobs
 
@@ -206,7 +211,7 @@ class AsyncJobQueue(AsyncManyJobs):
         """Async version of `JobQueue.wait`."""
         waiting = dict.fromkeys(ids.to_text(ids.from_text(job)) for job in jobs)
         finished: dict[str, dict[str, Any]] = {}
-        async for outcomes in self._finished_of(waiting, as_seconds(timeout_s)):
+        async for outcomes in self._iter_outcomes(waiting, timeout_to_seconds(timeout_s)):
             finished |= {outcome["id"]: outcome for outcome in outcomes}
         return finished
 
@@ -214,39 +219,41 @@ class AsyncJobQueue(AsyncManyJobs):
         self, jobs: Iterable[AsyncJob[R]], timeout: Duration | None = None
     ) -> AsyncIterator[AsyncJob[R]]:
         """Async version of `JobQueue.as_finished`. Iterate over it with `async for`."""
-        timeout = as_seconds(timeout)
-        known = {ids.to_text(ids.from_text(job)): job for job in jobs}
-        waiting = dict.fromkeys(known)
-        async for outcomes in self._finished_of(waiting, timeout):
+        timeout = timeout_to_seconds(timeout)
+        jobs_by_id = {ids.to_text(ids.from_text(job)): job for job in jobs}
+        waiting = dict.fromkeys(jobs_by_id)
+        async for outcomes in self._iter_outcomes(waiting, timeout):
             for outcome in outcomes:
-                yield known[outcome["id"]]
+                yield jobs_by_id[outcome["id"]]
         if waiting:
             raise NotFinished(f"{len(waiting)} jobs have not finished within {timeout:g} s; they go on")
 
     async def result(self, job: str, timeout_s: Duration | None = None) -> Any:
         """Async version of `JobQueue.result`."""
-        timeout_s = as_seconds(timeout_s)
-        with or_not_known(f"job {job} has finished", timeout_s):
+        timeout_s = timeout_to_seconds(timeout_s)
+        with no_quorum_as_timeout(f"job {job} has finished", timeout_s):
             finished = await self.wait([job], timeout_s)
         for outcome in finished.values():
-            return value_of(outcome)
-        return value_of(await self.call(lambda: finished_since(self.sync, job, timeout_s)))
+            return unwrap_result(outcome)
+        return unwrap_result(await self.call(lambda: recheck_after_timeout(self.sync, job, timeout_s)))
 
-    async def _finished_of(
+    async def _iter_outcomes(
         self, waiting: dict[str, None], timeout_s: float | None
     ) -> AsyncIterator[Sequence[dict[str, Any]]]:
         """Yield job outcomes and remove those jobs from `waiting`, until it is empty or the timeout expires."""
-        steps = self.sync.finishing(waiting, timeout_s, self._poll_s)
-        self._waiting += 1
+        steps = self.sync.finishing(waiting, timeout_s, self._poll_duration_s)
+        self._waiter_count += 1
         try:
-            while (outcomes := await self._on(self._waits, lambda: next(steps, None))) is not None:
+            while (
+                outcomes := await self._run_in_pool(self._wait_pool, lambda: next(steps, None))
+            ) is not None:
                 yield outcomes
         finally:
-            self._waiting -= 1
+            self._waiter_count -= 1
 
-    def _poll_s(self) -> float:
+    def _poll_duration_s(self) -> float:
         """Return a long-poll duration short enough for every waiter to get a thread within about `MAX_POLL_S`."""
-        return max(SHORTEST_POLL_S, POLL_S * min(1.0, THREADS / max(1, self._waiting)))
+        return max(MIN_POLL_S, MAX_POLL_S * min(1.0, THREAD_POOL_SIZE / max(1, self._waiter_count)))
 
     # Managing jobs, queues and the cluster
 
@@ -313,9 +320,9 @@ class AsyncJobQueue(AsyncManyJobs):
         Raises:
             Fault: `shutting_down` if the client is closed.
         """
-        return await self._on(self._threads, call)
+        return await self._run_in_pool(self._call_pool, call)
 
-    async def _on(self, threads: ThreadPoolExecutor, call: Callable[[], R]) -> R:
+    async def _run_in_pool(self, pool: ThreadPoolExecutor, call: Callable[[], R]) -> R:
         if self._is_closed:
             raise Fault.named("shutting_down", "this queue is closed")
-        return await asyncio.get_running_loop().run_in_executor(threads, copy_context().run, call)
+        return await asyncio.get_running_loop().run_in_executor(pool, copy_context().run, call)

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 R = TypeVar("R")
 
 
-class OnThreads(Protocol):
+class ThreadPoolRunner(Protocol):
     """The signature of `AsyncJobQueue.call`."""
 
     def __call__(self, call: Callable[[], R], /) -> Awaitable[R]:
@@ -22,7 +22,7 @@ class OnThreads(Protocol):
 class AsyncSchedules:
     """Async version of `Schedules`, available as `AsyncJobQueue.schedules`."""
 
-    def __init__(self, sync: Schedules, call: OnThreads) -> None:
+    def __init__(self, sync: Schedules, call: ThreadPoolRunner) -> None:
         self._sync, self._call = sync, call
 
     async def set(
@@ -51,7 +51,7 @@ class AsyncSchedules:
 class AsyncWorkers:
     """Async version of `Workers`, available as `AsyncJobQueue.workers`."""
 
-    def __init__(self, sync: Workers, call: OnThreads) -> None:
+    def __init__(self, sync: Workers, call: ThreadPoolRunner) -> None:
         self._sync, self._call = sync, call
 
     async def list(self) -> Sequence[dict[str, Any]]:

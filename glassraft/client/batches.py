@@ -8,10 +8,10 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple, ParamSpec, TypeVar, overload
 
-from glassraft.client.waiting import LAST_LOOK_S, as_seconds, or_not_known
+from glassraft.client.waiting import MIN_POLL_TIMEOUT_S, no_quorum_as_timeout, timeout_to_seconds
 from glassraft.errors import NotFinished
 from glassraft.tasks.job import Job
-from glassraft.tasks.job_specs import Duration, JobSpec, as_mapping, instant_ms, spec_of
+from glassraft.tasks.job_specs import Duration, JobSpec, build_job_spec, instant_to_ms, normalise_job_spec
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
@@ -21,8 +21,8 @@ P = ParamSpec("P")
 R = TypeVar("R")
 T = TypeVar("T")
 
-FIRST_POLL_S: Final = 0.02
-LONGEST_POLL_S: Final = 1.0
+INITIAL_POLL_INTERVAL_S: Final = 0.02
+MAX_POLL_INTERVAL_S: Final = 1.0
 
 
 class Batch(str):
@@ -92,7 +92,7 @@ class Batch(str):
         Raises:
             Fault: `batch_closed` if the batch is closed.
         """
-        return self.submit_many([spec_of(task, args, kwargs)])[0]
+        return self.submit_many([build_job_spec(task, args, kwargs)])[0]
 
     def submit_many(self, jobs: Iterable[JobSpec]) -> list[Job[Any]]:
         """Submit several jobs to the batch and return them in order.
@@ -104,7 +104,7 @@ class Batch(str):
             Fault: `batch_closed` if the batch is closed.
             PartlySubmitted: Only some of the jobs were submitted.
         """
-        return self._queue.submit_many({**as_mapping(job), "batch": self.name} for job in jobs)
+        return self._queue.submit_many({**normalise_job_spec(job), "batch": self.name} for job in jobs)
 
     def close(self) -> dict[str, int]:
         """Close the batch to new jobs, so that it can finish, and return its job counts by state."""
@@ -136,13 +136,13 @@ class Batch(str):
         Raises:
             NotFinished: The timeout expired first. The jobs keep running.
         """
-        timeout = as_seconds(timeout)
-        with or_not_known(f"batch {self.name} is over", timeout):
-            for found in polled(self.refresh, timeout):
-                if found["is_finished"]:
-                    counts: dict[str, int] = found["counts"]
+        timeout = timeout_to_seconds(timeout)
+        with no_quorum_as_timeout(f"batch {self.name} is over", timeout):
+            for status in poll_with_backoff(self.refresh, timeout):
+                if status["is_finished"]:
+                    counts: dict[str, int] = status["counts"]
                     return counts
-        raise not_over(self, timeout)
+        raise batch_timeout_error(self, timeout)
 
 
 class BulkProgress(NamedTuple):
@@ -201,7 +201,7 @@ class Bulk(str):
     @property
     def progress(self) -> BulkProgress:
         """The bulk operation's current progress. Each access queries the queue."""
-        return progress_of(self.refresh())
+        return parse_bulk_progress(self.refresh())
 
     def wait(self, timeout: Duration | None = None) -> BulkProgress:
         """Wait for the bulk operation to finish and return its final progress.
@@ -212,48 +212,48 @@ class Bulk(str):
         Raises:
             NotFinished: The timeout expired first. The operation continues.
         """
-        timeout = as_seconds(timeout)
-        with or_not_known(f"the operation {self} is done", timeout):
-            for found in polled(self.refresh, timeout):
-                if found["is_done"]:
-                    return progress_of(found)
-        raise not_done(self, timeout)
+        timeout = timeout_to_seconds(timeout)
+        with no_quorum_as_timeout(f"the operation {self} is done", timeout):
+            for status in poll_with_backoff(self.refresh, timeout):
+                if status["is_done"]:
+                    return parse_bulk_progress(status)
+        raise bulk_timeout_error(self, timeout)
 
 
-def progress_of(found: Mapping[str, Any]) -> BulkProgress:
+def parse_bulk_progress(status: Mapping[str, Any]) -> BulkProgress:
     """Convert a GetBulk response to a `BulkProgress`."""
-    return BulkProgress(found["is_done"], found["done"] / 1_000, found["changed"], found["refused"])
+    return BulkProgress(status["is_done"], status["done"] / 1_000, status["changed"], status["refused"])
 
 
-def filter_as_wire(wanted: Mapping[str, Any]) -> dict[str, Any]:
+def filter_to_wire(filters: Mapping[str, Any]) -> dict[str, Any]:
     """Convert a job filter to wire format: drop None values, and convert `before` and `since` to epoch milliseconds."""
-    wire = {name: value for name, value in wanted.items() if value is not None}
+    wire = {name: value for name, value in filters.items() if value is not None}
     for name in ("before", "since"):
         if name in wire:
-            wire[f"{name}_ms"] = instant_ms(wire.pop(name))
+            wire[f"{name}_ms"] = instant_to_ms(wire.pop(name))
     return wire
 
 
-def not_over(batch: str, timeout: float | None) -> NotFinished:
+def batch_timeout_error(batch: str, timeout: float | None) -> NotFinished:
     return NotFinished(f"batch {batch} is not over within {timeout:g} s; it goes on")
 
 
-def not_done(bulk: str, timeout: float | None) -> NotFinished:
+def bulk_timeout_error(bulk: str, timeout: float | None) -> NotFinished:
     return NotFinished(f"the operation {bulk} is not done within {timeout:g} s; it goes on")
 
 
-def polled(ask: Callable[[float], T], timeout: float | None) -> Iterator[T]:
+def poll_with_backoff(fetch: Callable[[float], T], timeout: float | None) -> Iterator[T]:
     """Yield the result of `fetch(call_timeout_s)` at increasing intervals until the timeout expires."""
-    for patience_s, pause_s in looks(timeout):
-        yield ask(patience_s)
+    for call_timeout_s, pause_s in poll_schedule(timeout):
+        yield fetch(call_timeout_s)
         time.sleep(pause_s)
 
 
-def looks(timeout: float | None) -> Iterator[tuple[float, float]]:
+def poll_schedule(timeout: float | None) -> Iterator[tuple[float, float]]:
     """Yield each poll's call timeout and the pause after it, in seconds. Pauses double, and the last is 0."""
     deadline = math.inf if timeout is None else time.monotonic() + timeout
-    pause_s = FIRST_POLL_S
-    while (left_s := deadline - time.monotonic()) > 0:
-        yield max(left_s, LAST_LOOK_S), min(pause_s, left_s)
-        pause_s = min(LONGEST_POLL_S, 2 * pause_s)
-    yield LAST_LOOK_S, 0.0
+    pause_s = INITIAL_POLL_INTERVAL_S
+    while (remaining_s := deadline - time.monotonic()) > 0:
+        yield max(remaining_s, MIN_POLL_TIMEOUT_S), min(pause_s, remaining_s)
+        pause_s = min(MAX_POLL_INTERVAL_S, 2 * pause_s)
+    yield MIN_POLL_TIMEOUT_S, 0.0

@@ -9,7 +9,7 @@ from collections.abc import Callable, Mapping, Sequence
 from itertools import repeat
 from typing import TYPE_CHECKING, Any, cast
 
-from glassraft.client.batches import Batch, Bulk, filter_as_wire
+from glassraft.client.batches import Batch, Bulk, filter_to_wire
 from glassraft.client.transport import Transport
 from glassraft.jobqueue.canonical import canonical
 from glassraft.tasks.job import Job
@@ -18,18 +18,18 @@ if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
 
 
-def submitted_by(answer: Mapping[str, Any], queue: "JobQueue") -> Sequence[Job[Any]]:
+def parse_submitted_jobs(response: Mapping[str, Any], queue: "JobQueue") -> Sequence[Job[Any]]:
     """Return handles for the jobs in a SubmitMany response, in order."""
-    jobs = json.loads(answer["jobs"])
-    hows = json.loads(answer["how"]) if "how" in answer else repeat("new")
-    return [Job.of(queue, job, how) for job, how in zip(jobs, hows, strict=False)]
+    jobs = json.loads(response["jobs"])
+    outcomes = json.loads(response["how"]) if "how" in response else repeat("new")
+    return [Job.of(queue, job, outcome) for job, outcome in zip(jobs, outcomes, strict=False)]
 
 
-class ManyJobs:
+class BulkMixin:
     """The methods of `JobQueue` for bulk operations and batches."""
 
-    _calls: Transport
-    _in_session: Callable[..., dict[str, Any]]
+    _transport: Transport
+    _call_in_session: Callable[..., dict[str, Any]]
     _read: Callable[..., dict[str, Any]]
 
     def submit_command(self, jobs: str, session: str, number: int) -> Sequence[Job[Any]]:
@@ -51,12 +51,12 @@ class ManyJobs:
             Fault: `session_expired` if the session is unknown and `number` is above 1, `stale_number` if the
                 number is outdated or belongs to another command, or any fault of `submit`.
         """
-        answer = self._calls.call("SubmitMany", session, number, number, jobs)
-        return submitted_by(answer, cast("JobQueue", self))
+        response = self._transport.call("SubmitMany", session, number, number, jobs)
+        return parse_submitted_jobs(response, cast("JobQueue", self))
 
     def cluster_id(self) -> str:
         """Return the cluster's ID, which does not depend on its addresses. Not available for an in-process queue."""
-        return str(self._calls.call("Ping", changes=False)["cluster"])
+        return str(self._transport.call("Ping", changes=False)["cluster"])
 
     def cancel_where(self, **wanted: Any) -> Bulk:
         """Start cancelling all existing jobs that match a filter.
@@ -73,7 +73,7 @@ class ManyJobs:
             Fault: `bad_argument` if the filter is empty or invalid, or `full` if the queue already tracks 1,000
                 bulk operations.
         """
-        return self._in_bulk("Cancel", wanted)
+        return self._start_bulk_operation("Cancel", wanted)
 
     def retry_where(self, *, attempts: int = 0, dependents: bool = True, **wanted: Any) -> Bulk:
         """Start retrying all dead and cancelled jobs that match a filter.
@@ -89,7 +89,7 @@ class ManyJobs:
         Raises:
             Fault: `bad_argument` or `full`, as for `cancel_where`.
         """
-        return self._in_bulk("Retry", wanted, attempts, dependents)
+        return self._start_bulk_operation("Retry", wanted, attempts, dependents)
 
     def purge_where(self, **wanted: Any) -> Bulk:
         """Start deleting all finished jobs that match a filter.
@@ -103,12 +103,12 @@ class ManyJobs:
         Raises:
             Fault: `bad_argument` or `full`, as for `cancel_where`.
         """
-        return self._in_bulk("Purge", wanted)
+        return self._start_bulk_operation("Purge", wanted)
 
-    def _in_bulk(self, method: str, wanted: Mapping[str, Any], *params: Any) -> Bulk:
+    def _start_bulk_operation(self, method: str, filters: Mapping[str, Any], *params: Any) -> Bulk:
         return Bulk.of(
             cast("JobQueue", self),
-            self._in_session(method, canonical(filter_as_wire(wanted)), *params)["bulk"],
+            self._call_in_session(method, canonical(filter_to_wire(filters)), *params)["bulk"],
         )
 
     def bulk(self, id: str) -> Bulk:
@@ -129,8 +129,8 @@ class ManyJobs:
         Raises:
             Fault: `not_found` if the operation does not exist or finished more than a day ago.
         """
-        found: dict[str, Any] = json.loads(self._read("GetBulk", str(bulk), within_s=timeout)["bulk"])
-        return found
+        details: dict[str, Any] = json.loads(self._read("GetBulk", str(bulk), max_timeout_s=timeout)["bulk"])
+        return details
 
     # Batches
 
@@ -145,8 +145,8 @@ class ManyJobs:
             Fault: `batch_closed` if a closed batch has this name, or `full` if the limit of 100,000 batches is
                 reached.
         """
-        answer = self._in_session("OpenBatch", name)
-        return Batch.of(cast("JobQueue", self), answer["batch"], answer["name"])
+        response = self._call_in_session("OpenBatch", name)
+        return Batch.of(cast("JobQueue", self), response["batch"], response["name"])
 
     def close_batch(self, name: str) -> dict[str, int]:
         """Close a batch to new jobs, so that it can finish. Closing it again has no effect.
@@ -160,7 +160,7 @@ class ManyJobs:
         Raises:
             Fault: `not_found` if the batch does not exist.
         """
-        counts: dict[str, int] = json.loads(self._in_session("CloseBatch", name)["counts"])
+        counts: dict[str, int] = json.loads(self._call_in_session("CloseBatch", name)["counts"])
         return counts
 
     def get_batch(self, name: str, *, stale: bool = False, timeout: float = math.inf) -> dict[str, Any]:
@@ -174,9 +174,9 @@ class ManyJobs:
         Raises:
             Fault: `not_found` if the batch does not exist.
         """
-        answer = self._read("GetBatch", str(name), stale, within_s=timeout)
-        found: dict[str, Any] = json.loads(answer["batch"])
-        return found
+        response = self._read("GetBatch", str(name), stale, max_timeout_s=timeout)
+        details: dict[str, Any] = json.loads(response["batch"])
+        return details
 
     def list_batches(self, after: str = "", *, stale: bool = False) -> dict[str, Any]:
         """Return one page of up to 1,000 batches, newest first.
@@ -188,5 +188,5 @@ class ManyJobs:
         Returns:
             A dictionary with `batches` and the cursor `next`, which is empty on the last page.
         """
-        answer = self._read("ListBatches", after, stale)
-        return {"batches": json.loads(answer["batches"]), "next": answer["next"]}
+        response = self._read("ListBatches", after, stale)
+        return {"batches": json.loads(response["batches"]), "next": response["next"]}

@@ -14,18 +14,18 @@ from itertools import islice
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, Final, ParamSpec, TypeVar, overload
 
-from glassraft.client.addresses import Nodes, cluster_meant
-from glassraft.client.batches import filter_as_wire
-from glassraft.client.bulk import ManyJobs, submitted_by
-from glassraft.client.cluster_settings import settings_as_wire, settings_in_seconds
+from glassraft.client.addresses import Nodes, resolve_cluster
+from glassraft.client.batches import filter_to_wire
+from glassraft.client.bulk import BulkMixin, parse_submitted_jobs
+from glassraft.client.cluster_settings import cluster_settings_from_wire, cluster_settings_to_wire
 from glassraft.client.coalescing import RequestCoalescer
-from glassraft.client.queue_settings import as_told, settings_in_ms
+from glassraft.client.queue_settings import queue_settings_from_wire, queue_settings_to_wire
 from glassraft.client.schedules import Schedules
 from glassraft.client.session import SESSION_TTL_S
 from glassraft.client.session_calls import SessionClient
 from glassraft.client.transport import Transport
-from glassraft.client.waiting import Waits
-from glassraft.client.worker_api import AttemptCalls, refusal
+from glassraft.client.waiting import WaitMixin
+from glassraft.client.worker_api import WorkerApiMixin, fault_from_item
 from glassraft.client.workers import Workers
 from glassraft.config import DEFAULT_PATH
 from glassraft.embedded.clock import Clock, ManualClock
@@ -41,25 +41,25 @@ from glassraft.errors import (
 )
 from glassraft.explanation import Answer, Condition
 from glassraft.jobqueue.canonical import canonical
-from glassraft.jobqueue.fields import LIMITS
-from glassraft.rpc.client_credentials import Cluster
+from glassraft.jobqueue.fields import DEFAULT_LIMITS
+from glassraft.rpc.client_credentials import ClusterEndpoints
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.tasks.job import Job
 from glassraft.tasks.job_specs import (
     JobSpec,
-    as_mapping,
-    as_wire,
-    earlier,
-    has_positions,
-    job_text,
-    spec_of,
-    split,
+    build_job_spec,
+    encode_job,
+    get_dependencies,
+    has_positional_dependencies,
+    job_to_wire,
+    normalise_job_spec,
+    split_into_commands,
 )
-from glassraft.tasks.tracing import traced
+from glassraft.tasks.tracing import add_trace_context
 
 if TYPE_CHECKING:
-    from glassraft.client.backup import Tell
+    from glassraft.client.backup import ProgressCallback
     from glassraft.jobqueue.backup_file import Backup
     from glassraft.tasks.registry import Submittable
 
@@ -73,15 +73,15 @@ __all__ = [
     "PartlySubmitted",
 ]
 
-TIMEOUT_S: Final = 15.0
-TAKERS: Final = 64
+DEFAULT_TIMEOUT_S: Final = 15.0
+MAX_TAKE_COALESCERS: Final = 64
 """Maximum number of cached Take coalescers, one per combination of worker, queues and job lease."""
 
 P = ParamSpec("P")
 R = TypeVar("R")
 
 
-class JobQueue(Waits, ManyJobs, AttemptCalls):
+class JobQueue(WaitMixin, BulkMixin, WorkerApiMixin):
     """A thread-safe client for submitting and managing jobs.
 
     It talks to a cluster, using separate connections for each thread and forked process, or to a queue in the
@@ -109,13 +109,13 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
     - `StorageError`: An embedded queue could not read or write its file.
     """
 
-    _submissions: RequestCoalescer[str, Job[Any]] | None = None
+    _submit_coalescer: RequestCoalescer[str, Job[Any]] | None = None
 
     def __init__(
         self,
-        nodes: Nodes | Transport | Cluster | None = None,
+        nodes: Nodes | Transport | ClusterEndpoints | None = None,
         *,
-        timeout_s: float = TIMEOUT_S,
+        timeout_s: float = DEFAULT_TIMEOUT_S,
         session_ttl_s: int = SESSION_TTL_S,
     ) -> None:
         """Create a client for a cluster. No connection is opened until the first call.
@@ -136,16 +136,16 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         """
         if not 60 <= session_ttl_s <= 86_400:
             raise BadArgument(f"session_ttl_s must be from 60 to 86400, not {session_ttl_s}")
-        self._calls = _calls_to(nodes, timeout_s)
-        self._numbered = SessionClient(self._calls, session_ttl_s)
+        self._transport = _make_transport(nodes, timeout_s)
+        self._session_client = SessionClient(self._transport, session_ttl_s)
         # Coalesce only for a cluster: an in-process queue may run jobs during a call.
-        if isinstance(self._calls, LeaderClient):
-            self._submissions = RequestCoalescer(self._submit_one, self._submit_some)
-            self._completions = RequestCoalescer(self._complete_one, self._complete_some)
-            self._takes = lru_cache(maxsize=TAKERS)(self._taking_together)
-        self.schedules = Schedules(self._in_session, self._read)
+        if isinstance(self._transport, LeaderClient):
+            self._submit_coalescer = RequestCoalescer(self._submit_one, self._submit_encoded)
+            self._complete_coalescer = RequestCoalescer(self._complete_one, self._complete_combined)
+            self._get_take_coalescer = lru_cache(maxsize=MAX_TAKE_COALESCERS)(self._make_take_coalescer)
+        self.schedules = Schedules(self._call_in_session, self._read)
         """Manager for periodic jobs. See `Schedules`."""
-        self.workers = Workers(self._calls)
+        self.workers = Workers(self._transport)
         """Manager for listing, quieting and resuming workers. See `Workers`."""
 
     @classmethod
@@ -200,12 +200,16 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
     @property
     def nodes(self) -> Sequence[tuple[str, int]]:
         """The known `(host, port)` addresses of the cluster's nodes. Empty for an embedded or inline queue."""
-        return tuple(self._calls.known.nodes) if isinstance(self._calls, LeaderClient) else ()
+        return tuple(self._transport.known_nodes.nodes) if isinstance(self._transport, LeaderClient) else ()
 
     @property
-    def cluster(self) -> Cluster | None:
+    def cluster(self) -> ClusterEndpoints | None:
         """The cluster's addresses and credentials, for use by another process. None for an in-process queue."""
-        return Cluster(self.nodes, self._calls.access) if isinstance(self._calls, LeaderClient) else None
+        return (
+            ClusterEndpoints(self.nodes, self._transport.access)
+            if isinstance(self._transport, LeaderClient)
+            else None
+        )
 
     def __enter__(self) -> "JobQueue":
         return self
@@ -215,7 +219,7 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
 
     def close(self) -> None:
         """Close the connections of all threads, or the file of an embedded queue. Calls in progress fail."""
-        self._calls.close()
+        self._transport.close()
 
     # Submitting jobs
 
@@ -289,18 +293,20 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
                 `key_held` if the key conflict is rejected, `not_found` if a dependency or the batch does not
                 exist, `batch_closed` if the batch is closed, or `full` if a cluster limit is reached.
         """
-        [spec] = traced([spec_of(task, args, kwargs)])
-        text = job_text(spec)
-        if self._submissions is None or spec.get("on_conflict", "return") != "return":
-            return self._submit_one(text)
-        return self._submissions.ask(text, len(text))
+        [spec] = add_trace_context([build_job_spec(task, args, kwargs)])
+        encoded = encode_job(spec)
+        if self._submit_coalescer is None or spec.get("on_conflict", "return") != "return":
+            return self._submit_one(encoded)
+        return self._submit_coalescer.send(encoded, len(encoded))
 
     def _submit_one(self, job: str) -> Job[Any]:
-        answer = self._in_session("Submit", job)
-        return Job.of(self, answer["job"], answer.get("how", "new"))
+        response = self._call_in_session("Submit", job)
+        return Job.of(self, response["job"], response.get("how", "new"))
 
-    def _submit_some(self, jobs: Sequence[str], *by: str | int) -> Sequence[Job[Any]]:
-        return submitted_by(self._in_session("SubmitMany", "[" + ",".join(jobs) + "]", *by), self)
+    def _submit_encoded(self, jobs: Sequence[str], *by: str | int) -> Sequence[Job[Any]]:
+        return parse_submitted_jobs(
+            self._call_in_session("SubmitMany", "[" + ",".join(jobs) + "]", *by), self
+        )
 
     def submit_many(self, jobs: Iterable[JobSpec], *, by: tuple[str, int] | None = None) -> list[Job[Any]]:
         """Submit several jobs with as few commands as possible.
@@ -322,19 +328,19 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
             Fault: `stale_token` if the token in `by` is no longer valid.
             PartlySubmitted: A command other than the first failed. The jobs of earlier commands remain submitted.
         """
-        more = () if by is None else (str(by[0]), by[1])
-        listed = traced([as_mapping(job) for job in jobs])
-        texts = [job_text(job) for job in listed]
+        fencing_params = () if by is None else (str(by[0]), by[1])
+        specs = add_trace_context([normalise_job_spec(job) for job in jobs])
+        encoded = [encode_job(job) for job in specs]
         submitted: list[Job[Any]] = []
-        commands = list(split(texts, (len(earlier(job)) for job in listed)))
-        if len(commands) > 1 and any(has_positions(job) for job in listed):
+        commands = list(split_into_commands(encoded, (len(get_dependencies(job)) for job in specs)))
+        if len(commands) > 1 and any(has_positional_dependencies(job) for job in specs):
             raise BadArgument("jobs that come after one another by position must fit into one command")
         for command in commands:
             try:
-                submitted += self._submit_some(command, *more)
+                submitted += self._submit_encoded(command, *fencing_params)
             except GlassraftError as error:
                 if submitted:
-                    raise PartlySubmitted(submitted, len(texts), error) from error
+                    raise PartlySubmitted(submitted, len(encoded), error) from error
                 raise
         return submitted
 
@@ -359,8 +365,8 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         Raises:
             Fault: `not_found` if the job does not exist.
         """
-        answer = self._read("Get", str(job), stale)
-        return _aged(json.loads(answer["job"]), answer)
+        response = self._read("Get", str(job), stale)
+        return _add_staleness(json.loads(response["job"]), response)
 
     def why(self, job: str) -> Answer:
         """Explain why a job is not running yet.
@@ -377,16 +383,16 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
             Fault: `not_found` if the job does not exist, or `unknown_method` if the nodes are too old for this call.
         """
         try:
-            found = self._read("Why", str(job))
+            result = self._read("Why", str(job))
         except Fault as fault:
             if fault.name != "unknown_method":
                 raise
-            words = "the cluster's nodes cannot say yet why a job waits: update their program"
-            raise Fault.named(fault.name, words) from None
+            message = "the cluster's nodes cannot say yet why a job waits: update their program"
+            raise Fault.named(fault.name, message) from None
         conditions = [
-            Condition(each["words"], each.get("holds"), each["values"]) for each in found["conditions"]
+            Condition(each["words"], each.get("holds"), each["values"]) for each in result["conditions"]
         ]
-        return Answer(found["question"], tuple(conditions), found["conclusion"])
+        return Answer(result["question"], tuple(conditions), result["conclusion"])
 
     def list(self, *, stale: bool = False, **wanted: Any) -> dict[str, Any]:
         """Return one page of jobs, newest first.
@@ -402,8 +408,8 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
             A dictionary with `jobs` and the cursor `next`, which is empty on the last page. Any page may be
             shorter than `limit`.
         """
-        answer = self._read("List", canonical(filter_as_wire(wanted)), stale)
-        return _aged({"jobs": json.loads(answer["jobs"]), "next": answer["next"]}, answer)
+        response = self._read("List", canonical(filter_to_wire(wanted)), stale)
+        return _add_staleness({"jobs": json.loads(response["jobs"]), "next": response["next"]}, response)
 
     def stats(self, *, stale: bool = False) -> dict[str, Any]:
         """Return job counts by queue and state, with totals and recent rates.
@@ -411,8 +417,8 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         Args:
             stale: Allow a possibly outdated response from any node, as in `get`.
         """
-        answer = self._read("Stats", stale)
-        return _aged(json.loads(answer["stats"]), answer)
+        response = self._read("Stats", stale)
+        return _add_staleness(json.loads(response["stats"]), response)
 
     # Managing jobs, queues and the cluster
 
@@ -431,7 +437,7 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         Raises:
             Fault: `wrong_state` if the job has succeeded or is dead, or `not_found` if it does not exist.
         """
-        return str(_only(self.cancel_many([job]))["state"])
+        return str(_unwrap_single_result(self.cancel_many([job]))["state"])
 
     def cancel_many(self, jobs: Iterable[str]) -> Sequence[dict[str, Any]]:
         """Cancel several jobs as `cancel` does, up to 1,000 per command.
@@ -443,7 +449,7 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
             One dictionary per job, in order, with `job`, `ok` and `state`. A rejected job does not raise an
             error: its `ok` is False, `why` is the fault name and `message` explains it.
         """
-        return self._by_hand("Cancel", jobs)
+        return self._apply_to_jobs("Cancel", jobs)
 
     def retry(self, job: str, attempts: int = 0, *, dependents: bool = True) -> str:
         """Run a dead or cancelled job again.
@@ -460,7 +466,7 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
             Fault: `wrong_state` if the job is neither dead nor cancelled, `not_found` if it does not exist,
                 `key_held` if another job holds its key, or `full` if its queue is full.
         """
-        return str(_only(self.retry_many([job], attempts, dependents=dependents))["state"])
+        return str(_unwrap_single_result(self.retry_many([job], attempts, dependents=dependents))["state"])
 
     def retry_many(
         self, jobs: Iterable[str], attempts: int = 0, *, dependents: bool = True
@@ -475,7 +481,7 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         Returns:
             One dictionary per job, as for `cancel_many`.
         """
-        return self._by_hand("Retry", jobs, attempts, dependents)
+        return self._apply_to_jobs("Retry", jobs, attempts, dependents)
 
     def purge(self, job: str) -> None:
         """Delete a finished job, including its result and history.
@@ -487,7 +493,7 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
             Fault: `wrong_state` if the job is unfinished or an unfinished job depends on it, or `not_found` if it
                 does not exist.
         """
-        _only(self.purge_many([job]))
+        _unwrap_single_result(self.purge_many([job]))
 
     def purge_many(self, jobs: Iterable[str]) -> Sequence[dict[str, Any]]:
         """Delete several finished jobs, as `purge` does.
@@ -498,7 +504,7 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         Returns:
             One dictionary per job, as for `cancel_many`.
         """
-        return self._by_hand("Purge", jobs)
+        return self._apply_to_jobs("Purge", jobs)
 
     def set_queue(self, queue: str, **settings: Any) -> dict[str, Any]:
         """Change the given settings of a queue and leave the others as they are.
@@ -525,8 +531,8 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         Raises:
             Fault: `full` if more than 1,000 queues would have settings, or the queue more than 1,000 overrides.
         """
-        answer = self._in_session("SetQueue", queue, canonical(settings_in_ms(settings)))
-        return as_told(json.loads(answer["settings"]))
+        response = self._call_in_session("SetQueue", queue, canonical(queue_settings_to_wire(settings)))
+        return queue_settings_from_wire(json.loads(response["settings"]))
 
     def get_queue(self, queue: str, start: str = "", *, stale: bool = False) -> dict[str, Any]:
         """Return a queue's job counts, settings and active partitions.
@@ -543,9 +549,11 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         Raises:
             Fault: `not_found` if the queue does not exist.
         """
-        found: dict[str, Any] = json.loads(self._read("GetQueue", queue, start, stale)["queue"])
-        exceptions = {partition: as_told(limits) for partition, limits in found["exceptions"].items()}
-        return found | {"settings": as_told(found["settings"]), "exceptions": exceptions}
+        result: dict[str, Any] = json.loads(self._read("GetQueue", queue, start, stale)["queue"])
+        exceptions = {
+            partition: queue_settings_from_wire(limits) for partition, limits in result["exceptions"].items()
+        }
+        return result | {"settings": queue_settings_from_wire(result["settings"]), "exceptions": exceptions}
 
     def drop_queue(self, queue: str) -> None:
         """Delete an empty queue, including its settings and counters.
@@ -556,7 +564,7 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         Raises:
             Fault: `not_empty` if the queue has any jobs, even finished ones, or `not_found` if it does not exist.
         """
-        self._in_session("DropQueue", queue)
+        self._call_in_session("DropQueue", queue)
 
     def set_cluster(self, **settings: Any) -> dict[str, Any]:
         """Change the given cluster-wide settings and leave the others as they are.
@@ -580,8 +588,8 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         Returns:
             All cluster settings, with durations in seconds.
         """
-        answer = self._in_session("SetCluster", canonical(settings_as_wire(settings)))
-        return settings_in_seconds(json.loads(answer["settings"]))
+        response = self._call_in_session("SetCluster", canonical(cluster_settings_to_wire(settings)))
+        return cluster_settings_from_wire(json.loads(response["settings"]))
 
     def get_cluster(self, *, stale: bool = False) -> dict[str, Any]:
         """Return the cluster's settings (with durations in seconds), state machine version and node health.
@@ -589,10 +597,12 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
         Args:
             stale: Allow a possibly outdated response from any node. Only the leader reports node health.
         """
-        found: dict[str, Any] = json.loads(self._read("GetCluster", stale)["cluster"])
-        return found | {"settings": settings_in_seconds(found["settings"])}
+        result: dict[str, Any] = json.loads(self._read("GetCluster", stale)["cluster"])
+        return result | {"settings": cluster_settings_from_wire(result["settings"])}
 
-    def backup(self, path: str | os.PathLike[str], tell: "Tell" = lambda come, size: None) -> "Backup":
+    def backup(
+        self, path: str | os.PathLike[str], tell: "ProgressCallback" = lambda come, size: None
+    ) -> "Backup":
         """Write a backup of all committed state to a local file while the cluster keeps running.
 
         The file is written atomically. This method is not available for embedded and inline queues.
@@ -609,9 +619,9 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
                 download fails its checksum.
         """
         # Imported lazily because it needs SQLite, which a cluster client otherwise does not.
-        from glassraft.client.backup import take
+        from glassraft.client.backup import download_backup
 
-        return take(self._calls, Path(path), tell)
+        return download_backup(self._transport, Path(path), tell)
 
     def update(self, job: str, **changes: Any) -> str:
         """Change a job that is waiting, scheduled or ready.
@@ -628,47 +638,49 @@ class JobQueue(Waits, ManyJobs, AttemptCalls):
             Fault: `wrong_state` if the job is running or finished, `not_found` if it does not exist, `key_held`
                 if its key is taken in the new queue, or `full` if the new queue is full.
         """
-        wire = canonical([{"job": job, **as_wire(changes)}])
-        return str(_only(json.loads(self._in_session("Update", wire)["jobs"]))["state"])
+        wire = canonical([{"job": job, **job_to_wire(changes)}])
+        return str(_unwrap_single_result(json.loads(self._call_in_session("Update", wire)["jobs"]))["state"])
 
-    def _by_hand(self, method: str, jobs: Iterable[str], *params: Any) -> Sequence[dict[str, Any]]:
-        asked = dict(enumerate(jobs))
-        answers: dict[int, dict[str, Any]] = {}
-        while asked:
-            some = list(islice(asked, LIMITS.max_items))
-            answer = self._in_session(method, canonical([asked[place] for place in some]), *params)
-            for place, item in zip(some, json.loads(answer["jobs"]), strict=True):
+    def _apply_to_jobs(self, method: str, jobs: Iterable[str], *params: Any) -> Sequence[dict[str, Any]]:
+        pending = dict(enumerate(jobs))
+        responses: dict[int, dict[str, Any]] = {}
+        while pending:
+            positions = list(islice(pending, DEFAULT_LIMITS.max_items))
+            response = self._call_in_session(
+                method, canonical([pending[position] for position in positions]), *params
+            )
+            for position, item in zip(positions, json.loads(response["jobs"]), strict=True):
                 if item.get("why") != "busy":  # Busy jobs are sent again in the next command.
-                    answers[place] = item
-                    del asked[place]
-        return [answers[place] for place in sorted(answers)]
+                    responses[position] = item
+                    del pending[position]
+        return [responses[position] for position in sorted(responses)]
 
     # Transport
 
-    def _read(self, method: str, *params: Any, within_s: float = math.inf) -> dict[str, Any]:
-        patience_s = min(within_s, self._calls.timeout_s)
-        answer: dict[str, Any] = self._calls.call(method, *params, timeout_s=patience_s, changes=False)
-        return answer
+    def _read(self, method: str, *params: Any, max_timeout_s: float = math.inf) -> dict[str, Any]:
+        timeout_s = min(max_timeout_s, self._transport.timeout_s)
+        response: dict[str, Any] = self._transport.call(method, *params, timeout_s=timeout_s, changes=False)
+        return response
 
-    def _in_session(self, method: str, *params: Any, wait_s: float = 0.0) -> dict[str, Any]:
-        return self._numbered.call(method, *params, wait_s=wait_s)
+    def _call_in_session(self, method: str, *params: Any, wait_s: float = 0.0) -> dict[str, Any]:
+        return self._session_client.call(method, *params, wait_s=wait_s)
 
 
-def _calls_to(nodes: Nodes | Transport | Cluster | None, timeout_s: float) -> Transport:
+def _make_transport(nodes: Nodes | Transport | ClusterEndpoints | None, timeout_s: float) -> Transport:
     if isinstance(nodes, Transport):
         return nodes
-    cluster = nodes if isinstance(nodes, Cluster) else cluster_meant(nodes)
+    cluster = nodes if isinstance(nodes, ClusterEndpoints) else resolve_cluster(nodes)
     return LeaderClient(cluster.addresses, timeout_s=timeout_s, access=cluster.access)
 
 
-def _aged(found: dict[str, Any], answer: Mapping[str, Any]) -> dict[str, Any]:
+def _add_staleness(result: dict[str, Any], response: Mapping[str, Any]) -> dict[str, Any]:
     """Return the result with the response's `stale_ms` added, if it has one."""
-    return found | {"stale_ms": answer["stale_ms"]} if "stale_ms" in answer else found
+    return result | {"stale_ms": response["stale_ms"]} if "stale_ms" in response else result
 
 
-def _only(answers: Sequence[dict[str, Any]]) -> dict[str, Any]:
+def _unwrap_single_result(responses: Sequence[dict[str, Any]]) -> dict[str, Any]:
     """Return the only item of a per-job response, or raise its `Fault` if the job was rejected."""
-    [answer] = answers
-    if not answer["ok"]:
-        raise refusal(answer)
-    return answer
+    [response] = responses
+    if not response["ok"]:
+        raise fault_from_item(response)
+    return response

@@ -6,28 +6,30 @@ The nodes validate the values (see jobqueue/commands/cluster_settings.py).
 from collections.abc import Mapping
 from typing import Any, Final
 
-from glassraft.jobqueue.commands.cluster_settings import RANGES
-from glassraft.tasks.job_specs import time_ms
+from glassraft.jobqueue.commands.cluster_settings import SETTING_RANGES
+from glassraft.tasks.job_specs import time_option_to_ms
 
-_MS: Final = "_ms"
-TIMES: Final = frozenset(name.removesuffix(_MS) for name in RANGES if name.endswith(_MS))
+_MS_SUFFIX: Final = "_ms"
+DURATION_SETTINGS: Final = frozenset(
+    name.removesuffix(_MS_SUFFIX) for name in SETTING_RANGES if name.endswith(_MS_SUFFIX)
+)
 """Names of the cluster settings that are durations."""
 
 
-def settings_as_wire(settings: Mapping[str, Any]) -> dict[str, Any]:
+def cluster_settings_to_wire(settings: Mapping[str, Any]) -> dict[str, Any]:
     """Convert durations to milliseconds, keeping None, which restores a default. May raise `BadArgument`."""
     wire = {}
     for name, value in settings.items():
-        if name in TIMES:
-            wire[name + _MS] = None if value is None else time_ms(name, value)
+        if name in DURATION_SETTINGS:
+            wire[name + _MS_SUFFIX] = None if value is None else time_option_to_ms(name, value)
         else:
             wire[name] = int(value) if name == "paused" and isinstance(value, bool) else value
     return wire
 
 
-def settings_in_seconds(settings: Mapping[str, int]) -> dict[str, float]:
+def cluster_settings_from_wire(settings: Mapping[str, int]) -> dict[str, float]:
     """Convert the durations in a node's cluster settings to seconds, and drop their `_ms` suffix."""
     return {
-        name.removesuffix(_MS): value / 1_000 if name.endswith(_MS) else value
+        name.removesuffix(_MS_SUFFIX): value / 1_000 if name.endswith(_MS_SUFFIX) else value
         for name, value in settings.items()
     }

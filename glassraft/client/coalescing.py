@@ -15,170 +15,172 @@ from typing import Final, Generic, TypeVar
 
 from glassraft.errors import GlassraftError, OutcomeUnknown
 from glassraft.rpc.faults import Fault
-from glassraft.util.at_fork import begin_in_each_process
+from glassraft.util.at_fork import init_now_and_after_fork
 
-MOST: Final = 64
-MOST_BYTES: Final = 256 * 1024
+MAX_COMBINED_REQUESTS: Final = 64
+MAX_COMBINED_BYTES: Final = 256 * 1024
 """Maximum size of a combined call. Small calls limit how many requests one rejection or lost response affects."""
 
-PATIENCE_S: Final = 0.2
+WAIT_TIMEOUT_S: Final = 0.2
 """Seconds that a request waits for other calls, and that coalescing is suspended after a timeout or rejection."""
 
-COMES_AGAIN: Final = 0.25
+LINGER_FRACTION: Final = 0.25
 """Fraction of the previous call's duration for which the next sender waits for that call's threads to return.
 Otherwise the threads would split into two alternating groups and need twice as many calls.
 """
-COMES_AGAIN_S: Final = 0.005
+MAX_LINGER_S: Final = 0.005
 """Maximum number of seconds that a sender waits for the previous call's threads to return."""
 
 Item = TypeVar("Item")
-Answer = TypeVar("Answer")
+Response = TypeVar("Response")
 
 
-class _Wish(Generic[Item, Answer]):
+class _PendingRequest(Generic[Item, Response]):
     """One thread's pending request. The thread blocks on `gate` until it has a response or becomes the sender."""
 
-    __slots__ = ("answer", "error", "gate", "item", "leads", "size")
+    __slots__ = ("error", "gate", "is_sender", "item", "response", "size")
 
     def __init__(self, item: Item, size: int) -> None:
         self.item, self.size = item, size
         self.gate = threading.Lock()
         self.gate.acquire()
-        self.leads = False
-        self.answer: Answer | None = None
+        self.is_sender = False
+        self.response: Response | None = None
         self.error: GlassraftError | None = None
 
 
-class RequestCoalescer(Generic[Item, Answer]):
+class RequestCoalescer(Generic[Item, Response]):
     """A thread-safe combiner of concurrent calls to one RPC method."""
 
     def __init__(
         self,
-        one: Callable[[Item], Answer],
-        some: Callable[[Sequence[Item]], Sequence[Answer | GlassraftError | None]],
+        send_one: Callable[[Item], Response],
+        send_many: Callable[[Sequence[Item]], Sequence[Response | GlassraftError | None]],
     ) -> None:
         """Create a coalescer that sends a single item with `send_one` and several items with `send_many`.
 
         `send_many` returns, per item, a response, an error, or None to have the item sent individually. If it
         raises a `Fault`, it must not have processed any item.
         """
-        self._one, self._some = one, some
-        begin_in_each_process(self)
+        self._send_one, self._send_many = send_one, send_many
+        init_now_and_after_fork(self)
 
-    def begin(self) -> None:
+    def init_process_state(self) -> None:
         """Initialise the state, also after a fork, because the parent's waiting threads do not exist in the child."""
         self._lock = threading.Lock()
-        self._waiting: list[_Wish[Item, Answer]] = []
-        self._is_under_way = False
-        self._expected = 1
+        self._waiting: list[_PendingRequest[Item, Response]] = []
+        self._is_call_in_flight = False
+        self._expected_count = 1
         """Number of requests that were in flight or queued when the previous call ended."""
-        self._expected_until = 0.0
-        self._are_here = threading.Event()
-        self._alone_until = 0.0
+        self._linger_until = 0.0
+        self._all_arrived = threading.Event()
+        self._suspended_until = 0.0
 
-    def ask(self, item: Item, size: int) -> Answer:
+    def send(self, item: Item, size: int) -> Response:
         """Send an item of `size` bytes, possibly combined with others, and return its response or raise its error."""
-        if size > MOST_BYTES // 2 or time.monotonic() < self._alone_until:
-            return self._one(item)
-        wish: _Wish[Item, Answer] = _Wish(item, size)
+        if size > MAX_COMBINED_BYTES // 2 or time.monotonic() < self._suspended_until:
+            return self._send_one(item)
+        request: _PendingRequest[Item, Response] = _PendingRequest(item, size)
         with self._lock:
-            if self._is_under_way:
-                self._waiting.append(wish)
-                if len(self._waiting) + 1 >= self._expected:
-                    self._are_here.set()
+            if self._is_call_in_flight:
+                self._waiting.append(request)
+                if len(self._waiting) + 1 >= self._expected_count:
+                    self._all_arrived.set()
             else:
-                self._is_under_way = wish.leads = True
-        if not wish.leads and not self._is_reached(wish):
-            return self._one(item)
-        if wish.leads:
-            self._call(wish)
-        if wish.error is not None:
-            raise wish.error
-        return self._one(item) if wish.answer is None else wish.answer
+                self._is_call_in_flight = request.is_sender = True
+        if not request.is_sender and not self._wait_until_dequeued(request):
+            return self._send_one(item)
+        if request.is_sender:
+            self._send_combined(request)
+        if request.error is not None:
+            raise request.error
+        return self._send_one(item) if request.response is None else request.response
 
-    def _is_reached(self, wish: _Wish[Item, Answer]) -> bool:
+    def _wait_until_dequeued(self, request: _PendingRequest[Item, Response]) -> bool:
         """Wait until the request has been sent or its thread becomes the sender. Return False on timeout."""
         try:
-            if wish.gate.acquire(timeout=PATIENCE_S):
+            if request.gate.acquire(timeout=WAIT_TIMEOUT_S):
                 return True
-            if self._withdraws(wish):
-                self._alone_until = time.monotonic() + PATIENCE_S
+            if self._try_withdraw(request):
+                self._suspended_until = time.monotonic() + WAIT_TIMEOUT_S
                 return False
-            wish.gate.acquire()  # The request is already in flight.
+            request.gate.acquire()  # The request is already in flight.
             return True
         except BaseException:  # For example Ctrl-C, which must not leave other threads blocked.
-            if not self._withdraws(wish) and wish.leads:
-                self._leave([wish])
+            if not self._try_withdraw(request) and request.is_sender:
+                self._finish_call([request])
             raise
 
-    def _withdraws(self, wish: _Wish[Item, Answer]) -> bool:
+    def _try_withdraw(self, request: _PendingRequest[Item, Response]) -> bool:
         """Remove the request from the queue and return True, or return False if it has already been dequeued."""
         with self._lock:
-            if wish not in self._waiting:
+            if request not in self._waiting:
                 return False
-            self._waiting.remove(wish)
+            self._waiting.remove(request)
             return True
 
-    def _gathered(self, leader: _Wish[Item, Answer]) -> Sequence[_Wish[Item, Answer]]:
+    def _collect_requests(
+        self, sender: _PendingRequest[Item, Response]
+    ) -> Sequence[_PendingRequest[Item, Response]]:
         """Linger for the expected requests, then dequeue those that fit into one call with the sender's."""
-        if self._expected > 1 and (patience_s := self._expected_until - time.monotonic()) > 0:
+        if self._expected_count > 1 and (linger_s := self._linger_until - time.monotonic()) > 0:
             with self._lock:
-                self._are_here.clear()
-                are_here = len(self._waiting) + 1 >= self._expected
-            if not are_here:
-                self._are_here.wait(patience_s)
+                self._all_arrived.clear()
+                all_arrived = len(self._waiting) + 1 >= self._expected_count
+            if not all_arrived:
+                self._all_arrived.wait(linger_s)
         with self._lock:
-            size, count = leader.size, 0
-            for wish in self._waiting[: MOST - 1]:
-                size += wish.size
-                if size > MOST_BYTES:
+            size, count = sender.size, 0
+            for request in self._waiting[: MAX_COMBINED_REQUESTS - 1]:
+                size += request.size
+                if size > MAX_COMBINED_BYTES:
                     break
                 count += 1
-            together, self._waiting = [leader, *self._waiting[:count]], self._waiting[count:]
-        return together
+            requests, self._waiting = [sender, *self._waiting[:count]], self._waiting[count:]
+        return requests
 
-    def _call(self, leader: _Wish[Item, Answer]) -> None:
+    def _send_combined(self, sender: _PendingRequest[Item, Response]) -> None:
         """Send the queued requests in one call, and store each response or error in its request."""
-        together: Sequence[_Wish[Item, Answer]] = [leader]
-        began = time.monotonic()
+        requests: Sequence[_PendingRequest[Item, Response]] = [sender]
+        started = time.monotonic()
         error: GlassraftError | None = OutcomeUnknown("whoever called for this one, too, was interrupted")
         try:
-            together = self._gathered(leader)
-            began = time.monotonic()
-            if len(together) == 1:
-                together[0].answer = self._one(together[0].item)
+            requests = self._collect_requests(sender)
+            started = time.monotonic()
+            if len(requests) == 1:
+                requests[0].response = self._send_one(requests[0].item)
             else:
-                answers = self._some([wish.item for wish in together])
-                for wish, answer in zip(together, answers, strict=True):
-                    if isinstance(answer, GlassraftError):
-                        wish.error = answer
+                responses = self._send_many([request.item for request in requests])
+                for request, response in zip(requests, responses, strict=True):
+                    if isinstance(response, GlassraftError):
+                        request.error = response
                     else:
-                        wish.answer = answer
+                        request.response = response
             error = None
         except Fault as fault:
             # After an internal error the outcome is unknown, so the items must not be sent again.
-            is_of_one = len(together) == 1 or fault.name == "internal"
-            error = fault if is_of_one else None
-            self._alone_until = time.monotonic() + PATIENCE_S
+            is_final = len(requests) == 1 or fault.name == "internal"
+            error = fault if is_final else None
+            self._suspended_until = time.monotonic() + WAIT_TIMEOUT_S
         except GlassraftError as failure:
             error = failure
         finally:
-            for wish in together:
-                wish.error = wish.error or copy(error)
+            for request in requests:
+                request.error = request.error or copy(error)
             now = time.monotonic()
-            self._expected_until = now + min((now - began) * COMES_AGAIN, COMES_AGAIN_S)
-            self._leave(together)
+            self._linger_until = now + min((now - started) * LINGER_FRACTION, MAX_LINGER_S)
+            self._finish_call(requests)
 
-    def _leave(self, together: Sequence[_Wish[Item, Answer]]) -> None:
+    def _finish_call(self, requests: Sequence[_PendingRequest[Item, Response]]) -> None:
         """Wake the threads of the completed requests, and make the first queued thread the next sender."""
         with self._lock:
-            self._expected = len(together) + len(self._waiting)
-            following = self._waiting.pop(0) if self._waiting else None
-            self._is_under_way = following is not None
-            if following is not None:
+            self._expected_count = len(requests) + len(self._waiting)
+            next_sender = self._waiting.pop(0) if self._waiting else None
+            self._is_call_in_flight = next_sender is not None
+            if next_sender is not None:
                 # Set under the lock, so that an interrupted sender knows it must choose a successor.
-                following.leads = True
-        if following is not None:
-            following.gate.release()
-        for wish in together[1:]:
-            wish.gate.release()
+                next_sender.is_sender = True
+        if next_sender is not None:
+            next_sender.gate.release()
+        for request in requests[1:]:
+            request.gate.release()

@@ -9,7 +9,7 @@ from typing import Any, Final
 
 from glassraft.client.client import JobQueue
 from glassraft.client.transport import Transport
-from glassraft.client.worker_api import FOR_GOOD
+from glassraft.client.worker_api import PERMANENT_COMPLETION_FAULTS
 from glassraft.embedded.clock import ManualClock
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.jobqueue.canonical import parse
@@ -17,12 +17,12 @@ from glassraft.jobqueue.fields import HOUR_MS, SECOND_MS
 from glassraft.jobqueue.states import READY, SCHEDULED
 from glassraft.rpc.faults import Fault
 from glassraft.tasks import invocation
-from glassraft.tasks.current import NoChannel
-from glassraft.tasks.invocation import Done
+from glassraft.tasks.current import NullChannel
+from glassraft.tasks.invocation import AttemptOutcome
 from glassraft.tasks.job import Progress
 from glassraft.tasks.job_specs import JobSpec
 
-WORKER: Final = "in this thread"
+INLINE_WORKER_NAME: Final = "in this thread"
 LEASE_S: Final = HOUR_MS / SECOND_MS
 """Duration of an inline job's lease in seconds. It is the maximum, because no thread renews the lease."""
 
@@ -30,56 +30,58 @@ LEASE_S: Final = HOUR_MS / SECOND_MS
 def run_ready(queue: JobQueue) -> Sequence[str]:
     """Run jobs from all queues in the calling thread until none is ready, and return their IDs."""
     ran = []
-    while (job := _take_one(queue)) is not None:
-        done = invocation.call(job, _Progress(queue, job))
-        if done.ok:
-            report_finished(queue, job, parse(done.result), done.submit)
+    while (job := _claim_next_job(queue)) is not None:
+        outcome = invocation.run_task(job, _InlineChannel(queue, job))
+        if outcome.ok:
+            report_success(queue, job, parse(outcome.result), outcome.submit)
         else:
-            report_unfinished(queue, job, done)
+            report_unsuccessful_attempt(queue, job, outcome)
         ran.append(job["id"])
     return ran
 
 
-class _Progress(NoChannel):
+class _InlineChannel(NullChannel):
     """A worker channel that writes a job's progress directly to the queue."""
 
     def __init__(self, queue: JobQueue, job: dict[str, Any]) -> None:
         self.queue: JobQueue = queue
         self._job = job
 
-    def tell(self, progress: Progress) -> None:
+    def report_progress(self, progress: Progress) -> None:
         item = (self._job["id"], self._job["token"], *progress)
-        self.queue.extend(WORKER, [item], lease=LEASE_S)
+        self.queue.extend(INLINE_WORKER_NAME, [item], lease=LEASE_S)
 
-    def wait(self, is_waiting: bool) -> None:
+    def set_waiting(self, is_waiting: bool) -> None:
         """Run ready jobs when the task starts waiting, because no worker exists to run the awaited job."""
         if is_waiting:
             run_ready(self.queue)
 
 
-def _take_one(queue: JobQueue) -> dict[str, Any] | None:
+def _claim_next_job(queue: JobQueue) -> dict[str, Any] | None:
     names = [name for name, counts in queue.stats()["queues"].items() if counts.get(READY)]
-    taken = queue.take(WORKER, names, 1, lease=LEASE_S) if names else ()
-    return taken[0] if taken else None
+    claimed = queue.take(INLINE_WORKER_NAME, names, 1, lease=LEASE_S) if names else ()
+    return claimed[0] if claimed else None
 
 
-def report_finished(queue: JobQueue, job: dict[str, Any], result: Any, submit: Sequence[JobSpec]) -> None:
+def report_success(queue: JobQueue, job: dict[str, Any], result: Any, submit: Sequence[JobSpec]) -> None:
     """Complete the job, or fail the attempt if the queue rejects its result or its follow-up jobs."""
     try:
         queue.complete(job["id"], job["token"], result, submit)
     except GlassraftError as error:
-        is_for_good = isinstance(error, BadArgument) or (isinstance(error, Fault) and error.name in FOR_GOOD)
-        queue.fail(job["id"], job["token"], f"complete was refused: {error}", retry=not is_for_good)
+        is_permanent = isinstance(error, BadArgument) or (
+            isinstance(error, Fault) and error.name in PERMANENT_COMPLETION_FAULTS
+        )
+        queue.fail(job["id"], job["token"], f"complete was refused: {error}", retry=not is_permanent)
 
 
-def report_unfinished(queue: JobQueue, job: dict[str, Any], done: Done) -> None:
+def report_unsuccessful_attempt(queue: JobQueue, job: dict[str, Any], outcome: AttemptOutcome) -> None:
     """Report an attempt that snoozed, cancelled its job or failed."""
-    if done.snooze_s is not None:
-        queue.release(job["id"], job["token"], done.snooze_s, done.error)
-    elif done.cancel:
-        queue.cancel_attempt(job["id"], job["token"], done.error)
+    if outcome.snooze_s is not None:
+        queue.release(job["id"], job["token"], outcome.snooze_s, outcome.error)
+    elif outcome.cancel:
+        queue.cancel_attempt(job["id"], job["token"], outcome.error)
     else:
-        queue.fail(job["id"], job["token"], done.error, done.traceback, retry=done.retry)
+        queue.fail(job["id"], job["token"], outcome.error, outcome.traceback, retry=outcome.retry)
 
 
 def next_scheduled_ms(queue: JobQueue) -> int | None:
@@ -101,21 +103,21 @@ class InlineJobQueue(JobQueue):
     Jobs run after the command has returned, because jobs that they submit may use the same session.
     """
 
-    def __init__(self, calls: Transport, clock: ManualClock) -> None:
+    def __init__(self, transport: Transport, clock: ManualClock) -> None:
         """Wrap an embedded transport, which must use `clock` as its time source."""
-        super().__init__(calls)
-        self._plain = JobQueue(calls)
+        super().__init__(transport)
+        self._plain_client = JobQueue(transport)
         self._clock = clock
 
-    def _in_session(self, method: str, *params: Any, wait_s: float = 0.0) -> dict[str, Any]:
-        answer = super()._in_session(method, *params, wait_s=wait_s)
-        self._run_all()
-        return answer
+    def _call_in_session(self, method: str, *params: Any, wait_s: float = 0.0) -> dict[str, Any]:
+        response = super()._call_in_session(method, *params, wait_s=wait_s)
+        self._run_until_idle()
+        return response
 
-    def _run_all(self) -> None:
+    def _run_until_idle(self) -> None:
         while True:
-            run_ready(self._plain)
-            next_ms = next_scheduled_ms(self._plain)
+            run_ready(self._plain_client)
+            next_ms = next_scheduled_ms(self._plain_client)
             if next_ms is None:
                 return
             self._clock.move(max(0, next_ms - self._clock.now_ms()) / SECOND_MS)

@@ -4,10 +4,10 @@ from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
 from glassraft.errors import BadArgument
-from glassraft.tasks.job_specs import in_ms
+from glassraft.tasks.job_specs import duration_to_ms
 
 
-def as_queues(queues: Sequence[str] | Mapping[str, int]) -> Sequence[str] | Mapping[str, int]:
+def queues_to_wire(queues: Sequence[str] | Mapping[str, int]) -> Sequence[str] | Mapping[str, int]:
     """Return a Take request's queues as a JSON-serializable list of names or dictionary of weights."""
     return dict(queues) if isinstance(queues, Mapping) else list(queues)
 
@@ -16,37 +16,38 @@ class WireRate(list[int]):
     """A rate limit as `[starts, milliseconds]`, marked so that `JobQueue.set_queue` does not convert it again."""
 
 
-RATES: Final = ("rate", "partition_rate")
+RATE_SETTINGS: Final = ("rate", "partition_rate")
 
 
-def as_told(settings: Mapping[str, Any]) -> dict[str, Any]:
+def queue_settings_from_wire(settings: Mapping[str, Any]) -> dict[str, Any]:
     """Wrap the rates in a node's queue settings in `WireRate`, so that they can be passed back unchanged."""
-    found: dict[str, Any] = {
-        name: WireRate(value) if name in RATES and value is not None else value
+    converted: dict[str, Any] = {
+        name: WireRate(value) if name in RATE_SETTINGS and value is not None else value
         for name, value in settings.items()
     }
-    if "partitions" in found:
-        found["partitions"] = {
-            partition: limits and as_told(limits) for partition, limits in found["partitions"].items()
+    if "partitions" in converted:
+        converted["partitions"] = {
+            partition: limits and queue_settings_from_wire(limits)
+            for partition, limits in converted["partitions"].items()
         }
-    return found
+    return converted
 
 
-def settings_in_ms(settings: Mapping[str, Any]) -> dict[str, Any]:
+def queue_settings_to_wire(settings: Mapping[str, Any]) -> dict[str, Any]:
     """Convert each rate in a queue's settings from `(starts, seconds)` to `[starts, milliseconds]`."""
     wire = dict(settings)
-    for name in RATES:
+    for name in RATE_SETTINGS:
         if wire.get(name) is not None and not isinstance(wire[name], WireRate):
             match wire[name]:
                 case (starts, seconds):
-                    wire[name] = [starts, in_ms(seconds)]
+                    wire[name] = [starts, duration_to_ms(seconds)]
                 case other:
                     raise BadArgument(
                         f"{name} is (starts, seconds), such as (100, 60), and not {str(other)[:60]!r}"
                     )
     if isinstance(wire.get("partitions"), Mapping):
         wire["partitions"] = {
-            partition: None if limits is None else settings_in_ms(limits)
+            partition: None if limits is None else queue_settings_to_wire(limits)
             for partition, limits in wire["partitions"].items()
         }
     return wire

@@ -5,12 +5,12 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.jobqueue.canonical import canonical
-from glassraft.tasks.job_specs import Duration, as_wire, spec_of, time_ms
+from glassraft.tasks.job_specs import Duration, build_job_spec, job_to_wire, time_option_to_ms
 
 if TYPE_CHECKING:
     from glassraft.tasks.registry import Submittable
 
-NICKNAMES: Final = {
+CRON_ALIASES: Final = {
     "@yearly": "0 0 1 1 *",
     "@annually": "0 0 1 1 *",
     "@monthly": "0 0 1 * *",
@@ -21,7 +21,7 @@ NICKNAMES: Final = {
 }
 """The cron(5) aliases and their five-field expressions. The nodes accept only the expressions."""
 
-Ask = Callable[..., dict[str, Any]]
+RpcFunction = Callable[..., dict[str, Any]]
 """A function that takes an RPC's method name and parameters and returns its response."""
 
 
@@ -31,14 +31,14 @@ class Schedules:
     Its methods can raise the errors listed on `JobQueue`.
     """
 
-    def __init__(self, change: Ask, read: Ask) -> None:
+    def __init__(self, change: RpcFunction, read: RpcFunction) -> None:
         """Create the manager. `JobQueue` calls this constructor; applications do not need to.
 
         Args:
             change: Function that sends a command under a session, so that a retry is not applied twice.
             read: Function that sends a read-only request.
         """
-        self._change = change
+        self._send_command = change
         self._read = read
 
     def set(
@@ -80,20 +80,20 @@ class Schedules:
         Raises:
             Fault: `bad_argument` if the timing is invalid, or `full` if the limit of 10,000 schedules is reached.
         """
-        by_name = {"kwargs": kwargs, **options} if isinstance(task, str) else kwargs or {}
-        job = spec_of(task, args, by_name)
+        keywords = {"kwargs": kwargs, **options} if isinstance(task, str) else kwargs or {}
+        job = build_job_spec(task, args, keywords)
         schedule = {
-            "every_ms": None if every is None else time_ms("every", every),
-            "cron": NICKNAMES.get(cron or "", cron),
+            "every_ms": None if every is None else time_option_to_ms("every", every),
+            "cron": CRON_ALIASES.get(cron or "", cron),
             "zone": zone,
             "overlap": overlap,
             "catch_up": catch_up,
-            "job": as_wire({**job, **options}),
+            "job": job_to_wire({**job, **options}),
         }
         given = {key: value for key, value in schedule.items() if value is not None}
-        answer = self._change("SetSchedule", name, canonical(given))
-        found: dict[str, Any] = json.loads(answer["schedule"])
-        return found
+        response = self._send_command("SetSchedule", name, canonical(given))
+        details: dict[str, Any] = json.loads(response["schedule"])
+        return details
 
     def drop(self, name: str) -> None:
         """Delete a schedule and its history. Jobs that it has submitted are not affected.
@@ -104,7 +104,7 @@ class Schedules:
         Raises:
             Fault: `not_found` if the schedule does not exist.
         """
-        self._change("DropSchedule", name)
+        self._send_command("DropSchedule", name)
 
     def run(self, name: str) -> dict[str, Any]:
         """Fire a schedule immediately, without changing its next due time. Its `overlap` policy applies.
@@ -119,8 +119,8 @@ class Schedules:
         Raises:
             Fault: `not_found` if the schedule does not exist.
         """
-        answer = self._change("RunSchedule", name)
-        return {key: answer[key] for key in ("event", "job", "reason")}
+        response = self._send_command("RunSchedule", name)
+        return {key: response[key] for key in ("event", "job", "reason")}
 
     def list(self, *, stale: bool = False) -> Sequence[dict[str, Any]]:
         """Return a summary of every schedule, sorted by name.
@@ -128,14 +128,14 @@ class Schedules:
         Args:
             stale: Allow a possibly outdated response from any node, as in `JobQueue.get`.
         """
-        listed: list[dict[str, Any]] = []
+        schedules: list[dict[str, Any]] = []
         after = ""
         while True:
-            answer = self._read("ListSchedules", after, stale)
-            listed += json.loads(answer["schedules"])
-            after = answer["next"]
+            response = self._read("ListSchedules", after, stale)
+            schedules += json.loads(response["schedules"])
+            after = response["next"]
             if not after:
-                return listed
+                return schedules
 
     def get(self, name: str, *, stale: bool = False) -> dict[str, Any]:
         """Return a schedule's details, including its job and the outcomes of its last 50 runs.
@@ -147,5 +147,5 @@ class Schedules:
         Raises:
             Fault: `not_found` if the schedule does not exist.
         """
-        found: dict[str, Any] = json.loads(self._read("GetSchedule", name, stale)["schedule"])
-        return found
+        details: dict[str, Any] = json.loads(self._read("GetSchedule", name, stale)["schedule"])
+        return details

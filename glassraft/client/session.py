@@ -9,7 +9,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Final
 
-from glassraft.jobqueue.commands.commands import MAX_OPEN
+from glassraft.jobqueue.commands.commands import MAX_PENDING_PER_SESSION
 from glassraft.jobqueue.fields import HOUR_MS, SECOND_MS
 
 SESSION_TTL_S: Final = HOUR_MS // SECOND_MS
@@ -23,10 +23,10 @@ class Session:
 
     def __init__(self, ttl_s: int) -> None:
         self.id = secrets.token_hex(16) + (f"-{ttl_s}" if ttl_s != SESSION_TTL_S else "")
-        self.has_begun = False
-        self.is_over = False
-        self._last = 0
-        self._open: set[int] = set()
+        self.is_established = False
+        self.has_ended = False
+        self._last_number = 0
+        self._outstanding: set[int] = set()
         self._lock = threading.RLock()
         self._changed = threading.Condition(self._lock)
         """Condition used only to wait and notify. `with` statements use `_lock` directly, because `Condition` is
@@ -34,33 +34,35 @@ class Session:
         """
 
     @contextmanager
-    def number(self, timeout_s: float) -> Iterator[tuple[int, int] | None]:
+    def reserve_number(self, timeout_s: float) -> Iterator[tuple[int, int] | None]:
         """Reserve a sequence number and yield it with the lowest outstanding one, or None on timeout or session end."""
-        number, taken = 0, None
+        number, reservation = 0, None
         try:
             with self._lock:
                 in_time = self._changed.wait_for(
-                    lambda: self.is_over or self._may_open(), max(0.0, timeout_s)
+                    lambda: self.has_ended or self._can_reserve_number(), max(0.0, timeout_s)
                 )
-                if in_time and not self.is_over:
-                    number = self._last = self._last + 1
-                    self._open.add(number)
-                    taken = number, min(self._open)
-            yield taken
+                if in_time and not self.has_ended:
+                    number = self._last_number = self._last_number + 1
+                    self._outstanding.add(number)
+                    reservation = number, min(self._outstanding)
+            yield reservation
         finally:
             if number:
                 with self._lock:
-                    self._open.discard(number)
-                    self.is_over = self.is_over or not self.has_begun
+                    self._outstanding.discard(number)
+                    self.has_ended = self.has_ended or not self.is_established
                     self._changed.notify_all()
 
     def end(self) -> None:
         """Mark the session as ended, and wake the threads that are waiting for a sequence number."""
         with self._lock:
-            self.is_over = True
+            self.has_ended = True
             self._changed.notify_all()
 
-    def _may_open(self) -> bool:
-        if not self._open:
+    def _can_reserve_number(self) -> bool:
+        if not self._outstanding:
             return True
-        return self.has_begun and self._last + 1 - min(self._open) < MAX_OPEN
+        return (
+            self.is_established and self._last_number + 1 - min(self._outstanding) < MAX_PENDING_PER_SESSION
+        )

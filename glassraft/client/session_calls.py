@@ -11,11 +11,11 @@ from glassraft.client.session import Session
 from glassraft.client.transport import Transport
 from glassraft.errors import NoQuorum
 from glassraft.rpc.faults import Fault
-from glassraft.util.at_fork import begin_in_each_process
+from glassraft.util.at_fork import init_now_and_after_fork
 
-_NOTHING: Final = "[]"
+_EMPTY_JOB_LIST: Final = "[]"
 
-SURE_SHARE: Final = 0.9
+RETRY_TTL_FRACTION: Final = 0.9
 """Fraction of a session's time to live during which its first command may be retried. After that, the nodes may
 have expired the session, and would apply the retry as the first command of a new one.
 """
@@ -24,36 +24,36 @@ have expired the session, and would apply the retry as the first command of a ne
 class SessionClient:
     """A thread-safe transport wrapper that adds a session ID and a sequence number to each call."""
 
-    def __init__(self, calls: Transport, ttl_s: int) -> None:
+    def __init__(self, transport: Transport, ttl_s: int) -> None:
         """Wrap a transport, using sessions that expire after `ttl_s` seconds without use."""
-        self._calls = calls
+        self._transport = transport
         self._ttl_s = ttl_s
-        begin_in_each_process(self)
+        init_now_and_after_fork(self)
 
-    def begin(self) -> None:
+    def init_process_state(self) -> None:
         """Create new sessions, also after a fork: processes that shared one would get each other's responses."""
         self._lock = threading.Lock()
-        self._submits = Session(self._ttl_s)
+        self._shared_session = Session(self._ttl_s)
         self._local = threading.local()
 
     def call(self, method: str, *params: Any, wait_s: float = 0.0) -> dict[str, Any]:
         """Send a command with the next sequence number, and start a new session if the current one has expired."""
-        deadline = time.monotonic() + self._calls.timeout_s
+        deadline = time.monotonic() + self._transport.timeout_s
         while True:
             session = self._session_for(method)
-            left_s = deadline - time.monotonic()
-            with session.number(left_s) as taken:
-                if taken is None:
-                    if left_s > 0:
+            remaining_s = deadline - time.monotonic()
+            with session.reserve_number(remaining_s) as reservation:
+                if reservation is None:
+                    if remaining_s > 0:
                         continue
                     session.end()  # An interrupted thread may never release its number.
                 # With no time left, the transport sends nothing and raises a descriptive error.
-                number, low = taken or (0, 0)
+                number, low = reservation or (0, 0)
                 now = time.monotonic()
-                until = min(deadline, now + SURE_SHARE * self._ttl_s) if number == 1 else deadline
+                until = min(deadline, now + RETRY_TTL_FRACTION * self._ttl_s) if number == 1 else deadline
                 timeout_s = max(0.0, until - now)
                 try:
-                    answer: dict[str, Any] = self._calls.call(
+                    response: dict[str, Any] = self._transport.call(
                         method, session.id, number, low, *params, timeout_s=timeout_s, wait_s=wait_s
                     )
                 except NoQuorum:
@@ -67,20 +67,22 @@ class SessionClient:
                         continue
                     # Treat a rejection as establishing the session, because one new session per rejection would
                     # soon exceed the limit. If nothing was logged, the next command gets `session_expired`.
-                    session.has_begun = True
+                    session.is_established = True
                     raise
-                if answer.get("jobs") != _NOTHING:  # A Take request that claimed no jobs is not logged.
-                    session.has_begun = True
-                return answer
+                if (
+                    response.get("jobs") != _EMPTY_JOB_LIST
+                ):  # A Take request that claimed no jobs is not logged.
+                    session.is_established = True
+                return response
 
     def _session_for(self, method: str) -> Session:
         """Return the shared session, or a per-thread one for Take requests, whose long polls would block others."""
         if method == "Take":
-            mine: Session | None = getattr(self._local, "takes", None)
-            if mine is None or mine.is_over:
-                mine = self._local.takes = Session(self._ttl_s)
-            return mine
+            session: Session | None = getattr(self._local, "takes", None)
+            if session is None or session.has_ended:
+                session = self._local.takes = Session(self._ttl_s)
+            return session
         with self._lock:
-            if self._submits.is_over:
-                self._submits = Session(self._ttl_s)
-            return self._submits
+            if self._shared_session.has_ended:
+                self._shared_session = Session(self._ttl_s)
+            return self._shared_session

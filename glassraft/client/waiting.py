@@ -15,34 +15,34 @@ from glassraft.client.transport import Transport
 from glassraft.errors import GlassraftError, JobFailed, NoQuorum, NotFinished
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical import canonical
-from glassraft.jobqueue.commands.job_options import HIGHEST
-from glassraft.jobqueue.fields import LIMITS
+from glassraft.jobqueue.commands.job_options import MAX_PRIORITY
+from glassraft.jobqueue.fields import DEFAULT_LIMITS
 from glassraft.jobqueue.states import FINISHED, SUCCEEDED
-from glassraft.tasks.current import awaited_first, lending
+from glassraft.tasks.current import lend_slot, record_awaited_jobs
 from glassraft.tasks.job import Job
-from glassraft.tasks.job_specs import Duration, in_ms
+from glassraft.tasks.job_specs import Duration, duration_to_ms
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
 
 R = TypeVar("R")
 
-LONGEST_POLL_S: Final = 20.0
+MAX_LONG_POLL_S: Final = 20.0
 """Maximum duration of one Wait request in seconds, so that the client notices a leader that has disappeared."""
 
-LAST_LOOK_S: Final = 1.0
+MIN_POLL_TIMEOUT_S: Final = 1.0
 """Minimum number of seconds that a poll may take to get a response, even after the caller's timeout."""
 
-SHORT_POLL_S: Final = 1.0
-WAIT_AT_ONCE: Final = 100
+ROUND_ROBIN_CYCLE_S: Final = 1.0
+WAIT_BATCH_SIZE: Final = 100
 """Maximum number of jobs in one Wait request, so that their results fit into one response."""
 
 
-class Waits:
+class WaitMixin:
     """The methods of `JobQueue` that wait for jobs to finish."""
 
-    _calls: Transport
-    _in_session: Callable[..., dict[str, Any]]
+    _transport: Transport
+    _call_in_session: Callable[..., dict[str, Any]]
 
     def wait(self, jobs: Iterable[str], timeout_s: Duration | None = None) -> dict[str, dict[str, Any]]:
         """Wait until all the given jobs have finished or the timeout expires.
@@ -62,8 +62,8 @@ class Waits:
             Fault: `not_found` if one of the jobs does not exist.
         """
         waiting = dict.fromkeys(ids.to_text(ids.from_text(job)) for job in jobs)
-        finishing = self.finishing(waiting, as_seconds(timeout_s))
-        return {outcome["id"]: outcome for some in finishing for outcome in some}
+        finishing = self.finishing(waiting, timeout_to_seconds(timeout_s))
+        return {outcome["id"]: outcome for outcomes in finishing for outcome in outcomes}
 
     def as_finished(self, jobs: Iterable[Job[R]], timeout: Duration | None = None) -> Iterator[Job[R]]:
         """Yield each of the given jobs as soon as it finishes, successfully or not.
@@ -76,11 +76,11 @@ class Waits:
             NotFinished: The timeout expired first. The remaining jobs keep running.
             Fault: `not_found` if one of the jobs does not exist.
         """
-        timeout = as_seconds(timeout)
-        known = {ids.to_text(ids.from_text(job)): job for job in jobs}
-        waiting = dict.fromkeys(known)
-        for some in self.finishing(waiting, timeout):
-            yield from (known[outcome["id"]] for outcome in some)
+        timeout = timeout_to_seconds(timeout)
+        jobs_by_id = {ids.to_text(ids.from_text(job)): job for job in jobs}
+        waiting = dict.fromkeys(jobs_by_id)
+        for outcomes in self.finishing(waiting, timeout):
+            yield from (jobs_by_id[outcome["id"]] for outcome in outcomes)
         if waiting:
             raise NotFinished(f"{len(waiting)} jobs have not finished within {timeout:g} s; they go on")
 
@@ -88,7 +88,7 @@ class Waits:
         self,
         waiting: dict[str, None],
         timeout_s: float | None,
-        poll_s: float | Callable[[], float] = LONGEST_POLL_S,
+        poll_s: float | Callable[[], float] = MAX_LONG_POLL_S,
     ) -> Iterator[Sequence[dict[str, Any]]]:
         """Poll for finished jobs. This is the low-level generator behind `wait` and `as_finished`.
 
@@ -107,53 +107,63 @@ class Waits:
             Fault: `not_found` if one of the jobs does not exist.
         """
         deadline = float("inf") if timeout_s is None else time.monotonic() + timeout_s
-        forward = awaited_first(waiting) if timeout_s != 0 else ()
-        line = deque(waiting)
-        looked_at_last = 0
+        to_boost = record_awaited_jobs(waiting) if timeout_s != 0 else ()
+        rotation = deque(waiting)
+        final_checks = 0
         while waiting:
-            left_s = max(0.0, deadline - time.monotonic())
-            part = [line.popleft() for _ in range(min(WAIT_AT_ONCE, len(line)))]
+            remaining_s = max(0.0, deadline - time.monotonic())
+            polled = [rotation.popleft() for _ in range(min(WAIT_BATCH_SIZE, len(rotation)))]
             # Use half of the remaining time, because a leader change may repeat the whole long poll.
-            wait_s = left_s if left_s <= LAST_LOOK_S else left_s / 2
-            if line:
-                wait_s = min(wait_s, SHORT_POLL_S * len(part) / len(waiting))
+            wait_s = remaining_s if remaining_s <= MIN_POLL_TIMEOUT_S else remaining_s / 2
+            if rotation:
+                wait_s = min(wait_s, ROUND_ROBIN_CYCLE_S * len(polled) / len(waiting))
             else:
                 wait_s = min(wait_s, poll_s() if callable(poll_s) else poll_s)
-            outcomes = self._finished_of(part, 0.0 if forward else wait_s, left_s)
+            outcomes = self._poll_outcomes(polled, 0.0 if to_boost else wait_s, remaining_s)
             for outcome in outcomes:
                 del waiting[outcome["id"]]
-            line.extend(job for job in part if job in waiting)
-            if forward:
-                self._bring_forward([job for job in forward if job in waiting])
-                forward = ()
+            rotation.extend(job for job in polled if job in waiting)
+            if to_boost:
+                self._boost_priority([job for job in to_boost if job in waiting])
+                to_boost = ()
             # After the timeout, count only consecutive empty polls: a response may omit finished jobs for size.
-            looked_at_last = 0 if outcomes or left_s else looked_at_last + len(part)
+            final_checks = 0 if outcomes or remaining_s else final_checks + len(polled)
             yield outcomes
-            if looked_at_last >= len(waiting):
+            if final_checks >= len(waiting):
                 return
 
-    def _bring_forward(self, jobs: Sequence[str]) -> None:
+    def _boost_priority(self, jobs: Sequence[str]) -> None:
         """Give the highest priority to jobs that the current task is waiting for.
 
         Otherwise the slot that the task lends out could go to more tasks that only wait.
         """
-        for start in range(0, len(jobs), LIMITS.max_items):
-            some = [{"job": job, "priority": HIGHEST} for job in jobs[start : start + LIMITS.max_items]]
+        for start in range(0, len(jobs), DEFAULT_LIMITS.max_items):
+            updates = [
+                {"job": job, "priority": MAX_PRIORITY}
+                for job in jobs[start : start + DEFAULT_LIMITS.max_items]
+            ]
             with suppress(GlassraftError):  # The Wait request reports any real problem.
-                self._in_session("Update", canonical(some))
+                self._call_in_session("Update", canonical(updates))
 
-    def _finished_of(self, jobs: Sequence[str], wait_s: float, left_s: float) -> Sequence[dict[str, Any]]:
+    def _poll_outcomes(
+        self, jobs: Sequence[str], wait_s: float, remaining_s: float
+    ) -> Sequence[dict[str, Any]]:
         """Send one Wait request, and return the outcomes of as many finished jobs as fit into the response.
 
         The call's timeout lets a new leader repeat the full `wait_s`, even if that exceeds `remaining_s`.
         """
-        timeout_s = max(min(self._calls.timeout_s, left_s - wait_s), wait_s, LAST_LOOK_S)
-        with lending() if wait_s else nullcontext():
-            answer = self._calls.call(
-                "Wait", canonical(jobs), in_ms(wait_s), timeout_s=timeout_s, wait_s=wait_s, changes=False
+        timeout_s = max(min(self._transport.timeout_s, remaining_s - wait_s), wait_s, MIN_POLL_TIMEOUT_S)
+        with lend_slot() if wait_s else nullcontext():
+            response = self._transport.call(
+                "Wait",
+                canonical(jobs),
+                duration_to_ms(wait_s),
+                timeout_s=timeout_s,
+                wait_s=wait_s,
+                changes=False,
             )
-        found: Sequence[dict[str, Any]] = json.loads(answer["jobs"])
-        return found
+        outcomes: Sequence[dict[str, Any]] = json.loads(response["jobs"])
+        return outcomes
 
     def result(self, job: str, timeout_s: Duration | None = None) -> Any:
         """Wait for a job to finish and return its result.
@@ -168,57 +178,57 @@ class Waits:
             NotFinished: The timeout expired before the job was seen to finish.
             Fault: `not_found` if the job does not exist.
         """
-        timeout_s = as_seconds(timeout_s)
-        with or_not_known(f"job {job} has finished", timeout_s):
+        timeout_s = timeout_to_seconds(timeout_s)
+        with no_quorum_as_timeout(f"job {job} has finished", timeout_s):
             finished = self.wait([job], timeout_s)
         outcome = next(iter(finished.values()), None)
-        return value_of(outcome or finished_since(cast("JobQueue", self), job, timeout_s))
+        return unwrap_result(outcome or recheck_after_timeout(cast("JobQueue", self), job, timeout_s))
 
 
-def as_seconds(timeout: Duration | None) -> float | None:
+def timeout_to_seconds(timeout: Duration | None) -> float | None:
     """Convert a timeout to seconds, keeping None. Raise `BadArgument` if it is not a duration."""
-    return timeout if timeout is None or isinstance(timeout, int | float) else in_ms(timeout) / 1_000
+    return timeout if timeout is None or isinstance(timeout, int | float) else duration_to_ms(timeout) / 1_000
 
 
-def value_of(outcome: Mapping[str, Any]) -> Any:
+def unwrap_result(outcome: Mapping[str, Any]) -> Any:
     """Return the result in a job's outcome, or raise `JobFailed` if the job did not succeed."""
     if outcome["state"] == SUCCEEDED:
         return outcome["result"]
     raise JobFailed(outcome["id"], outcome["state"], outcome.get("error", ""))
 
 
-def finished_since(queue: "JobQueue", job: str, timeout_s: float | None) -> Mapping[str, Any]:
+def recheck_after_timeout(queue: "JobQueue", job: str, timeout_s: float | None) -> Mapping[str, Any]:
     """Fetch a job once more after a wait has timed out, and return its details if it has finished.
 
     Otherwise raise `NotFinished` with the reason why the job is waiting, or with its last error.
     """
-    shown = queue.get(job)
-    if shown["state"] in FINISHED:
-        return shown
-    said = [row["error"] for row in shown["history"] if "error" in row]
-    why = f", after: {said[-1]}" if said else ""
-    if reason := why_waiting(queue, job):
-        why = f". {reason}"
+    details = queue.get(job)
+    if details["state"] in FINISHED:
+        return details
+    errors = [row["error"] for row in details["history"] if "error" in row]
+    detail = f", after: {errors[-1]}" if errors else ""
+    if reason := describe_wait_reason(queue, job):
+        detail = f". {reason}"
     raise NotFinished(
-        f"job {shown['id']} has not finished within {timeout_s:g} s, and goes on: it is {shown['state']}{why}"
+        f"job {details['id']} has not finished within {timeout_s:g} s, and goes on: it is {details['state']}{detail}"
     )
 
 
 @contextmanager
-def or_not_known(what: str, timeout_s: float | None) -> Iterator[None]:
+def no_quorum_as_timeout(condition: str, timeout_s: float | None) -> Iterator[None]:
     """Convert a `NoQuorum` raised after the timeout into `NotFinished`. `condition` describes what was awaited."""
-    began = time.monotonic()
+    started = time.monotonic()
     try:
         yield
     except NoQuorum as error:
-        if timeout_s is None or time.monotonic() - began < timeout_s:
+        if timeout_s is None or time.monotonic() - started < timeout_s:
             raise
-        raise NotFinished(f"whether {what} is not known after {timeout_s:g} s: {error}") from error
+        raise NotFinished(f"whether {condition} is not known after {timeout_s:g} s: {error}") from error
 
 
-def why_waiting(queue: "JobQueue", job: str) -> str:
+def describe_wait_reason(queue: "JobQueue", job: str) -> str:
     """Return a sentence on why a job is not being claimed, or "" if nothing blocks it or the request fails."""
     with suppress(GlassraftError):
-        answer = queue.why(job)
-        return answer.conclusion if answer.reason else ""
+        explanation = queue.why(job)
+        return explanation.conclusion if explanation.reason else ""
     return ""

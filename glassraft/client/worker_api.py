@@ -10,20 +10,26 @@ from functools import partial
 from typing import Any, Final, NamedTuple
 
 from glassraft.client.coalescing import RequestCoalescer
-from glassraft.client.queue_settings import as_queues
+from glassraft.client.queue_settings import queues_to_wire
 from glassraft.client.transport import Transport
-from glassraft.client.workers import Taken, completed_as_wire
+from glassraft.client.workers import ClaimedJobs, completion_to_wire
 from glassraft.errors import GlassraftError
 from glassraft.jobqueue.canonical import canonical
-from glassraft.rpc.codec import carriable
+from glassraft.rpc.codec import escape_invalid_xml_chars
 from glassraft.rpc.faults import Fault
-from glassraft.tasks.job_specs import JobSpec, as_mapping, in_ms, job_text, split
+from glassraft.tasks.job_specs import (
+    JobSpec,
+    duration_to_ms,
+    encode_job,
+    normalise_job_spec,
+    split_into_commands,
+)
 
-FOR_GOOD: Final = ("bad_argument", "too_large", "batch_closed")
+PERMANENT_COMPLETION_FAULTS: Final = ("bad_argument", "too_large", "batch_closed")
 """Names of the faults that reject a completion permanently, because another attempt would be rejected too."""
 
 
-class _Completion(NamedTuple):
+class _CompleteRequest(NamedTuple):
     """A successful attempt to report, with its result encoded as JSON."""
 
     job: str
@@ -31,14 +37,14 @@ class _Completion(NamedTuple):
     result: str
 
 
-class AttemptCalls:
+class WorkerApiMixin:
     """The low-level methods of `JobQueue` that workers use. Most applications use `Worker` instead."""
 
-    _calls: Transport
-    _in_session: Callable[..., dict[str, Any]]
-    _completions: RequestCoalescer[_Completion, str] | None = None
+    _transport: Transport
+    _call_in_session: Callable[..., dict[str, Any]]
+    _complete_coalescer: RequestCoalescer[_CompleteRequest, str] | None = None
     """Coalescer for concurrent `complete` calls, or None for an in-process queue."""
-    _takes: Callable[[str, str, int], RequestCoalescer[float, Taken]] | None = None
+    _get_take_coalescer: Callable[[str, str, int], RequestCoalescer[float, ClaimedJobs]] | None = None
     """Cached factory of coalescers for concurrent single-job `take` calls, by worker, queues and job lease."""
 
     def take(
@@ -50,7 +56,7 @@ class AttemptCalls:
         lease: float = 30.0,
         wait: float = 0.0,
         about: Mapping[str, Any] | None = None,
-    ) -> Taken:
+    ) -> ClaimedJobs:
         """Claim ready jobs for a worker. Most applications use `Worker` instead of calling this method.
 
         If the response is lost, the client retries and receives the same jobs.
@@ -69,31 +75,39 @@ class AttemptCalls:
             The claimed jobs, possibly none. Each is a dictionary that includes the job's `id`, `task`, `args` and
             `kwargs`, and the attempt's fencing `token`.
         """
-        params = worker, canonical(as_queues(queues)), in_ms(lease)
-        wait_ms = in_ms(wait)
-        if self._takes is None or count != 1 or about:  # A `Worker` already claims for all its slots at once.
-            return self._take(*params, count, wait_ms, *_told(about))
-        return self._takes(*params).ask(time.monotonic() + wait_ms / 1000, 0)
+        params = worker, canonical(queues_to_wire(queues)), duration_to_ms(lease)
+        wait_ms = duration_to_ms(wait)
+        if (
+            self._get_take_coalescer is None or count != 1 or about
+        ):  # A `Worker` already claims for all its slots at once.
+            return self._send_take(*params, count, wait_ms, *_encode_worker_details(about))
+        return self._get_take_coalescer(*params).send(time.monotonic() + wait_ms / 1000, 0)
 
-    def _take(self, worker: str, queues: str, lease_ms: int, count: int, wait_ms: int, *about: str) -> Taken:
+    def _send_take(
+        self, worker: str, queues: str, lease_ms: int, count: int, wait_ms: int, *about: str
+    ) -> ClaimedJobs:
         params = worker, queues, count, lease_ms, wait_ms, *about
-        answer = self._in_session("Take", *params, wait_s=wait_ms / 1000)
-        return Taken(json.loads(answer["jobs"]), is_quiet=answer.get("quiet", False))
+        response = self._call_in_session("Take", *params, wait_s=wait_ms / 1000)
+        return ClaimedJobs(json.loads(response["jobs"]), is_quiet=response.get("quiet", False))
 
-    def _taking_together(self, worker: str, queues: str, lease_ms: int) -> RequestCoalescer[float, Taken]:
+    def _make_take_coalescer(
+        self, worker: str, queues: str, lease_ms: int
+    ) -> RequestCoalescer[float, ClaimedJobs]:
         """Create a coalescer whose items are wait deadlines. Callers left without a job then long-poll individually."""
-        take = partial(self._take, worker, queues, lease_ms)
+        take = partial(self._send_take, worker, queues, lease_ms)
 
-        def some(waits_until: Sequence[float]) -> Sequence[Taken | None]:
-            jobs = take(len(waits_until), 0)
+        def take_many(deadlines: Sequence[float]) -> Sequence[ClaimedJobs | None]:
+            jobs = take(len(deadlines), 0)
             now = time.monotonic()
-            without = [
-                None if until > now and not jobs.is_quiet else Taken((), is_quiet=jobs.is_quiet)
-                for until in waits_until[len(jobs) :]
+            unserved = [
+                None if deadline > now and not jobs.is_quiet else ClaimedJobs((), is_quiet=jobs.is_quiet)
+                for deadline in deadlines[len(jobs) :]
             ]
-            return [*(Taken([job]) for job in jobs), *without]
+            return [*(ClaimedJobs([job]) for job in jobs), *unserved]
 
-        return RequestCoalescer(lambda until: take(1, in_ms(max(0.0, until - time.monotonic()))), some)
+        return RequestCoalescer(
+            lambda deadline: take(1, duration_to_ms(max(0.0, deadline - time.monotonic()))), take_many
+        )
 
     def extend(
         self,
@@ -116,7 +130,9 @@ class AttemptCalls:
             One dictionary per item, in order. If `ok` is True, it has `lease_until_ms`, and `cancel_requested` if
             the job should stop. Otherwise `why` is the fault name.
         """
-        return self._in_parts("Extend", items, worker, in_ms(lease), about=_told(about))
+        return self._call_in_chunks(
+            "Extend", items, worker, duration_to_ms(lease), about=_encode_worker_details(about)
+        )
 
     def complete(self, job: str, token: int, result: Any = None, submit: Iterable[JobSpec] = ()) -> str:
         """Report that an attempt succeeded, and return the job's new state.
@@ -132,22 +148,28 @@ class AttemptCalls:
                 the result exceeds the cluster's `payload_bytes`, or the fault that rejects a job in `submit`.
                 Nothing is changed in these cases.
         """
-        jobs = ",".join(job_text(as_mapping(each)) for each in submit)
-        text = canonical(result)
+        jobs = ",".join(encode_job(normalise_job_spec(each)) for each in submit)
+        encoded = canonical(result)
         if jobs:
-            return str(self._calls.call("Complete", str(job), token, text, f"[{jobs}]")["state"])
-        done = _Completion(str(job), token, text)
+            return str(self._transport.call("Complete", str(job), token, encoded, f"[{jobs}]")["state"])
+        request = _CompleteRequest(str(job), token, encoded)
         return (
-            self._complete_one(done) if self._completions is None else self._completions.ask(done, len(text))
+            self._complete_one(request)
+            if self._complete_coalescer is None
+            else self._complete_coalescer.send(request, len(encoded))
         )
 
-    def _complete_one(self, done: _Completion) -> str:
-        return str(self._calls.call("Complete", *done)["state"])
+    def _complete_one(self, request: _CompleteRequest) -> str:
+        return str(self._transport.call("Complete", *request)["state"])
 
-    def _complete_some(self, items: Sequence[_Completion]) -> Sequence[str | GlassraftError]:
-        listed = ",".join(f"[{canonical(done.job)},{done.token},{done.result}]" for done in items)
-        answers = json.loads(self._calls.call("CompleteMany", f"[{listed}]")["jobs"])
-        return [str(answer["state"]) if answer["ok"] else refusal(answer) for answer in answers]
+    def _complete_combined(self, items: Sequence[_CompleteRequest]) -> Sequence[str | GlassraftError]:
+        encoded = ",".join(
+            f"[{canonical(request.job)},{request.token},{request.result}]" for request in items
+        )
+        responses = json.loads(self._transport.call("CompleteMany", f"[{encoded}]")["jobs"])
+        return [
+            str(response["state"]) if response["ok"] else fault_from_item(response) for response in responses
+        ]
 
     def complete_many(self, items: Iterable[Sequence[Any]]) -> Any:
         """Report that several attempts succeeded, as `complete` does.
@@ -159,7 +181,7 @@ class AttemptCalls:
         Returns:
             One dictionary per item, as for `cancel_many`.
         """
-        return self._in_parts("CompleteMany", (completed_as_wire(item) for item in items))
+        return self._call_in_chunks("CompleteMany", (completion_to_wire(item) for item in items))
 
     def fail_many(self, items: Iterable[Sequence[Any]]) -> Any:
         """Report that several attempts failed, as `fail` does.
@@ -171,10 +193,10 @@ class AttemptCalls:
             One dictionary per item, as for `cancel_many`.
         """
         wire = (
-            (job, token, carriable(error), carriable(traceback), retry)
+            (job, token, escape_invalid_xml_chars(error), escape_invalid_xml_chars(traceback), retry)
             for job, token, error, traceback, retry in items
         )
-        return self._in_parts("FailMany", wire)
+        return self._call_in_chunks("FailMany", wire)
 
     def release_many(self, items: Iterable[Sequence[Any]]) -> Any:
         """Release several claimed jobs, as `release` does.
@@ -186,17 +208,20 @@ class AttemptCalls:
         Returns:
             One dictionary per item, as for `cancel_many`.
         """
-        wire = ((job, token, in_ms(delay), carriable(why), *more) for job, token, delay, why, *more in items)
-        return self._in_parts("ReleaseMany", wire)
+        wire = (
+            (job, token, duration_to_ms(delay), escape_invalid_xml_chars(reason), *flags)
+            for job, token, delay, reason, *flags in items
+        )
+        return self._call_in_chunks("ReleaseMany", wire)
 
-    def _in_parts(
+    def _call_in_chunks(
         self, method: str, items: Iterable[Sequence[Any]], *params: Any, about: Sequence[str] = ()
     ) -> Sequence[dict[str, Any]]:
-        answers: list[dict[str, Any]] = []
-        for part in split(canonical(tuple(item)) for item in items):
-            answer = self._calls.call(method, *params, f"[{','.join(part)}]", *about)
-            answers += json.loads(answer["jobs"])
-        return answers
+        responses: list[dict[str, Any]] = []
+        for chunk in split_into_commands(canonical(tuple(item)) for item in items):
+            response = self._transport.call(method, *params, f"[{','.join(chunk)}]", *about)
+            responses += json.loads(response["jobs"])
+        return responses
 
     def fail(self, job: str, token: int, error: str, traceback: str = "", *, retry: bool = True) -> str:
         """Report that an attempt failed.
@@ -215,8 +240,14 @@ class AttemptCalls:
         Raises:
             Fault: `stale_token`, `wrong_state` or `not_found` if the attempt is no longer current.
         """
-        params = (str(job), token, carriable(error), carriable(traceback), retry)
-        return str(self._calls.call("Fail", *params)["state"])
+        params = (
+            str(job),
+            token,
+            escape_invalid_xml_chars(error),
+            escape_invalid_xml_chars(traceback),
+            retry,
+        )
+        return str(self._transport.call("Fail", *params)["state"])
 
     def release(
         self,
@@ -244,9 +275,11 @@ class AttemptCalls:
         Raises:
             Fault: `stale_token`, `wrong_state` or `not_found` if the attempt is no longer current.
         """
-        more = (True,) if task_is_unknown else ()
+        flags = (True,) if task_is_unknown else ()
         return str(
-            self._calls.call("Release", str(job), token, in_ms(delay), carriable(reason), *more)["state"]
+            self._transport.call(
+                "Release", str(job), token, duration_to_ms(delay), escape_invalid_xml_chars(reason), *flags
+            )["state"]
         )
 
     def tell_unknown(self, worker: str, tasks: Iterable[str], queue: str, task: str) -> Mapping[str, bool]:
@@ -269,7 +302,7 @@ class AttemptCalls:
             Fault: `unknown_method` if the nodes are too old for this call.
         """
         params = (worker, canonical(sorted(tasks)), queue, task)
-        return dict(self._calls.call("TellTasks", *params))
+        return dict(self._transport.call("TellTasks", *params))
 
     def tell_end(self, worker: str, life: str) -> None:
         """Notify the leader that a worker is exiting, so that it is no longer listed and no job waits for it.
@@ -281,7 +314,7 @@ class AttemptCalls:
         Raises:
             Fault: `unknown_method` if the nodes are too old for this call.
         """
-        self._calls.call("TellEnd", worker, life)
+        self._transport.call("TellEnd", worker, life)
 
     def cancel_attempt(self, job: str, token: int, reason: str = "") -> str:
         """Cancel a running job immediately at the request of its own task, and return the job's new state.
@@ -294,15 +327,15 @@ class AttemptCalls:
         Raises:
             Fault: `stale_token`, `wrong_state` or `not_found` if the attempt is no longer current.
         """
-        params = (str(job), token, 0, carriable(reason), False, True)
-        return str(self._calls.call("Release", *params)["state"])
+        params = (str(job), token, 0, escape_invalid_xml_chars(reason), False, True)
+        return str(self._transport.call("Release", *params)["state"])
 
 
-def _told(about: Mapping[str, Any] | None) -> Sequence[str]:
+def _encode_worker_details(about: Mapping[str, Any] | None) -> Sequence[str]:
     """Encode a worker's details as an optional trailing RPC parameter."""
     return (canonical(about),) if about else ()
 
 
-def refusal(answer: Mapping[str, Any]) -> Fault:
+def fault_from_item(response: Mapping[str, Any]) -> Fault:
     """Build the `Fault` for a rejected item of a per-job response."""
-    return Fault.named(answer["why"], answer["message"], {"state": answer["state"]})
+    return Fault.named(response["why"], response["message"], {"state": response["state"]})

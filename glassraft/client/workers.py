@@ -5,10 +5,10 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 from glassraft.client.transport import Transport
-from glassraft.tasks.job_specs import as_mapping, as_wire
+from glassraft.tasks.job_specs import job_to_wire, normalise_job_spec
 
 
-class Taken(list[dict[str, Any]]):
+class ClaimedJobs(list[dict[str, Any]]):
     """The list of jobs returned by `JobQueue.take`.
 
     Attributes:
@@ -27,7 +27,7 @@ class Workers:
     """
 
     def __init__(self, calls: Transport) -> None:
-        self._calls = calls
+        self._transport = calls
 
     def list(self) -> Sequence[dict[str, Any]]:
         """Return the workers that contacted the leader in the last five minutes, sorted by name.
@@ -35,10 +35,10 @@ class Workers:
         Each dictionary includes the worker's name, its queues and the details that it reported. The list is kept
         only in the leader's memory, so it may be incomplete for a few seconds after a leader change.
         """
-        found: Sequence[dict[str, Any]] = json.loads(
-            self._calls.call("ListWorkers", changes=False)["workers"]
+        workers: Sequence[dict[str, Any]] = json.loads(
+            self._transport.call("ListWorkers", changes=False)["workers"]
         )
-        return found
+        return workers
 
     def quiet(self, worker: str) -> None:
         """Stop a worker from claiming new jobs. Its running jobs continue.
@@ -49,7 +49,7 @@ class Workers:
         Raises:
             Fault: `not_found` if the leader knows no worker with this name.
         """
-        self._calls.call("QuietWorker", worker, True)
+        self._transport.call("QuietWorker", worker, True)
 
     def resume(self, worker: str) -> None:
         """Let a quiet worker claim jobs again. The worker notices within about two seconds.
@@ -60,11 +60,11 @@ class Workers:
         Raises:
             Fault: `not_found` if the leader knows no worker with this name.
         """
-        self._calls.call("QuietWorker", worker, False)
+        self._transport.call("QuietWorker", worker, False)
 
 
-def completed_as_wire(item: Sequence[Any]) -> Sequence[Any]:
+def completion_to_wire(item: Sequence[Any]) -> Sequence[Any]:
     """Convert one `complete_many` item to wire format: `(job, token, result)`, plus any follow-up jobs."""
     job, token, result, *submit = item
-    jobs = [as_wire(as_mapping(each)) for each in (submit[0] if submit else ())]
+    jobs = [job_to_wire(normalise_job_spec(each)) for each in (submit[0] if submit else ())]
     return (job, token, result, jobs) if jobs else (job, token, result)

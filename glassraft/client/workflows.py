@@ -12,7 +12,7 @@ from glassraft.client.batches import Batch
 from glassraft.errors import BadArgument
 from glassraft.tasks.default_queue import default_queue
 from glassraft.tasks.job import Job
-from glassraft.tasks.job_specs import JobSpec, as_mapping
+from glassraft.tasks.job_specs import JobSpec, normalise_job_spec
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
@@ -69,13 +69,13 @@ def chain(*jobs: JobSpec, queue: "JobQueue | None" = None) -> Sequence[Job[Any]]
         BadArgument: A spec is malformed, or the chain does not fit into one command (1,000 jobs and 4 MiB).
         NoQueue: `queue` is None and no default queue is set.
     """
-    return (queue or default_queue()).submit_many(chained(jobs))
+    return (queue or default_queue()).submit_many(build_chain_specs(jobs))
 
 
-def chained(jobs: Sequence[JobSpec]) -> Sequence[Mapping[str, Any]]:
+def build_chain_specs(jobs: Sequence[JobSpec]) -> Sequence[Mapping[str, Any]]:
     """Return job specs in which each job depends on the previous one by position."""
-    listed = _listed(jobs)
-    return [_after(job, [position - 1]) if position else job for position, job in enumerate(listed)]
+    specs = _normalise_specs(jobs)
+    return [_add_dependencies(job, [position - 1]) if position else job for position, job in enumerate(specs)]
 
 
 def group(*jobs: JobSpec, then: JobSpec | None = None, queue: "JobQueue | None" = None) -> Group:
@@ -102,20 +102,20 @@ def group(*jobs: JobSpec, then: JobSpec | None = None, queue: "JobQueue | None" 
         BadArgument: A spec is malformed, or `then` is given and the group does not fit into one command.
         NoQueue: `queue` is None and no default queue is set.
     """
-    submitted = (queue or default_queue()).submit_many(grouped(jobs, then))
+    submitted = (queue or default_queue()).submit_many(build_group_specs(jobs, then))
     return Group(submitted[: len(jobs)], None if then is None else submitted[-1])
 
 
-def grouped(jobs: Sequence[JobSpec], then: JobSpec | None) -> Sequence[Mapping[str, Any]]:
+def build_group_specs(jobs: Sequence[JobSpec], then: JobSpec | None) -> Sequence[Mapping[str, Any]]:
     """Return the job specs of a group, followed by `then`, which depends on all of them by position."""
-    listed = _listed(jobs)
-    return listed if then is None else [*listed, _after(then, range(len(listed)))]
+    specs = _normalise_specs(jobs)
+    return specs if then is None else [*specs, _add_dependencies(then, range(len(specs)))]
 
 
-def _listed(jobs: Sequence[JobSpec]) -> list[Mapping[str, Any]]:
+def _normalise_specs(jobs: Sequence[JobSpec]) -> list[Mapping[str, Any]]:
     if any(isinstance(job, list | tuple) and isinstance(job[0], Mapping) for job in jobs if job):
         raise BadArgument("jobs are given one by one: put a * before the list of them")
-    return [as_mapping(job) for job in jobs]
+    return [normalise_job_spec(job) for job in jobs]
 
 
 def map(
@@ -149,10 +149,10 @@ def map(
     """
     if not hasattr(task, "spec"):  # `from glassraft import *` shadows the built-in `map`.
         raise BadArgument(f"map takes a task, and {task!r} is none; Python's own map is builtins.map")
-    into = queue or default_queue()
-    batch = into.batch(name)
+    target = queue or default_queue()
+    batch = target.batch(name)
     jobs = batch.submit_many(task.spec(*(item if isinstance(item, tuple) else (item,))) for item in items)
-    last = None if then is None else into.submit_many([_after(then, [batch])])[0]
+    last = None if then is None else target.submit_many([_add_dependencies(then, [batch])])[0]
     batch.close()
     return Mapped(jobs, batch, last)
 
@@ -169,8 +169,8 @@ def on_success(jobs: str | Iterable[str], then: JobSpec, *, queue: "JobQueue | N
         Fault: `not_found` if one of `jobs` does not exist.
         NoQueue: `queue` is None and no default queue is set.
     """
-    earlier = [jobs] if isinstance(jobs, str) else list(jobs)
-    return (queue or default_queue()).submit_many([_after(then, earlier)])[0]
+    dependencies = [jobs] if isinstance(jobs, str) else list(jobs)
+    return (queue or default_queue()).submit_many([_add_dependencies(then, dependencies)])[0]
 
 
 def on_failure(job: JobSpec, then: "Submittable[Any, Any] | str | JobSpec") -> Mapping[str, Any]:
@@ -186,12 +186,12 @@ def on_failure(job: JobSpec, then: "Submittable[Any, Any] | str | JobSpec") -> M
     Raises:
         BadArgument: `job` is malformed or already has an `on_dead` option.
     """
-    known = as_mapping(job)
-    if known.get("on_dead") is not None:
+    spec = normalise_job_spec(job)
+    if spec.get("on_dead") is not None:
         raise BadArgument("the job has an on_dead already, and there is room for one")
-    return {**known, "on_dead": then}
+    return {**spec, "on_dead": then}
 
 
-def _after(job: JobSpec, earlier: Iterable[str | int]) -> Mapping[str, Any]:
-    known = as_mapping(job)
-    return {**known, "after": [*(known.get("after") or ()), *earlier]}
+def _add_dependencies(job: JobSpec, dependencies: Iterable[str | int]) -> Mapping[str, Any]:
+    spec = normalise_job_spec(job)
+    return {**spec, "after": [*(spec.get("after") or ()), *dependencies]}

@@ -14,15 +14,15 @@ from typing import Literal
 
 from glassraft.errors import ConfigError
 from glassraft.util import host_port
-from glassraft.util.fsync import make_folder
+from glassraft.util.fsync import make_directory_durably
 
 MAX_NODE_ID = 999
 
 # The files that a node with any ID may create, including snapshots and SQLite's auxiliary files.
-_DATA_NAMES = re.compile(
+_DATA_FILE_PATTERN = re.compile(
     r"node-(\d+)\.(raft|queue(\.\d+)?|snapshot|backup|incoming\.\d+)\.db(-wal|-shm|-journal|\.new)?"
 )
-_LOG_NAMES = re.compile(r"node-(\d+)(\.\d+)?\.jsonl")
+_LOG_FILE_PATTERN = re.compile(r"node-(\d+)(\.\d+)?\.jsonl")
 
 
 @dataclass(frozen=True, slots=True)
@@ -245,9 +245,12 @@ class Config:
         Files are recognised by name. Unlisted nodes are included, because a data directory belongs to one cluster.
         """
         found: list[Path] = []
-        for folder, names in ((self.folders.data, _DATA_NAMES), (self.folders.logs, _LOG_NAMES)):
-            if folder.is_dir():
-                found += sorted(path for path in folder.iterdir() if names.fullmatch(path.name))
+        for directory, pattern in (
+            (self.folders.data, _DATA_FILE_PATTERN),
+            (self.folders.logs, _LOG_FILE_PATTERN),
+        ):
+            if directory.is_dir():
+                found += sorted(path for path in directory.iterdir() if pattern.fullmatch(path.name))
         return found
 
     def make_folders(self) -> None:
@@ -256,14 +259,14 @@ class Config:
         Raises:
             ConfigError: A directory cannot be created or is not writable.
         """
-        for key, folder in (("data", self.folders.data), ("logs", self.folders.logs)):
+        for key, directory in (("data", self.folders.data), ("logs", self.folders.logs)):
             try:
-                make_folder(folder)
-                with tempfile.TemporaryFile(dir=folder):
+                make_directory_durably(directory)
+                with tempfile.TemporaryFile(dir=directory):
                     pass
             except OSError as error:
                 raise ConfigError(
-                    f"cannot write in the folder {folder}: {error.strerror or error}; "
+                    f"cannot write in the folder {directory}: {error.strerror or error}; "
                     f"make it writable, or name another under folders.{key} in {self.path}"
                 ) from error
 
@@ -274,7 +277,7 @@ class Config:
             addresses: The (host, port) of each node by ID, for example as reported by a running cluster.
         """
         nodes = tuple(NodeAddress(id, *addresses[id]) for id in sorted(addresses))
-        return replace(self, nodes=nodes, warnings=warnings_for(nodes, self.secrets))
+        return replace(self, nodes=nodes, warnings=collect_warnings(nodes, self.secrets))
 
     def with_nodes(self, count: int) -> "Config":
         """Return a copy of the configuration with a different number of nodes.
@@ -289,8 +292,8 @@ class Config:
             raise ConfigError(f"a cluster of {count} nodes cannot be; give 1 or more")
         nodes = list(self.nodes[:count])
         while len(nodes) < count:
-            nodes.append(_next_node(nodes))
-        return replace(self, nodes=tuple(nodes), warnings=warnings_for(nodes, self.secrets))
+            nodes.append(_make_next_node(nodes))
+        return replace(self, nodes=tuple(nodes), warnings=collect_warnings(nodes, self.secrets))
 
     def to_json(self) -> str:
         """Return the configuration as the contents of a config.json. Its absolute paths make it valid anywhere."""
@@ -315,31 +318,31 @@ class Config:
         return json.dumps(value, indent=2) + "\n"
 
 
-def warnings_for(nodes: Sequence[NodeAddress], secrets: Path | None = None) -> tuple[str, ...]:
+def collect_warnings(nodes: Sequence[NodeAddress], secrets: Path | None = None) -> tuple[str, ...]:
     """Return a warning for each setting that is valid but probably unintended."""
-    found = []
+    warnings = []
     count = len(nodes)
     if count % 2 == 0:
-        found.append(
-            f"{count} nodes tolerate no more failures than {count - 1} ({_failures(count)}), because "
+        warnings.append(
+            f"{count} nodes tolerate no more failures than {count - 1} ({_format_tolerated_failures(count)}), because "
             f"a majority of {count} is {count // 2 + 1}: use {count - 1} or {count + 1}."
         )
-    open_nodes = [node for node in nodes if not node.is_loopback]
-    if open_nodes and secrets is None:
-        names = ", ".join(f"{node.name} ({node})" for node in open_nodes)
-        found.append(
+    exposed_nodes = [node for node in nodes if not node.is_loopback]
+    if exposed_nodes and secrets is None:
+        names = ", ".join(f"{node.name} ({node})" for node in exposed_nodes)
+        warnings.append(
             f"{names} can be reached from other machines, and nobody is asked who he is. To change that: "
             'python jobs.py secrets secrets.json, and in config.json "secrets": "secrets.json"'
         )
-    return tuple(found)
+    return tuple(warnings)
 
 
-def _failures(count: int) -> str:
+def _format_tolerated_failures(count: int) -> str:
     failures = (count - 1) // 2
     return "none" if failures == 0 else str(failures)
 
 
-def _next_node(nodes: Sequence[NodeAddress]) -> NodeAddress:
+def _make_next_node(nodes: Sequence[NodeAddress]) -> NodeAddress:
     last, highest = nodes[-1], max(node.id for node in nodes)
     if highest >= MAX_NODE_ID:
         raise ConfigError(f"there is no id above {MAX_NODE_ID} for another node: give fewer nodes")

@@ -7,7 +7,7 @@ import time
 from collections.abc import Callable
 
 from glassraft.errors import BadArgument
-from glassraft.tasks.job_specs import Duration, in_ms
+from glassraft.tasks.job_specs import Duration, duration_to_ms
 
 
 class Clock:
@@ -56,7 +56,7 @@ class ManualClock(Clock):
         """
         if isinstance(seconds, int | float) and seconds < 0:
             raise BadArgument(f"a clock can be moved on, not back by {-seconds:g} s")
-        self._now_ms += in_ms(seconds)
+        self._now_ms += duration_to_ms(seconds)
         for moved in self._watchers:
             moved()
 

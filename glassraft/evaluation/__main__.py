@@ -44,24 +44,24 @@ _P = ParamSpec("_P")
 
 def program(main: Callable[_P, int]) -> Callable[_P, int]:
     """Wrap a main function like `console.program`, and turn stop signals into `SystemExit` so that cleanup runs."""
-    return console.program(_ended_by_signals()(main))
+    return console.cli_entry_point(_exit_on_stop_signals()(main))
 
 
 @contextlib.contextmanager
-def _ended_by_signals() -> Iterator[None]:
+def _exit_on_stop_signals() -> Iterator[None]:
     """Handle `STOP_SIGNALS` during the block. A signal that is ignored, as SIGHUP is under nohup, stays ignored."""
-    usual = {number: signal.getsignal(number) for number in STOP_SIGNALS}
-    taken = [number for number, handler in usual.items() if handler is not signal.SIG_IGN]
-    for number in taken:
-        signal.signal(number, _end)
+    previous = {number: signal.getsignal(number) for number in STOP_SIGNALS}
+    handled = [number for number, handler in previous.items() if handler is not signal.SIG_IGN]
+    for number in handled:
+        signal.signal(number, _raise_system_exit)
     try:
         yield
     finally:
-        for number in taken:
-            signal.signal(number, usual[number])
+        for number in handled:
+            signal.signal(number, previous[number])
 
 
-def _end(number: int, _frame: object) -> NoReturn:
+def _raise_system_exit(number: int, _frame: object) -> NoReturn:
     """Raise `SystemExit` and ignore further signals: a closed terminal often sends two, which would abort cleanup."""
     for each in STOP_SIGNALS:
         signal.signal(each, signal.SIG_IGN)

@@ -5,28 +5,28 @@ the events of several nodes. replay.py rebuilds the cluster's state from them, f
 invariants.py checks Raft's safety properties against that state.
 """
 
-from glassraft.events.invariants import INVARIANTS, Invariants
-from glassraft.events.merge import by_time, merge, read_all
-from glassraft.events.reader import Event, nodes, read, read_node
-from glassraft.events.replay import Flight, Fold, NodeFold
-from glassraft.events.types import EVENTS, EventType, problems
+from glassraft.events.invariants import INVARIANTS, InvariantChecker
+from glassraft.events.merge import merge, merge_by_time, read_all
+from glassraft.events.reader import Event, list_node_ids, read_file, read_node
+from glassraft.events.replay import Fold, MessageRecord, ReplayedNode
+from glassraft.events.types import EVENT_TYPES, EventType, validate_event
 from glassraft.events.writer import EventWriter
 
 __all__ = [
-    "EVENTS",
+    "EVENT_TYPES",
     "INVARIANTS",
     "Event",
     "EventType",
     "EventWriter",
-    "Flight",
     "Fold",
-    "Invariants",
-    "NodeFold",
-    "by_time",
+    "InvariantChecker",
+    "MessageRecord",
+    "ReplayedNode",
+    "list_node_ids",
     "merge",
-    "nodes",
-    "problems",
-    "read",
+    "merge_by_time",
     "read_all",
+    "read_file",
     "read_node",
+    "validate_event",
 ]

@@ -11,61 +11,61 @@ from multiprocessing.connection import Connection
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from glassraft.events.files import log_files
-from glassraft.events.merge import Merge, read_all
+from glassraft.events.files import find_event_files
+from glassraft.events.merge import MergeFunction, read_all
 from glassraft.events.reader import Event
 
-LONG_BYTES: Final = 20_000_000
+MIN_BACKGROUND_BYTES: Final = 20_000_000
 """Minimum size of the logs for using a child process. Smaller logs are read faster than a process starts."""
 
-TOGETHER: Final = 1024
+EVENT_BATCH_SIZE: Final = 1024
 """Number of events that the child process sends per message."""
 
 
-class _End(NamedTuple):
+class _EndOfStream(NamedTuple):
     """The child process's last message: descriptions of skipped data, and any error that ended reading."""
 
-    unread: list[str]
+    skipped: list[str]
     error: OSError | None = None
 
 
-def read_beside(folder: Path, merged: Merge, unread: list[str]) -> Iterator[Event]:
+def read_in_background(directory: Path, merge_streams: MergeFunction, skipped: list[str]) -> Iterator[Event]:
     """Yield the same events as `read_all`, but parse large logs ahead of the caller in a child process."""
-    size = sum(path.stat().st_size for kept in log_files(folder).values() for _age, path in kept)
-    if size < LONG_BYTES:
-        yield from read_all(folder, merged, unread)
+    size = sum(path.stat().st_size for files in find_event_files(directory).values() for _age, path in files)
+    if size < MIN_BACKGROUND_BYTES:
+        yield from read_all(directory, merge_streams, skipped)
         return
     context = multiprocessing.get_context("spawn")
-    ours, theirs = context.Pipe(duplex=False)
-    process = context.Process(target=_hand_over, args=(folder, merged, theirs), daemon=True)
-    with contextlib.closing(ours):
+    receiver, sender = context.Pipe(duplex=False)
+    process = context.Process(target=_send_batches, args=(directory, merge_streams, sender), daemon=True)
+    with contextlib.closing(receiver):
         process.start()
-        theirs.close()
-        while not isinstance(piece := _next(ours), _End):
-            yield from piece
+        sender.close()
+        while not isinstance(batch := _receive_batch(receiver), _EndOfStream):
+            yield from batch
     process.join()
-    unread += piece.unread
-    if piece.error is not None:
-        raise piece.error
+    skipped += batch.skipped
+    if batch.error is not None:
+        raise batch.error
 
 
-def _next(ours: Connection) -> "list[Event] | _End":
+def _receive_batch(receiver: Connection) -> "list[Event] | _EndOfStream":
     try:
-        piece: list[Event] | _End = ours.recv()
+        batch: list[Event] | _EndOfStream = receiver.recv()
     except (EOFError, OSError):  # The child exited between two messages, or while sending one.
-        return _End(["the rest: the process that read it has ended"])
-    return piece
+        return _EndOfStream(["the rest: the process that read it has ended"])
+    return batch
 
 
-def _hand_over(folder: Path, merged: Merge, theirs: Connection) -> None:
+def _send_batches(directory: Path, merge_streams: MergeFunction, sender: Connection) -> None:
     """Read all events in the child process and send them to the parent in batches."""
-    unread: list[str] = []
+    skipped: list[str] = []
     with contextlib.suppress(BrokenPipeError, KeyboardInterrupt):  # The parent has stopped reading.
         try:
-            events = read_all(folder, merged, unread)
-            while piece := list(islice(events, TOGETHER)):
-                theirs.send(piece)
+            events = read_all(directory, merge_streams, skipped)
+            while batch := list(islice(events, EVENT_BATCH_SIZE)):
+                sender.send(batch)
         except OSError as error:
-            theirs.send(_End(unread, error))
+            sender.send(_EndOfStream(skipped, error))
         else:
-            theirs.send(_End(unread))
+            sender.send(_EndOfStream(skipped))

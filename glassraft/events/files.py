@@ -14,29 +14,29 @@ from typing import NamedTuple
 from glassraft.errors import StorageError
 
 _CHUNK_BYTES = 64 * 1024
-LOOK_EVERY_BYTES = 64 * 1024
+MOVED_CHECK_INTERVAL_BYTES = 64 * 1024
 """Number of bytes written between checks that the open file has not been removed or renamed."""
 
-_NAME = re.compile(r"node-(\d+)(?:\.(\d+))?\.jsonl(?:\.gz)?")
+_FILE_NAME_PATTERN = re.compile(r"node-(\d+)(?:\.(\d+))?\.jsonl(?:\.gz)?")
 
 
-class LastEvent(NamedTuple):
+class EventCounters(NamedTuple):
     """The sequence number and Lamport clock of the last complete event, from which a reopened log continues."""
 
     seq: int
     clock: int
 
 
-def rotated(path: Path, age: int) -> Path:
+def rotated_path(path: Path, age: int) -> Path:
     """Return the path of an event file after `age` rotations: node-3.jsonl, node-3.1.jsonl, node-3.2.jsonl, ..."""
     return path if age == 0 else path.with_name(f"{path.stem}.{age}{path.suffix}")
 
 
-def log_files(folder: Path) -> dict[int, list[tuple[int, Path]]]:
+def find_event_files(directory: Path) -> dict[int, list[tuple[int, Path]]]:
     """Return the event files in `directory` by node ID, each as (age, path), with the newest (age 0) first."""
     found: dict[int, list[tuple[int, Path]]] = {}
-    for path in folder.iterdir():
-        name = _NAME.fullmatch(path.name)
+    for path in directory.iterdir():
+        name = _FILE_NAME_PATTERN.fullmatch(path.name)
         if name:
             found.setdefault(int(name[1]), []).append((int(name[2] or 0), path))
     return {node: sorted(files) for node, files in sorted(found.items())}
@@ -44,7 +44,7 @@ def log_files(folder: Path) -> dict[int, list[tuple[int, Path]]]:
 
 def is_event_file(name: str) -> bool:
     """Return whether `name`, a file name without a directory, is that of an event file."""
-    return _NAME.fullmatch(name) is not None
+    return _FILE_NAME_PATTERN.fullmatch(name) is not None
 
 
 class EventFile:
@@ -53,13 +53,13 @@ class EventFile:
     def __init__(self, path: Path, keep: int) -> None:
         self.path = path
         self.size = 0
-        self.last_event: LastEvent | None = None
-        self._keep = max(keep, 0)
+        self.last_event: EventCounters | None = None
+        self._max_rotated_files = max(keep, 0)
         self._descriptor: int | None = None
-        self._look_at = LOOK_EVERY_BYTES
+        self._next_check_size = MOVED_CHECK_INTERVAL_BYTES
         try:
             self._open()
-            self.last_event = self._cut_torn_end() or _last_of_rotated(path)
+            self.last_event = self._truncate_torn_tail() or _find_last_rotated_event(path)
         except OSError as error:
             raise StorageError(
                 f"cannot write the event log {path}: {error.strerror or error}; "
@@ -82,11 +82,11 @@ class EventFile:
             raise
         self.size += len(data)
 
-    def is_gone(self) -> bool:
+    def is_moved_or_deleted(self) -> bool:
         """Return whether the file was removed or renamed, as by logrotate. The check runs only periodically."""
-        if self._descriptor is None or self.size < self._look_at:
+        if self._descriptor is None or self.size < self._next_check_size:
             return False
-        self._look_at = self.size + LOOK_EVERY_BYTES
+        self._next_check_size = self.size + MOVED_CHECK_INTERVAL_BYTES
         try:
             return not os.path.samestat(os.stat(self.path), os.fstat(self._descriptor))
         except OSError:
@@ -95,13 +95,13 @@ class EventFile:
     def rotate(self) -> None:
         """Rename this file and the older ones to the next age, drop the oldest, and open a new file."""
         self.close()
-        if self._keep == 0:
+        if self._max_rotated_files == 0:
             self.path.unlink(missing_ok=True)
         age = 0
-        while age < self._keep and rotated(self.path, age).exists():
+        while age < self._max_rotated_files and rotated_path(self.path, age).exists():
             age += 1
         for younger in range(age - 1, -1, -1):
-            os.replace(rotated(self.path, younger), rotated(self.path, younger + 1))
+            os.replace(rotated_path(self.path, younger), rotated_path(self.path, younger + 1))
         self._open()
 
     def close(self) -> None:
@@ -115,50 +115,50 @@ class EventFile:
         flags = os.O_RDWR | os.O_CREAT | os.O_APPEND | getattr(os, "O_BINARY", 0)
         self._descriptor = os.open(self.path, flags, 0o644)
         self.size = os.fstat(self._descriptor).st_size
-        self._look_at = self.size + LOOK_EVERY_BYTES
+        self._next_check_size = self.size + MOVED_CHECK_INTERVAL_BYTES
 
-    def _cut_torn_end(self) -> LastEvent | None:
+    def _truncate_torn_tail(self) -> EventCounters | None:
         """Truncate what a crash or power loss left after the last complete event, and return that event's counters."""
         descriptor = self._descriptor
         assert descriptor is not None
-        end, last = _last_whole_line(self.path)
+        end, last = _find_last_complete_event(self.path)
         if end < self.size:
             os.ftruncate(descriptor, end)
             self.size = end
         return last
 
 
-def _last_of_rotated(path: Path) -> LastEvent | None:
+def _find_last_rotated_event(path: Path) -> EventCounters | None:
     """Return the counters of the last event in the most recently rotated file, or None if there is none."""
-    before = rotated(path, 1)
-    return _last_whole_line(before)[1] if before.exists() else None
+    before = rotated_path(path, 1)
+    return _find_last_complete_event(before)[1] if before.exists() else None
 
 
-def _last_whole_line(path: Path) -> tuple[int, LastEvent | None]:
+def _find_last_complete_event(path: Path) -> tuple[int, EventCounters | None]:
     """Return the end offset and counters of the file's last complete event, or (0, None) if there is none."""
-    for end, line in lines_backwards(path):
+    for end, line in read_lines_backwards(path):
         try:
             event = json.loads(line)
-            return end, LastEvent(int(event["seq"]), int(event["clock"]))
+            return end, EventCounters(int(event["seq"]), int(event["clock"]))
         except (ValueError, TypeError, KeyError):
             continue
     return 0, None
 
 
-def lines_backwards(path: Path) -> Iterator[tuple[int, bytes]]:
+def read_lines_backwards(path: Path) -> Iterator[tuple[int, bytes]]:
     """Yield (end offset, line) for each newline-terminated line of a file, from the last to the first."""
     with path.open("rb") as file:
         position = file.seek(0, os.SEEK_END)
         tail = b""  # The bytes from `position` up to and including the last newline not yet yielded.
-        whole = False
+        found_newline = False
         while position > 0:
             step = min(_CHUNK_BYTES, position)
             position = file.seek(position - step)
             tail = file.read(step) + tail
-            if not whole:
+            if not found_newline:
                 cut = tail.rfind(b"\n") + 1
-                whole, tail = cut > 0, tail[:cut]
-            while whole and (start := tail.rfind(b"\n", 0, len(tail) - 1) + 1) > 0:
+                found_newline, tail = cut > 0, tail[:cut]
+            while found_newline and (start := tail.rfind(b"\n", 0, len(tail) - 1) + 1) > 0:
                 yield position + len(tail), tail[start:]
                 tail = tail[:start]
         if tail:

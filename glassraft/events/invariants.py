@@ -11,7 +11,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any, Final, NamedTuple, TypeVar
 
 from glassraft.events.reader import Event
-from glassraft.events.replay import NodeFold
+from glassraft.events.replay import ReplayedNode
 
 
 class Invariant(NamedTuple):
@@ -34,7 +34,7 @@ INVARIANTS: Final[Mapping[str, Invariant]] = {
 }
 """The checked invariants by name. Those from Figure 3 use the paper's names."""
 
-TERMS_KEPT: Final = 1_000
+MAX_RETAINED_TERMS: Final = 1_000
 """Maximum number of terms for which the checker retains leaders and indexes."""
 
 
@@ -49,52 +49,52 @@ _V = TypeVar("_V")
 
 
 @dataclass(slots=True)
-class Invariants:
+class InvariantChecker:
     """A checker of Raft's invariants. Pass each event of the merged stream to `take` after replaying it."""
 
     broken: list[str] = field(default_factory=list)
     """Names of the violated invariants, in the order of detection."""
     unchecked: int = 0
     """Number of events left unchecked because they lie between a gap in a node's events and its next `state` event."""
-    _terms: dict[int, int] = field(default_factory=dict)
+    _highest_sent_terms: dict[int, int] = field(default_factory=dict)
     """The highest term that each node has sent in a message, by node ID."""
-    _votes: dict[int, tuple[int, int]] = field(default_factory=dict)
+    _last_votes: dict[int, tuple[int, int]] = field(default_factory=dict)
     """The (term, candidate) of each node's last vote, by node ID."""
-    _leaders: dict[int, int] = field(default_factory=dict)
-    _begins: dict[int, tuple[int, int]] = field(default_factory=dict)
+    _leader_by_term: dict[int, int] = field(default_factory=dict)
+    _term_starts: dict[int, tuple[int, int]] = field(default_factory=dict)
     """For each term, the index of its first entry and the term of the preceding entry."""
-    _committed: dict[int, tuple[int, int]] = field(default_factory=dict)
+    _last_committed_by_term: dict[int, tuple[int, int]] = field(default_factory=dict)
     """For each term, the (index, term) of the last entry that was committed during it."""
-    _elected: dict[int, NodeFold] = field(default_factory=dict)
+    _leaders_at_election: dict[int, ReplayedNode] = field(default_factory=dict)
     """The state of each recent leader at its election, by term."""
-    _seqs: dict[int, int] = field(default_factory=dict)
-    _unsure: set[int] = field(default_factory=set)
+    _last_seq_by_node: dict[int, int] = field(default_factory=dict)
+    _nodes_with_gaps: set[int] = field(default_factory=set)
     """The nodes whose state is unknown because some of their events are missing."""
     _commit_indexes: dict[int, int] = field(default_factory=dict)
-    _applied: dict[int, int] = field(default_factory=dict)
+    _last_applied_by_term: dict[int, int] = field(default_factory=dict)
     """For each term, the highest applied index among the entries created in it."""
 
-    def take(self, event: Event, node: NodeFold) -> Sequence[Violation]:
+    def take(self, event: Event, node: ReplayedNode) -> Sequence[Violation]:
         """Check an event against its node's replayed state. Report each invariant only on its first violation."""
-        what, seq, before = event["event"], event["seq"], self._seqs.get(node.id, 0)
-        if seq < before:
-            self._forget_all()  # The cluster was recreated.
-        self._seqs[node.id] = seq
-        if what == "state":
-            self._unsure.discard(node.id)
-        elif seq > before + 1:
-            self._unsure.add(node.id)
-        if node.id in self._unsure and what != "start":
+        name, seq, last_seq = event["event"], event["seq"], self._last_seq_by_node.get(node.id, 0)
+        if seq < last_seq:
+            self._reset()  # The cluster was recreated.
+        self._last_seq_by_node[node.id] = seq
+        if name == "state":
+            self._nodes_with_gaps.discard(node.id)
+        elif seq > last_seq + 1:
+            self._nodes_with_gaps.add(node.id)
+        if node.id in self._nodes_with_gaps and name != "start":
             self.unchecked += 1
             return ()
-        check = _CHECKS.get(what)
+        check = _CHECKS.get(name)
         if check is None:
             return ()
         found = list(check(self, event, node))
-        told = self._terms.get(node.id, 0)
-        if node.term < told:
+        sent_term = self._highest_sent_terms.get(node.id, 0)
+        if node.term < sent_term:
             found.append(
-                Violation("Terms rise", f"is in term {node.term}, and had told others of term {told}")
+                Violation("Terms rise", f"is in term {node.term}, and had told others of term {sent_term}")
             )
         new = [violation for violation in found if violation.invariant not in self.broken]
         self.broken += [violation.invariant for violation in new]
@@ -102,137 +102,153 @@ class Invariants:
 
     def go_on_at(self, node: int, seq: int) -> None:
         """Set the sequence number of the node's next event, so that deliberately skipped events are not a gap."""
-        self._seqs[node] = seq
+        self._last_seq_by_node[node] = seq
 
-    def _forget_all(self) -> None:
-        remembered: Sequence[dict[int, Any]] = (
-            *(self._terms, self._votes, self._seqs, self._commit_indexes),
-            *(self._leaders, self._begins, self._committed, self._elected, self._applied),
+    def _reset(self) -> None:
+        tables: Sequence[dict[int, Any]] = (
+            *(self._highest_sent_terms, self._last_votes, self._last_seq_by_node, self._commit_indexes),
+            *(
+                self._leader_by_term,
+                self._term_starts,
+                self._last_committed_by_term,
+                self._leaders_at_election,
+                self._last_applied_by_term,
+            ),
         )
-        for known in remembered:
-            known.clear()
+        for table in tables:
+            table.clear()
 
-    def _start(self, event: Event, node: NodeFold) -> Iterator[Violation]:
+    def _on_start(self, event: Event, node: ReplayedNode) -> Iterator[Violation]:
         self._commit_indexes[node.id] = 0
         # A new server that replaces one whose files were lost has not sent any term or vote yet.
         if not event.get("members"):
-            self._terms.pop(node.id, None)
-            self._votes.pop(node.id, None)
+            self._highest_sent_terms.pop(node.id, None)
+            self._last_votes.pop(node.id, None)
         yield from ()
 
-    def _state(self, event: Event, node: NodeFold) -> Iterator[Violation]:
+    def _on_state(self, event: Event, node: ReplayedNode) -> Iterator[Violation]:
         self._commit_indexes[node.id] = node.commit_index
         if node.role == "leader":
-            yield from self._leads(node)
-        yield from self._logs_match(node, 1)
+            yield from self._check_election_safety(node)
+        yield from self._check_log_matching(node, 1)
 
-    def _send(self, event: Event, node: NodeFold) -> Iterator[Violation]:
+    def _on_send(self, event: Event, node: ReplayedNode) -> Iterator[Violation]:
         if event.get("pre_vote"):
             return  # A pre-vote refers to a future term and is not binding.
         term = event.get("msg_term", node.term)
-        self._terms[node.id] = max(self._terms.get(node.id, 0), term)
+        self._highest_sent_terms[node.id] = max(self._highest_sent_terms.get(node.id, 0), term)
         if event["kind"] != "RequestVote" and not (event["kind"] == "RequestVoteReply" and event["granted"]):
             return
         candidate = node.id if event["kind"] == "RequestVote" else event["to"]
-        known, earlier = self._votes.get(node.id, (0, 0))
-        if term == known and candidate != earlier:
-            text = f"votes for n{candidate} in term {term}, and had voted for n{earlier}"
+        voted_term, voted_for = self._last_votes.get(node.id, (0, 0))
+        if term == voted_term and candidate != voted_for:
+            text = f"votes for n{candidate} in term {term}, and had voted for n{voted_for}"
             yield Violation("One vote a term", text)
-        self._votes[node.id] = term, candidate
+        self._last_votes[node.id] = term, candidate
 
-    def _role(self, event: Event, node: NodeFold) -> Iterator[Violation]:
+    def _on_role(self, event: Event, node: ReplayedNode) -> Iterator[Violation]:
         if node.role != "leader":
             return
-        yield from self._leads(node)
-        committed = max((last for at, last in self._committed.items() if at < node.term), default=(0, 0))
-        if _lacks(node, *committed):
+        yield from self._check_election_safety(node)
+        committed = max(
+            (last for term, last in self._last_committed_by_term.items() if term < node.term), default=(0, 0)
+        )
+        if _lacks_entry(node, *committed):
             yield Violation("Leader Completeness", f"leads without entry {committed[0]}, which was committed")
-        self._elected[node.term] = replace(node, log=[list(run) for run in node.log])
-        _forget(self._elected, 10)
+        self._leaders_at_election[node.term] = replace(node, log=[list(run) for run in node.log])
+        _evict_oldest_term(self._leaders_at_election, 10)
 
-    def _leads(self, node: NodeFold) -> Iterator[Violation]:
-        other = self._leaders.setdefault(node.term, node.id)
+    def _check_election_safety(self, node: ReplayedNode) -> Iterator[Violation]:
+        other = self._leader_by_term.setdefault(node.term, node.id)
         if other != node.id:
             yield Violation("Election Safety", f"leads term {node.term}, and so does n{other}")
-        _forget(self._leaders)
+        _evict_oldest_term(self._leader_by_term)
 
-    def _truncate(self, event: Event, node: NodeFold) -> Iterator[Violation]:
+    def _on_truncate(self, event: Event, node: ReplayedNode) -> Iterator[Violation]:
         if node.role == "leader":
             yield Violation("Leader Append-Only", f"leads, and removes entries from {event['from']} on")
 
-    def _append(self, event: Event, node: NodeFold) -> Iterator[Violation]:
-        yield from self._logs_match(node, event["entries"][0][0])
+    def _on_append(self, event: Event, node: ReplayedNode) -> Iterator[Violation]:
+        yield from self._check_log_matching(node, event["entries"][0][0])
 
-    def _logs_match(self, node: NodeFold, since: int) -> Iterator[Violation]:
+    def _check_log_matching(self, node: ReplayedNode, since: int) -> Iterator[Violation]:
         """Check that each term's entries start at the same index, and after the same term, in every log.
 
         By induction, this implies Log Matching. Terms that end before index `since` are skipped.
         """
         runs = node.log
-        for at in range(len(runs) - 1, -1, -1):
-            first, last, term = runs[at]
+        for position in range(len(runs) - 1, -1, -1):
+            first, last, term = runs[position]
             if last < since:
                 break
-            before = runs[at - 1][2] if at else node.base_term
-            if before == term:
+            previous_term = runs[position - 1][2] if position else node.base_term
+            if previous_term == term:
                 break  # The start of this term was compacted.
-            known = self._begins.setdefault(term, (first, before))
-            if known != (first, before):
-                here, there = (f"from {first}", f"from {known[0]}")
+            known = self._term_starts.setdefault(term, (first, previous_term))
+            if known != (first, previous_term):
+                actual, expected = (f"from {first}", f"from {known[0]}")
                 if first == known[0]:
-                    here, there = (f"after term {before}", f"after {known[1]}")
-                yield Violation("Log Matching", f"has the entries of term {term} {here} on, not {there}")
-        _forget(self._begins)
+                    actual, expected = (f"after term {previous_term}", f"after {known[1]}")
+                yield Violation("Log Matching", f"has the entries of term {term} {actual} on, not {expected}")
+        _evict_oldest_term(self._term_starts)
 
-    def _commit(self, event: Event, node: NodeFold) -> Iterator[Violation]:
-        index, known = node.commit_index, self._commit_indexes.get(node.id, 0)
-        if index < known:
-            yield Violation("Commit indexes rise", f"takes its commit index back from {known} to {index}")
+    def _on_commit(self, event: Event, node: ReplayedNode) -> Iterator[Violation]:
+        index, previous = node.commit_index, self._commit_indexes.get(node.id, 0)
+        if index < previous:
+            yield Violation("Commit indexes rise", f"takes its commit index back from {previous} to {index}")
         self._commit_indexes[node.id] = index
         term = node.term_at(index)
         if not term:
             return
-        self._committed[node.term] = max(self._committed.get(node.term, (0, 0)), (index, term))
-        _forget(self._committed)
-        for led, leader in self._elected.items():
+        self._last_committed_by_term[node.term] = max(
+            self._last_committed_by_term.get(node.term, (0, 0)), (index, term)
+        )
+        _evict_oldest_term(self._last_committed_by_term)
+        for leader_term, leader in self._leaders_at_election.items():
             # A deposed leader may commit late. Every leader elected since then must have the entry.
-            if led > node.term and _lacks(leader, index, term):
+            if leader_term > node.term and _lacks_entry(leader, index, term):
                 text = f"commits entry {index}, and n{leader.id} leads without it"
                 yield Violation("Leader Completeness", text)
 
-    def _apply(self, event: Event, node: NodeFold) -> Iterator[Violation]:
+    def _on_apply(self, event: Event, node: ReplayedNode) -> Iterator[Violation]:
         index, term = event["last"], node.term_at(event["last"])
         if index > node.commit_index:
             text = f"runs entry {index}, which it does not know to be committed"
             yield Violation("Commit before apply", text)
         if not term:
             return
-        newer = [at for at in self._applied if at > term and self._begins.get(at, (index + 1, 0))[0] <= index]
-        older = [at for at, last in self._applied.items() if at < term and last >= index]
+        newer = [
+            other
+            for other in self._last_applied_by_term
+            if other > term and self._term_starts.get(other, (index + 1, 0))[0] <= index
+        ]
+        older = [
+            other for other, last in self._last_applied_by_term.items() if other < term and last >= index
+        ]
         if newer or older:
             text = f"runs entry {index} of term {term}, not of term {(newer or older)[0]}"
             yield Violation("State Machine Safety", text)
-        self._applied[term] = max(self._applied.get(term, 0), index)
-        _forget(self._applied)
+        self._last_applied_by_term[term] = max(self._last_applied_by_term.get(term, 0), index)
+        _evict_oldest_term(self._last_applied_by_term)
 
 
-def _lacks(leader: NodeFold, index: int, term: int) -> bool:
+def _lacks_entry(leader: ReplayedNode, index: int, term: int) -> bool:
     """Return whether the leader's log lacks the entry. A compacted index counts as present."""
     return index >= leader.first_log_index and leader.term_at(index) != term
 
 
-def _forget(by_term: dict[int, _V], kept: int = TERMS_KEPT) -> None:
-    if len(by_term) > kept:
+def _evict_oldest_term(by_term: dict[int, _V], max_size: int = MAX_RETAINED_TERMS) -> None:
+    if len(by_term) > max_size:
         del by_term[min(by_term)]
 
 
-_CHECKS: Final[Mapping[str, Callable[[Invariants, Event, NodeFold], Iterator[Violation]]]] = {
-    "start": Invariants._start,
-    "state": Invariants._state,
-    "send": Invariants._send,
-    "role": Invariants._role,
-    "truncate": Invariants._truncate,
-    "append": Invariants._append,
-    "commit": Invariants._commit,
-    "apply": Invariants._apply,
+_CHECKS: Final[Mapping[str, Callable[[InvariantChecker, Event, ReplayedNode], Iterator[Violation]]]] = {
+    "start": InvariantChecker._on_start,
+    "state": InvariantChecker._on_state,
+    "send": InvariantChecker._on_send,
+    "role": InvariantChecker._on_role,
+    "truncate": InvariantChecker._on_truncate,
+    "append": InvariantChecker._on_append,
+    "commit": InvariantChecker._on_commit,
+    "apply": InvariantChecker._on_apply,
 }

@@ -19,5 +19,5 @@ class LinkFault(NamedTuple):
         return self.loss >= 100
 
 
-WHOLE = LinkFault()
+NO_FAULT = LinkFault()
 CUT = LinkFault(loss=100)

@@ -10,44 +10,44 @@ import heapq
 from collections.abc import Callable, Iterable, Iterator
 from pathlib import Path
 
-from glassraft.events.reader import Event, NodeFiles, nodes
+from glassraft.events.reader import Event, NodeFiles, list_node_ids
 
 
 def merge(iterables: Iterable[Iterable[Event]]) -> Iterator[Event]:
     """Lazily merge one ordered event stream per node into a single stream, sorted by (clock, node, seq)."""
-    return heapq.merge(*iterables, key=_position)
+    return heapq.merge(*iterables, key=_lamport_order_key)
 
 
-def by_time(streams: Iterable[Iterable[Event]]) -> Iterator[Event]:
+def merge_by_time(streams: Iterable[Iterable[Event]]) -> Iterator[Event]:
     """Merge one event stream per node by wall-clock time, but never yield a `receive` before its `send`."""
     heads: dict[int, tuple[float, int, int, Event, Iterator[Event]]] = {}
     """Each node's next event and stream, preceded by the sort key: timestamp, Lamport clock and node ID."""
 
-    def read_on(stream: Iterator[Event], since: float) -> None:
+    def advance(stream: Iterator[Event], since: float) -> None:
         event = next(stream, None)
         if event is not None:
             heads[event["node"]] = max(since, event["ts"]), event["clock"], event["node"], event, stream
 
-    def may_come(event: Event) -> bool:
+    def is_ready(event: Event) -> bool:
         sender = heads.get(event["from"]) if event["event"] == "receive" else None
         return sender is None or sender[1] > event["sent"]
 
     for each in streams:
-        read_on(iter(each), 0.0)
+        advance(iter(each), 0.0)
     while heads:
         ts, _, node, event, stream = min(heads.values())
         # The event with the lowest Lamport clock is always ready, so the search succeeds.
-        if not may_come(event):
-            ts, _, node, event, stream = next(head for head in sorted(heads.values()) if may_come(head[3]))
+        if not is_ready(event):
+            ts, _, node, event, stream = next(head for head in sorted(heads.values()) if is_ready(head[3]))
         del heads[node]
-        read_on(stream, ts)
+        advance(stream, ts)
         yield event
 
 
-Merge = Callable[[Iterable[Iterable[Event]]], Iterator[Event]]
+MergeFunction = Callable[[Iterable[Iterable[Event]]], Iterator[Event]]
 
 
-def read_all(folder: Path, merged: Merge = merge, unread: list[str] | None = None) -> Iterator[Event]:
+def read_all(folder: Path, merged: MergeFunction = merge, unread: list[str] | None = None) -> Iterator[Event]:
     """Read the events of all nodes in a log directory as one stream.
 
     If the directory holds the logs of several clusters, only the cluster that wrote last is read. Files are read
@@ -67,14 +67,18 @@ def read_all(folder: Path, merged: Merge = merge, unread: list[str] | None = Non
     """
     unread = [] if unread is None else unread
     with contextlib.ExitStack() as stack:
-        found = [stack.enter_context(contextlib.closing(NodeFiles(folder, node))) for node in nodes(folder)]
-        newest = max(found, key=lambda files: (files.cluster_id != "", files.last_ts), default=None)
-        ours = [files for files in found if newest and files.cluster_id in ("", newest.cluster_id)]
-        if len(ours) < len(found):
-            others = ", ".join(f"n{files.node}" for files in found if files not in ours)
+        all_files = [
+            stack.enter_context(contextlib.closing(NodeFiles(folder, node))) for node in list_node_ids(folder)
+        ]
+        newest = max(all_files, key=lambda files: (files.cluster_id != "", files.last_ts), default=None)
+        cluster_files = [
+            files for files in all_files if newest and files.cluster_id in ("", newest.cluster_id)
+        ]
+        if len(cluster_files) < len(all_files):
+            others = ", ".join(f"n{files.node}" for files in all_files if files not in cluster_files)
             unread.append(f"the files of {others} are of another cluster")
-        yield from merged(files.events(unread) for files in ours)
+        yield from merged(files.read_events(unread) for files in cluster_files)
 
 
-def _position(event: Event) -> tuple[int, int, int]:
+def _lamport_order_key(event: Event) -> tuple[int, int, int]:
     return event["clock"], event["node"], event["seq"]

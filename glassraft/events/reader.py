@@ -15,28 +15,28 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from glassraft.events.files import lines_backwards, log_files
+from glassraft.events.files import find_event_files, read_lines_backwards
 
 Event = dict[str, Any]
 """One parsed line of an event file. `EVENT_TYPES` describes its fields."""
 
-File = io.BufferedReader | gzip.GzipFile
+BinaryFile = io.BufferedReader | gzip.GzipFile
 
-_GZIP: Final = b"\x1f\x8b"
-_OF_RECEIPTS: Final = frozenset(("from", "sent", "sent_ts"))
+_GZIP_MAGIC: Final = b"\x1f\x8b"
+_REQUIRED_RECEIVE_FIELDS: Final = frozenset(("from", "sent", "sent_ts"))
 """The fields that are needed to order a `receive` event among the events of other nodes."""
 
-_STATE: Final = re.compile(rb'"event"\s*:\s*"state"')
+_STATE_EVENT_PATTERN: Final = re.compile(rb'"event"\s*:\s*"state"')
 
-TOGETHER: Final = 256
+PARSE_BATCH_SIZE: Final = 256
 """Number of lines parsed at a time. Batching is faster, and lets the events share their key strings."""
 
 
-def read(path: Path) -> Iterator[Event]:
+def read_file(path: Path) -> Iterator[Event]:
     """Yield the events of one file in order, skipping lines that were torn by a crash or power loss."""
-    with _opened(path) as file:
-        for _, lines in _pieces(file, []):
-            yield from (event for event in _events_in(lines) if event is not None)
+    with _open_file(path) as file:
+        for _, lines in _read_line_batches(file, []):
+            yield from (event for event in _parse_events(lines) if event is not None)
 
 
 def read_node(folder: Path, node: int, unread: list[str] | None = None) -> Iterator[Event]:
@@ -59,26 +59,26 @@ def read_node(folder: Path, node: int, unread: list[str] | None = None) -> Itera
         OSError: The directory or one of the node's event files cannot be read.
     """
     with contextlib.closing(NodeFiles(folder, node)) as files:
-        yield from files.events([] if unread is None else unread)
+        yield from files.read_events([] if unread is None else unread)
 
 
-def read_after(path: Path, seq: int) -> list[Event]:
+def read_events_after(path: Path, seq: int) -> list[Event]:
     """Return the events after sequence number `seq`, reading the file from its end. May raise `OSError`."""
     found: list[Event] = []
-    for _end, line in lines_backwards(path):
-        event = _events_in([line])[0]
+    for _end, line in read_lines_backwards(path):
+        event = _parse_events([line])[0]
         if event is not None and event["seq"] <= seq:
             break
         found += [event] if event is not None else []
     return found[::-1]
 
 
-def nodes(folder: Path) -> list[int]:
+def list_node_ids(folder: Path) -> list[int]:
     """Return the sorted IDs of the nodes that have event files in the directory."""
-    return list(log_files(folder))
+    return list(find_event_files(folder))
 
 
-class _Place(NamedTuple):
+class _LinePosition(NamedTuple):
     """The position of a line in a node's event files: the index of the file, and the line number."""
 
     file: int
@@ -88,27 +88,27 @@ class _Place(NamedTuple):
 class NodeFiles:
     """The open event files of one node, and the start of their newest run. Opening may raise `OSError`."""
 
-    def __init__(self, folder: Path, node: int) -> None:
+    def __init__(self, directory: Path, node: int) -> None:
         self.node = node
         self.cluster_id = ""
         """Cluster ID of the newest run, or "" if no event records one."""
         self.last_ts = 0.0
         """Timestamp of the newest run's last `state` event, which approximates the end of the run."""
-        self._files: list[tuple[Path, File]] = []
-        self._open(folder)
-        self._begin = self._newest_run()
+        self._files: list[tuple[Path, BinaryFile]] = []
+        self._open(directory)
+        self._run_start = self._find_newest_run()
 
     def close(self) -> None:
         for _path, file in self._files:
             file.close()
 
-    def events(self, unread: list[str]) -> Iterator[Event]:
+    def read_events(self, skipped: list[str]) -> Iterator[Event]:
         """Yield the events of the newest run in order, and append descriptions of skipped data to `skipped`."""
         last, missing, missing_after, older = 0, 0, 0, 0
         for position, (path, file) in enumerate(self._files):
-            for line, event in self._events(path, file, unread):
+            for line, event in self._read_file_events(path, file, skipped):
                 seq = event["seq"]
-                if seq <= last or (position, line) < self._begin:
+                if seq <= last or (position, line) < self._run_start:
                     older += 1
                     continue
                 if seq != last + 1 and last:
@@ -117,94 +117,100 @@ class NodeFiles:
                 last = seq
                 yield event
         if older:
-            unread.append(f"{older:,} events of n{self.node} are of an older run, or there twice")
+            skipped.append(f"{older:,} events of n{self.node} are of an older run, or there twice")
         if missing:
-            unread.append(
+            skipped.append(
                 f"{missing:,} events of n{self.node} are missing, the first after {missing_after:,}"
             )
 
-    def _open(self, folder: Path) -> None:
+    def _open(self, directory: Path) -> None:
         # Open the newest file first, so that a concurrent rotation can repeat a file (skipped below) but not hide
         # one.
-        met = set()
-        for _age, path in log_files(folder).get(self.node, []):
+        seen = set()
+        for _age, path in find_event_files(directory).get(self.node, []):
             with contextlib.suppress(FileNotFoundError):
-                file = _opened(path)
+                file = _open_file(path)
                 status = os.fstat(file.fileno())
-                if (status.st_dev, status.st_ino) in met:
+                if (status.st_dev, status.st_ino) in seen:
                     file.close()
                     continue
-                met.add((status.st_dev, status.st_ino))
+                seen.add((status.st_dev, status.st_ino))
                 self._files.insert(0, (path, file))
 
-    def _newest_run(self) -> _Place:
+    def _find_newest_run(self) -> _LinePosition:
         """Return the position of the last `state` event that changes the cluster ID or reuses a sequence number."""
-        begin, last = _Place(0, 0), 0
+        start, last = _LinePosition(0, 0), 0
         for position, (_path, file) in enumerate(self._files):
-            for first, lines in _pieces(file, []):
-                for line, text in enumerate(lines, first):
-                    event = _events_in([text])[0] if b'"state"' in text and _STATE.search(text) else None
+            for first, lines in _read_line_batches(file, []):
+                for line, data in enumerate(lines, first):
+                    event = (
+                        _parse_events([data])[0]
+                        if b'"state"' in data and _STATE_EVENT_PATTERN.search(data)
+                        else None
+                    )
                     if event is None or event["event"] != "state" or event["node"] != self.node:
                         continue
                     cluster_id = event.get("cluster_id") or self.cluster_id
                     if event["seq"] <= last or (self.cluster_id and cluster_id != self.cluster_id):
-                        begin = _Place(position, line)
+                        start = _LinePosition(position, line)
                     last, self.cluster_id, self.last_ts = event["seq"], cluster_id, event["ts"]
-        return begin
+        return start
 
-    def _events(self, path: Path, file: File, unread: list[str]) -> Iterator[tuple[int, Event]]:
+    def _read_file_events(
+        self, path: Path, file: BinaryFile, skipped: list[str]
+    ) -> Iterator[tuple[int, Event]]:
         """Yield (line number, event) for each of this node's events in one file."""
-        broken: list[str] = []
+        errors: list[str] = []
         others, first_other = 0, 0
-        for first, lines in _pieces(file, broken):
-            for number, event in enumerate(_events_in(lines), first):
+        for first, lines in _read_line_batches(file, errors):
+            for number, event in enumerate(_parse_events(lines), first):
                 if event is not None and event["node"] == self.node:
                     yield number, event
                 elif lines[number - first].strip():
                     others, first_other = others + 1, first_other or number
         if others:
-            broken.append(
+            errors.append(
                 f"lines that are no events of n{self.node}: {others:,}, the first is line {first_other:,}"
             )
-        unread += [f"{path.name}: {what}" for what in broken]
+        skipped += [f"{path.name}: {error}" for error in errors]
 
 
-def _opened(path: Path) -> File:
+def _open_file(path: Path) -> BinaryFile:
     """Open a file for binary reading, decompressing it if it is gzipped."""
     file = path.open("rb")
-    if not file.peek(len(_GZIP)).startswith(_GZIP):
+    if not file.peek(len(_GZIP_MAGIC)).startswith(_GZIP_MAGIC):
         return file
     file.close()
     return gzip.open(path)
 
 
-def _pieces(file: File, broken: list[str]) -> Iterator[tuple[int, list[bytes]]]:
+def _read_line_batches(file: BinaryFile, errors: list[str]) -> Iterator[tuple[int, list[bytes]]]:
     """Yield (first line number, lines) in batches. Stop at corrupt gzip data, and record it in `errors`."""
     file.seek(0)
     first, lines = 1, []
     try:
         for line in file:
             lines.append(line)
-            if len(lines) == TOGETHER:
+            if len(lines) == PARSE_BATCH_SIZE:
                 yield first, lines
-                first, lines = first + TOGETHER, []
+                first, lines = first + PARSE_BATCH_SIZE, []
     except (EOFError, zlib.error, gzip.BadGzipFile) as error:
-        broken.append(f"its packed data is damaged ({error})")
+        errors.append(f"its packed data is damaged ({error})")
     yield first, lines
 
 
-def _events_in(lines: Sequence[bytes]) -> list[Event | None]:
+def _parse_events(lines: Sequence[bytes]) -> list[Event | None]:
     """Parse each line as an event, with None for a line that is invalid or lacks the fields needed for ordering."""
-    events = _parsed(b"[" + b",".join(lines) + b"]")
+    events = _parse_json(b"[" + b",".join(lines) + b"]")
     if not isinstance(events, list) or len(events) != len(lines):  # At least one line is torn or is not JSON.
-        events = [_parsed(line) for line in lines]
+        events = [_parse_json(line) for line in lines]
     return [event if _is_event(event) else None for event in events]
 
 
-def _parsed(text: bytes) -> Any:
+def _parse_json(data: bytes) -> Any:
     """Parse `data` as JSON, or return None if it is invalid."""
     try:
-        return json.loads(text.decode())
+        return json.loads(data.decode())
     except (ValueError, RecursionError):
         return None
 
@@ -217,5 +223,5 @@ def _is_event(value: Any) -> bool:
         and type(value.get("clock")) is int
         and type(value.get("node")) is int
         and type(value.get("ts")) in (int, float)
-        and (value["event"] != "receive" or value.keys() >= _OF_RECEIPTS)
+        and (value["event"] != "receive" or value.keys() >= _REQUIRED_RECEIVE_FIELDS)
     )

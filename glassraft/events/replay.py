@@ -12,21 +12,21 @@ from typing import Any, NamedTuple
 
 from glassraft.events.link_faults import CUT, LinkFault
 from glassraft.events.reader import Event
-from glassraft.events.types import COMMON
+from glassraft.events.types import COMMON_FIELDS
 
-RECENT_ENTRIES = 4096
+MAX_RECENT_ENTRIES = 4096
 """Number of entries at the end of each log whose kind and operation name are retained."""
 
-RECENT_MESSAGES = 8192
+MAX_RECENT_MESSAGES = 8192
 """Maximum number of messages that a `Fold` retains. The oldest are dropped first."""
 
 
-Run = tuple[int, int, int]
+TermRun = tuple[int, int, int]
 """Consecutive log entries of one term: (first index, last index, term)."""
 
 
 @dataclass(slots=True)
-class NodeFold:
+class ReplayedNode:
     """The state of one node, reconstructed from its events. The field names follow Figure 2.
 
     `alive` is False before the first event and after a clean stop. It stays True for a killed node, which cannot
@@ -63,7 +63,7 @@ class NodeFold:
     """The node's Raft settings, named as in raft/settings.py. Empty if no event has recorded them."""
     elected_by: list[int] = field(default_factory=list)
     """The voters that elected this node as leader. Empty if the election was not among the events."""
-    heard: dict[int, "Flight"] = field(default_factory=dict)
+    heard: dict[int, "MessageRecord"] = field(default_factory=dict)
     """The last message received from each peer, by the peer's ID."""
     timer_kind: str = ""
     timer_started: float = 0.0
@@ -91,19 +91,19 @@ class NodeFold:
 
     def term_at(self, index: int) -> int:
         """Return the term of the entry at `index`, or 0 if the log has no such entry."""
-        at = bisect_right(self.log, index, key=_first_of_run) - 1
-        return self.log[at][2] if at >= 0 and index <= self.log[at][1] else 0
+        position = bisect_right(self.log, index, key=_run_first_index) - 1
+        return self.log[position][2] if position >= 0 and index <= self.log[position][1] else 0
 
-    def part(self, first: int, last: int) -> tuple[Run, ...]:
+    def part(self, first: int, last: int) -> tuple[TermRun, ...]:
         """Return the log entries from `first` to `last` inclusive, as (first index, last index, term) runs."""
         if self.log and first >= self.log[-1][0]:
             return ((first, last, self.log[-1][2]),)
-        at = max(0, bisect_right(self.log, first, key=_first_of_run) - 1)
+        position = max(0, bisect_right(self.log, first, key=_run_first_index) - 1)
         runs = []
-        for begin, end, term in self.log[at:]:
-            if begin > last:
+        for start, end, term in self.log[position:]:
+            if start > last:
                 break
-            runs.append((max(begin, first), min(end, last), term))
+            runs.append((max(start, first), min(end, last), term))
         return tuple(runs)
 
     def whole(self) -> dict[str, object]:
@@ -130,28 +130,28 @@ class NodeFold:
         """Update the state with the node's next event."""
         self.last_ts = event.get("ts", self.last_ts)
         self.last_seq = event.get("seq", self.last_seq)
-        change = _CHANGES.get(event["event"])
-        if change is not None:
-            change(self, event)
+        handler = _EVENT_HANDLERS.get(event["event"])
+        if handler is not None:
+            handler(self, event)
         self.term = event.get("term", self.term)
 
-    def _start(self, event: Event) -> None:
+    def _on_start(self, event: Event) -> None:
         self.alive = True
         self.stop_reason = ""
         self.pid = event.get("pid", self.pid)
         self.members = event.get("members", self.members)
         self.timer_kind, self.timer_duration = "", 0.0
         self.cut, self.ways = [], {}
-        self._become("follower", None)
+        self._set_role("follower", None)
 
-    def _state(self, event: Event) -> None:
+    def _on_state(self, event: Event) -> None:
         self.alive = True
         if (event.get("role"), event.get("term")) != (self.role, self.term):
             self.elected_by = []  # Events are missing, including those of the election.
-        for name in _PLAIN:
+        for name in _COPIED_STATE_FIELDS:
             setattr(self, name, event.get(name, getattr(self, name)))
         self.log = [list(run) for run in event.get("log", ())]
-        self._forget_entries_outside()
+        self._prune_entries_outside_log()
         peers = {int(peer): row for peer, row in event.get("peers", {}).items()}
         self.next_index = {peer: row[0] for peer, row in peers.items()}
         self.match_index = {peer: row[1] for peer, row in peers.items()}
@@ -161,34 +161,34 @@ class NodeFold:
         self.votes_granted = list(event.get("votes", self.votes_granted))
         self.settings = event.get("settings", self.settings)
         self.pid = event.get("pid", self.pid)
-        self._has_heard(event.get("term", self.term))
+        self._infer_received_messages(event.get("term", self.term))
         if "cut" in event:
-            self._links(event)
+            self._on_links(event)
 
-    def _has_heard(self, term: int) -> None:
+    def _infer_received_messages(self, term: int) -> None:
         """Add placeholders to `heard` for earlier messages that the known leader and match indexes imply."""
-        told = {peer: index for peer, index in self.match_index.items() if index}
+        known_indexes = {peer: index for peer, index in self.match_index.items() if index}
         if self.leader_id not in (None, self.id):
-            told[self.leader_id] = self.last_index if self.last_term == term else self.commit_index
-        for peer, index in told.items():
+            known_indexes[self.leader_id] = self.last_index if self.last_term == term else self.commit_index
+        for peer, index in known_indexes.items():
             fields = {"prev": [0, index], "count": 0}
-            message = Flight("", "AppendEntries", peer, self.id, term, self.last_ts, fields=fields)
+            message = MessageRecord("", "AppendEntries", peer, self.id, term, self.last_ts, fields=fields)
             self.heard.setdefault(peer, message)
 
-    def _links(self, event: Event) -> None:
-        self.cut, self.ways = list(event["cut"]), ways_in(event)
+    def _on_links(self, event: Event) -> None:
+        self.cut, self.ways = list(event["cut"]), parse_link_faults(event)
 
-    def _stop(self, event: Event) -> None:
+    def _on_stop(self, event: Event) -> None:
         self.alive = False
         self.stop_reason = event.get("reason", "")
         self.timer_duration = 0.0
-        self._become("follower", None)
+        self._set_role("follower", None)
 
-    def _role(self, event: Event) -> None:
-        self._become(event["role"], event.get("leader_id", self.leader_id))
+    def _on_role(self, event: Event) -> None:
+        self._set_role(event["role"], event.get("leader_id", self.leader_id))
 
-    def _become(self, role: str, leader_id: int | None) -> None:
-        self._asks_no_longer()
+    def _set_role(self, role: str, leader_id: int | None) -> None:
+        self._clear_pre_votes()
         if role != self.role:
             self.elected_by = self.votes_granted if role == "leader" else []
             self.votes_granted, self.votes_refused = [], []
@@ -200,99 +200,99 @@ class NodeFold:
         self.role = role
         self.leader_id = leader_id
 
-    def _term(self, event: Event) -> None:
+    def _on_term(self, event: Event) -> None:
         if event["term"] != self.term:
             self.voted_for = None
             self.leader_id = None
             self.votes_granted, self.votes_refused = [], []
-            self._asks_no_longer()
+            self._clear_pre_votes()
 
-    def _vote(self, event: Event) -> None:
+    def _on_vote(self, event: Event) -> None:
         if event["granted"]:
             self.voted_for = event["candidate"]
-            self._asks_no_longer()
+            self._clear_pre_votes()
 
-    def _votes(self, event: Event) -> None:
+    def _on_votes(self, event: Event) -> None:
         self.votes_granted = list(event["granted"])
         self.votes_refused = list(event.get("refused", ()))
 
-    def _pre_votes(self, event: Event) -> None:
+    def _on_pre_votes(self, event: Event) -> None:
         self.pre_votes_granted = list(event["granted"])
         self.pre_votes_refused = list(event.get("refused", ()))
 
-    def _asks_no_longer(self) -> None:
+    def _clear_pre_votes(self) -> None:
         self.pre_votes_granted, self.pre_votes_refused = [], []
 
-    def _leader(self, event: Event) -> None:
+    def _on_leader(self, event: Event) -> None:
         self.leader_id = event["leader_id"]
-        self._asks_no_longer()
+        self._clear_pre_votes()
 
-    def _timer(self, event: Event) -> None:
+    def _on_timer(self, event: Event) -> None:
         self.timer_kind = event.get("kind", "")
         self.timer_started = event.get("ts", self.timer_started)
         self.timer_started_mono = event.get("mono", self.timer_started_mono)
         self.timer_duration = event["duration"]
 
-    def _append(self, event: Event) -> None:
-        for index, term, kind, what in event["entries"]:
+    def _on_append(self, event: Event) -> None:
+        for index, term, kind, operation in event["entries"]:
             if index <= self.last_index:
-                self._cut_from(index)
+                self._truncate_from(index)
             if self.log and self.log[-1][2] == term:
                 self.log[-1][1] = index
             else:
                 self.log.append([index, index, term])
-            self.recent[index] = (kind, what)
-        if len(self.recent) > RECENT_ENTRIES + RECENT_ENTRIES // 4:
-            self._forget_old_entries()
+            self.recent[index] = (kind, operation)
+        if len(self.recent) > MAX_RECENT_ENTRIES + MAX_RECENT_ENTRIES // 4:
+            self._prune_old_entries()
 
-    def _truncate(self, event: Event) -> None:
-        self._cut_from(event["from"])
+    def _on_truncate(self, event: Event) -> None:
+        self._truncate_from(event["from"])
 
-    def _cut_from(self, index: int) -> None:
+    def _truncate_from(self, index: int) -> None:
         while self.log and self.log[-1][0] >= index:
             self.log.pop()
         if self.log and self.log[-1][1] >= index:
             self.log[-1][1] = index - 1
-        for gone in [each for each in self.recent if each >= index]:
-            del self.recent[gone]
+        for removed in [each for each in self.recent if each >= index]:
+            del self.recent[removed]
 
-    def _forget_entries_outside(self) -> None:
+    def _prune_entries_outside_log(self) -> None:
         """Remove from `recent` the entries that are outside the log's index range."""
         first, last = self.first_log_index, self.last_index
-        self.recent = {index: what for index, what in self.recent.items() if first <= index <= last}
+        self.recent = {index: entry for index, entry in self.recent.items() if first <= index <= last}
 
-    def _forget_old_entries(self) -> None:
-        lowest = self.last_index - RECENT_ENTRIES
-        self.recent = {index: what for index, what in self.recent.items() if index > lowest}
+    def _prune_old_entries(self) -> None:
+        lowest = self.last_index - MAX_RECENT_ENTRIES
+        self.recent = {index: entry for index, entry in self.recent.items() if index > lowest}
 
-    def _compact(self, event: Event) -> None:
+    def _on_compact(self, event: Event) -> None:
         self.first_log_index = event["first"]
         self.base_term = event.get("base_term", self.base_term)
         while self.log and self.log[0][1] < self.first_log_index:
             del self.log[0]
         if self.log:
             self.log[0][0] = max(self.log[0][0], self.first_log_index)
-        self._forget_entries_outside()
+        self._prune_entries_outside_log()
 
-    def _install(self, event: Event) -> None:
+    def _on_install_snapshot(self, event: Event) -> None:
         index = event["index"]
         if not event.get("keeps_log", False):
             self.log.clear()
-        self._compact({**event, "first": index + 1})
+        self._on_compact({**event, "first": index + 1})
         self.commit_index = max(self.commit_index, index)
         self.last_applied = index
 
-    def _commit(self, event: Event) -> None:
+    def _on_commit(self, event: Event) -> None:
         self.commit_index = event["index"]
 
-    def _applied(self, event: Event) -> None:
+    def _on_apply(self, event: Event) -> None:
         self.last_applied = event["last"]
 
-    def _progress(self, event: Event) -> None:
+    def _on_progress(self, event: Event) -> None:
         self.next_index[event["peer"]] = event["next"]
         self.match_index[event["peer"]] = event["match"]
 
-    def _membership(self, event: Event) -> None:
+    def _on_membership(self, event: Event) -> None:
         self.members = list(event["members"])
         self.learners = list(event.get("learners", ()))
         index = event.get("index", 0)
@@ -304,41 +304,49 @@ class NodeFold:
             self.match_index = {peer: self.match_index.get(peer, 0) for peer in others}
 
 
-def ways_in(event: Event) -> dict[tuple[int, int], LinkFault]:
+def parse_link_faults(event: Event) -> dict[tuple[int, int], LinkFault]:
     """Return the link faults in an event, by (sender, receiver). Older versions record only cuts."""
     if "ways" in event:
         return {(src, dst): LinkFault(delay_ms, loss) for src, dst, delay_ms, loss in event["ways"]}
     id = event["node"]
-    return {way: CUT for peer in event["cut"] for way in ((id, peer), (peer, id))}
+    return {direction: CUT for peer in event["cut"] for direction in ((id, peer), (peer, id))}
 
 
-_PLAIN = ("role", "voted_for", "leader_id", "commit_index", "last_applied", "first_log_index", "base_term")
+_COPIED_STATE_FIELDS = (
+    "role",
+    "voted_for",
+    "leader_id",
+    "commit_index",
+    "last_applied",
+    "first_log_index",
+    "base_term",
+)
 """The fields that are copied unchanged from a `state` event to a `ReplayedNode`."""
 
-_CHANGES: Mapping[str, Callable[[NodeFold, Event], None]] = {
-    "start": NodeFold._start,
-    "state": NodeFold._state,
-    "links": NodeFold._links,
-    "stop": NodeFold._stop,
-    "role": NodeFold._role,
-    "term": NodeFold._term,
-    "vote": NodeFold._vote,
-    "votes": NodeFold._votes,
-    "pre_votes": NodeFold._pre_votes,
-    "leader": NodeFold._leader,
-    "timer": NodeFold._timer,
-    "append": NodeFold._append,
-    "truncate": NodeFold._truncate,
-    "compact": NodeFold._compact,
-    "install": NodeFold._install,
-    "commit": NodeFold._commit,
-    "apply": NodeFold._applied,
-    "progress": NodeFold._progress,
-    "membership": NodeFold._membership,
+_EVENT_HANDLERS: Mapping[str, Callable[[ReplayedNode, Event], None]] = {
+    "start": ReplayedNode._on_start,
+    "state": ReplayedNode._on_state,
+    "links": ReplayedNode._on_links,
+    "stop": ReplayedNode._on_stop,
+    "role": ReplayedNode._on_role,
+    "term": ReplayedNode._on_term,
+    "vote": ReplayedNode._on_vote,
+    "votes": ReplayedNode._on_votes,
+    "pre_votes": ReplayedNode._on_pre_votes,
+    "leader": ReplayedNode._on_leader,
+    "timer": ReplayedNode._on_timer,
+    "append": ReplayedNode._on_append,
+    "truncate": ReplayedNode._on_truncate,
+    "compact": ReplayedNode._on_compact,
+    "install": ReplayedNode._on_install_snapshot,
+    "commit": ReplayedNode._on_commit,
+    "apply": ReplayedNode._on_apply,
+    "progress": ReplayedNode._on_progress,
+    "membership": ReplayedNode._on_membership,
 }
 
 
-class Voter(NamedTuple):
+class VoterState(NamedTuple):
     """The parts of a server's state that determine whether it grants a vote."""
 
     last: tuple[int, int]
@@ -348,7 +356,7 @@ class Voter(NamedTuple):
 
 
 @dataclass(slots=True)
-class Flight:
+class MessageRecord:
     """A message between two nodes, and whether it was received, was lost or is still in flight.
 
     `sent_ts` and `received_ts` are wall-clock seconds at the sender and the receiver. `lost` gives the reason for
@@ -366,9 +374,9 @@ class Flight:
     fields: dict[str, Any] = field(default_factory=dict)
     why: str = ""
     """For a reply, the name of the rule that decided it."""
-    entries: tuple[Run, ...] = ()
+    entries: tuple[TermRun, ...] = ()
     """For an AppendEntries request, its entries as (first index, last index, term) runs."""
-    voter: "Voter | None" = None
+    voter: "VoterState | None" = None
     """For a RequestVoteReply, the voter's state when it replied."""
 
     @property
@@ -388,8 +396,8 @@ class Fold:
     """
 
     def __init__(self) -> None:
-        self.nodes: dict[int, NodeFold] = {}
-        self.messages: dict[str, Flight] = {}
+        self.nodes: dict[int, ReplayedNode] = {}
+        self.messages: dict[str, MessageRecord] = {}
 
     def apply(self, event: Event) -> None:
         """Update `nodes` and `messages` with the next event. Event types that are unknown are ignored.
@@ -403,85 +411,85 @@ class Fold:
         """
         node = self.nodes.get(event["node"])
         if node is None:
-            node = self.nodes[event["node"]] = NodeFold(event["node"])
+            node = self.nodes[event["node"]] = ReplayedNode(event["node"])
         name = event["event"]
         if name == "send":
-            self._sent(event, node)
+            self._on_send(event, node)
         elif name == "receive":
-            node.heard[event["from"]] = self._received(event)
+            node.heard[event["from"]] = self._on_receive(event)
         elif name == "lost":
-            self._lost(event)
+            self._on_lost(event)
         elif name in ("start", "stop"):
-            self._nobody_receives(event["node"], "was not running")
+            self._mark_inbound_messages_lost(event["node"], "was not running")
         node.apply(event)
 
-    def _sent(self, event: Event, sender: NodeFold) -> None:
+    def _on_send(self, event: Event, sender: ReplayedNode) -> None:
         first, count = event.get("first", 0), event.get("count", 0)
-        self._remember(
-            Flight(
+        self._store_message(
+            MessageRecord(
                 event["id"],
                 event["kind"],
                 event["node"],
                 event["to"],
-                _term_of(event),
+                _get_message_term(event),
                 event["ts"],
-                fields=_own_fields(event),
+                fields=_extract_message_fields(event),
                 why=event.get("why", ""),
                 entries=sender.part(first, first + count - 1) if first and count else (),
-                voter=_voter(sender) if event["kind"] == "RequestVoteReply" else None,
+                voter=_capture_voter_state(sender) if event["kind"] == "RequestVoteReply" else None,
             )
         )
 
-    def _received(self, event: Event) -> Flight:
-        flight = self.messages.get(event["id"])
-        if flight is None:
-            flight = Flight(
+    def _on_receive(self, event: Event) -> MessageRecord:
+        message = self.messages.get(event["id"])
+        if message is None:
+            message = MessageRecord(
                 event["id"],
                 event["kind"],
                 event["from"],
                 event["node"],
-                _term_of(event),
+                _get_message_term(event),
                 event["sent_ts"],
-                fields=_own_fields(event),
+                fields=_extract_message_fields(event),
             )
-            self._remember(flight)
-        flight.received_ts = event["ts"]
-        flight.lost = None
-        return flight
+            self._store_message(message)
+        message.received_ts = event["ts"]
+        message.lost = None
+        return message
 
-    def _lost(self, event: Event) -> None:
-        flight = self.messages.get(event["id"])
-        if flight is not None and flight.received_ts is None:
-            flight.lost = event.get("why", "")
+    def _on_lost(self, event: Event) -> None:
+        message = self.messages.get(event["id"])
+        if message is not None and message.received_ts is None:
+            message.lost = event.get("why", "")
 
-    def _nobody_receives(self, node: int, why: str) -> None:
+    def _mark_inbound_messages_lost(self, node: int, reason: str) -> None:
         """Mark the messages in flight to `node` as lost, because its next incarnation will not receive them."""
-        for flight in self.messages.values():
-            if flight.dst == node and flight.under_way:
-                flight.lost = why
+        for message in self.messages.values():
+            if message.dst == node and message.under_way:
+                message.lost = reason
 
-    def _remember(self, flight: Flight) -> None:
-        self.messages[flight.id] = flight
-        if len(self.messages) > RECENT_MESSAGES:
+    def _store_message(self, message: MessageRecord) -> None:
+        self.messages[message.id] = message
+        if len(self.messages) > MAX_RECENT_MESSAGES:
             del self.messages[next(iter(self.messages))]
 
 
-_NOT_OWN = frozenset({*COMMON, "to", "from", "kind", "id", "msg_term", "sent", "sent_ts"})
+_ENVELOPE_FIELDS = frozenset({*COMMON_FIELDS, "to", "from", "kind", "id", "msg_term", "sent", "sent_ts"})
 
 
-def _own_fields(event: Event) -> dict[str, Any]:
-    return {name: value for name, value in event.items() if name not in _NOT_OWN}
+def _extract_message_fields(event: Event) -> dict[str, Any]:
+    return {name: value for name, value in event.items() if name not in _ENVELOPE_FIELDS}
 
 
-def _term_of(event: Event) -> int:
+def _get_message_term(event: Event) -> int:
     """Return the term of the message in an event, which defaults to the term of the node that logged it."""
     term: int = event["msg_term"] if "msg_term" in event else event["term"]
     return term
 
 
-def _voter(node: NodeFold) -> Voter:
-    return Voter((node.last_term, node.last_index), node.voted_for, node.leader_id)
+def _capture_voter_state(node: ReplayedNode) -> VoterState:
+    return VoterState((node.last_term, node.last_index), node.voted_for, node.leader_id)
 
 
-def _first_of_run(run: list[int]) -> int:
+def _run_first_index(run: list[int]) -> int:
     return run[0]

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True, slots=True)
 class Field:
-    """The schema of one event field: its type (a key of `TYPES`), its description and whether it is optional."""
+    """The schema of one event field: its type (a key of `FIELD_TYPES`), its description and whether it is optional."""
 
     type: str
     help: str
@@ -42,15 +42,15 @@ def _is_number(value: object) -> bool:
     return isinstance(value, int | float) and not isinstance(value, bool)
 
 
-def _is_text(value: object) -> bool:
+def _is_string(value: object) -> bool:
     return isinstance(value, str)
 
 
-def _list_of(accepts: Callable[[object], bool]) -> Callable[[object], bool]:
+def _make_list_validator(accepts: Callable[[object], bool]) -> Callable[[object], bool]:
     return lambda value: isinstance(value, list) and all(accepts(item) for item in value)
 
 
-def _row_of(*columns: Callable[[object], bool]) -> Callable[[object], bool]:
+def _make_row_validator(*columns: Callable[[object], bool]) -> Callable[[object], bool]:
     def accepts(value: object) -> bool:
         return (
             isinstance(value, list)
@@ -61,7 +61,7 @@ def _row_of(*columns: Callable[[object], bool]) -> Callable[[object], bool]:
     return accepts
 
 
-def _by_id(accepts: Callable[[object], bool]) -> Callable[[object], bool]:
+def _make_id_map_validator(accepts: Callable[[object], bool]) -> Callable[[object], bool]:
     return lambda value: (
         isinstance(value, dict)
         and all(isinstance(key, str) and key.isdecimal() and accepts(item) for key, item in value.items())
@@ -69,26 +69,28 @@ def _by_id(accepts: Callable[[object], bool]) -> Callable[[object], bool]:
 
 
 ROLES = ("follower", "candidate", "leader")
-_position = _row_of(_is_int, _is_int)
+_is_position = _make_row_validator(_is_int, _is_int)
 
-TYPES: Mapping[str, ValueType] = {
+FIELD_TYPES: Mapping[str, ValueType] = {
     "int": ValueType("a whole number", _is_int),
     "float": ValueType("a number", _is_number),
-    "str": ValueType("a text", _is_text),
+    "str": ValueType("a text", _is_string),
     "bool": ValueType("true or false", lambda value: isinstance(value, bool)),
     "role": ValueType('"follower", "candidate" or "leader"', lambda value: value in ROLES),
     "id?": ValueType("a node's id, or null for none", lambda value: value is None or _is_int(value)),
-    "ids": ValueType("a list of node ids", _list_of(_is_int)),
-    "names": ValueType('{"id": "host:port"}', _by_id(_is_text)),
-    "position": ValueType("[term, index] of an entry", _position),
+    "ids": ValueType("a list of node ids", _make_list_validator(_is_int)),
+    "names": ValueType('{"id": "host:port"}', _make_id_map_validator(_is_string)),
+    "position": ValueType("[term, index] of an entry", _is_position),
     "runs": ValueType(
         "the log as runs of one term: [[first, last, term], ...]",
-        _list_of(_row_of(_is_int, _is_int, _is_int)),
+        _make_list_validator(_make_row_validator(_is_int, _is_int, _is_int)),
     ),
-    "peers": ValueType('{"id": [next_index, match_index]}', _by_id(_position)),
+    "peers": ValueType('{"id": [next_index, match_index]}', _make_id_map_validator(_is_position)),
     "configurations": ValueType(
         "[[index, voters, learners], ...], each by the index of its own entry",
-        _list_of(_row_of(_is_int, _list_of(_is_int), _list_of(_is_int))),
+        _make_list_validator(
+            _make_row_validator(_is_int, _make_list_validator(_is_int), _make_list_validator(_is_int))
+        ),
     ),
     "settings": ValueType(
         '{"name": a number, true or false}',
@@ -98,18 +100,22 @@ TYPES: Mapping[str, ValueType] = {
         ),
     ),
     "ways": ValueType(
-        "[[from, to, delay in ms, percent lost], ...]", _list_of(_row_of(_is_int, _is_int, _is_int, _is_int))
+        "[[from, to, delay in ms, percent lost], ...]",
+        _make_list_validator(_make_row_validator(_is_int, _is_int, _is_int, _is_int)),
     ),
     "entries": ValueType(
-        "[[index, term, kind, what], ...]", _list_of(_row_of(_is_int, _is_int, _is_text, _is_text))
+        "[[index, term, kind, what], ...]",
+        _make_list_validator(_make_row_validator(_is_int, _is_int, _is_string, _is_string)),
     ),
     "moves": ValueType(
         "[[job, from state, to state], ...]",
-        _list_of(_row_of(lambda job: _is_int(job) or _is_text(job), _is_text, _is_text)),
+        _make_list_validator(
+            _make_row_validator(lambda job: _is_int(job) or _is_string(job), _is_string, _is_string)
+        ),
     ),
 }
 
-COMMON: Mapping[str, Field] = {
+COMMON_FIELDS: Mapping[str, Field] = {
     "ts": Field("float", "the node's wall clock, seconds since the epoch"),
     "mono": Field("float", "the process's monotonic clock, seconds; comparable within one process alone"),
     "clock": Field("int", "Lamport clock: merged by (clock, node, seq), no effect comes before its cause"),
@@ -162,12 +168,12 @@ MESSAGE_FIELDS: Mapping[str, Mapping[str, Field]] = {
 }
 """The additional fields of `send` and `receive` events, by message kind."""
 
-_MESSAGE_TAIL = {
+_MESSAGE_TERM_FIELD = {
     "msg_term": Field("int", "the message's term", optional=True),
 }
 
 
-_SNAPSHOT = {
+_SNAPSHOT_FIELDS = {
     "index": Field("int", "the last entry that it stands for"),
     "base_term": Field("int", "that entry's term"),
     "id": Field("str", "the snapshot's id"),
@@ -175,11 +181,11 @@ _SNAPSHOT = {
 }
 
 
-def _events(*types: EventType) -> Mapping[str, EventType]:
+def _index_by_name(*types: EventType) -> Mapping[str, EventType]:
     return {each.name: each for each in types}
 
 
-EVENTS: Mapping[str, EventType] = _events(
+EVENT_TYPES: Mapping[str, EventType] = _index_by_name(
     EventType(
         "start",
         {
@@ -393,15 +399,15 @@ EVENTS: Mapping[str, EventType] = _events(
         },
         "Entries that the queue's file stands for went from the log (§7).",
     ),
-    EventType("snapshot", _SNAPSHOT, "The node made a snapshot of its queue, for a follower (§7)."),
+    EventType("snapshot", _SNAPSHOT_FIELDS, "The node made a snapshot of its queue, for a follower (§7)."),
     EventType(
         "doubt",
-        _SNAPSHOT,
+        _SNAPSHOT_FIELDS,
         "A follower that had all of the snapshot wants it anew: it may be damaged, so another will be made (§7).",
     ),
     EventType(
         "install",
-        {**_SNAPSHOT, "keeps_log": Field("bool", "whether the log goes on after it, or is empty now")},
+        {**_SNAPSHOT_FIELDS, "keeps_log": Field("bool", "whether the log goes on after it, or is empty now")},
         "A leader's snapshot took the place of the queue, and of the log up to its last entry (§7).",
     ),
     EventType(
@@ -429,7 +435,7 @@ EVENTS: Mapping[str, EventType] = _events(
             "to": Field("int", "the receiver"),
             "kind": Field("str", "which message"),
             "id": Field("str", "the message's own id, the same in its receive or lost"),
-            **_MESSAGE_TAIL,
+            **_MESSAGE_TERM_FIELD,
         },
         "A message goes out. It carries its kind's fields too.",
     ),
@@ -441,7 +447,7 @@ EVENTS: Mapping[str, EventType] = _events(
             "id": Field("str", "the id that it was sent with"),
             "sent": Field("int", "the sender's Lamport clock"),
             "sent_ts": Field("float", "the sender's wall clock, seconds"),
-            **_MESSAGE_TAIL,
+            **_MESSAGE_TERM_FIELD,
         },
         "A message came in. It carries its kind's fields too, so that it can stand for a send "
         "that a kill kept from the sender's file.",
@@ -486,29 +492,29 @@ EVENTS: Mapping[str, EventType] = _events(
 )
 
 
-def problems(event: Mapping[str, object]) -> list[str]:
+def validate_event(event: Mapping[str, object]) -> list[str]:
     """Return one message for each violation of the schema in a parsed event, or an empty list if it is valid.
 
     An unknown event type counts as a violation, which suits tests. Readers of the log ignore such events instead.
     """
-    found = _misfits("", COMMON, event)
+    errors = _validate_fields("", COMMON_FIELDS, event)
     name = event.get("event")
-    if not isinstance(name, str) or name not in EVENTS:
-        return [*found, f"unknown event {name!r}"]
-    fields = dict(EVENTS[name].fields)
+    if not isinstance(name, str) or name not in EVENT_TYPES:
+        return [*errors, f"unknown event {name!r}"]
+    fields = dict(EVENT_TYPES[name].fields)
     if name in ("send", "receive"):
         fields.update(MESSAGE_FIELDS.get(str(event.get("kind")), {}))
-    found += _misfits(f"{name}: ", fields, event)
-    unknown = [field for field in event if field not in COMMON and field not in fields]
-    return found + [f"{name}: unknown field {field!r}" for field in unknown]
+    errors += _validate_fields(f"{name}: ", fields, event)
+    unknown = [field for field in event if field not in COMMON_FIELDS and field not in fields]
+    return errors + [f"{name}: unknown field {field!r}" for field in unknown]
 
 
-def _misfits(prefix: str, fields: Mapping[str, Field], event: Mapping[str, object]) -> list[str]:
-    found = []
+def _validate_fields(prefix: str, fields: Mapping[str, Field], event: Mapping[str, object]) -> list[str]:
+    errors = []
     for name, field in fields.items():
         if name not in event:
             if not field.optional:
-                found.append(f"{prefix}{name} is missing")
-        elif not TYPES[field.type].accepts(event[name]):
-            found.append(f"{prefix}{name} is {event[name]!r}, not {TYPES[field.type].help}")
-    return found
+                errors.append(f"{prefix}{name} is missing")
+        elif not FIELD_TYPES[field.type].accepts(event[name]):
+            errors.append(f"{prefix}{name} is {event[name]!r}, not {FIELD_TYPES[field.type].help}")
+    return errors

@@ -17,7 +17,7 @@ from glassraft.util.json_encoder import make_encoder
 DISK_RETRY_S = 1.0
 """Seconds to wait after a failed write before retrying. Until then, events are counted but not written."""
 
-_Buffered = tuple[int, int, float, float, str, int, str, dict[str, object] | str]
+_BufferedEvent = tuple[int, int, float, float, str, int, str, dict[str, object] | str]
 """An event not yet serialized: (seq, Lamport clock, wall clock, monotonic clock, name, term, why, fields)."""
 
 
@@ -48,9 +48,9 @@ class EventWriter:
         now: Callable[[], float] = time.time,
         mono: Callable[[], float] = time.monotonic,
     ) -> None:
-        self._node_text = f',"node":{node},"seq":'
+        self._node_json_fragment = f',"node":{node},"seq":'
         self._max_bytes = max_bytes
-        self._whole_state = whole_state
+        self._get_full_state = whole_state
         self._now = now
         self._mono = mono
         self._lock = threading.Lock()  # Guards the counters, the buffer and the ring buffer.
@@ -59,15 +59,15 @@ class EventWriter:
         last = self._file.last_event if self._file else None
         self._seq = last.seq if last else 0
         self._clock = last.clock if last else 0
-        self._shown = self._seq
+        self._flushed_seq = self._seq
         self._first_seq = self._seq + 1
-        self._state_seq = 0
+        self._last_state_seq = 0
         self._state_due = self._file is None or self._file.size == 0
-        self._buffer: list[_Buffered] = []
+        self._buffer: list[_BufferedEvent] = []
         self._ring: list[str] = [""] * max(ring, 2)
-        self._rotate_at = max_bytes
+        self._rotate_at_bytes = max_bytes
         self._retry_at: float | None = None
-        self._complained = False
+        self._has_warned = False
         self.dropped = 0
 
     @property
@@ -95,7 +95,7 @@ class EventWriter:
         if self._state_due:
             self._write_state()
         with self._lock:
-            self._add(event, term, why, fields)
+            self._buffer_event(event, term, why, fields)
         if event == "start":
             self._write_state()
 
@@ -104,21 +104,21 @@ class EventWriter:
         if self._state_due:
             self._write_state()
         with self._lock:
-            self._add(event, term, "", fields)
+            self._buffer_event(event, term, "", fields)
 
     def flush(self) -> None:
         """Write the buffered events and make them visible to `since`. Rotate the file if it is too large."""
         with self._io_lock:
-            if self._seq - self._state_seq >= len(self._ring) // 2:
+            if self._seq - self._last_state_seq >= len(self._ring) // 2:
                 self._write_state()
             if self._file is None:
-                self._take()
+                self._drain_buffer()
             elif self._retry_at is not None:
-                self._try_disk_again(self._file)
-            elif self._file.size >= self._rotate_at or self._file.is_gone():
+                self._retry_write_if_due(self._file)
+            elif self._file.size >= self._rotate_at_bytes or self._file.is_moved_or_deleted():
                 self._rotate(self._file)
             else:
-                self._put(self._file, self._take())
+                self._append_lines(self._file, self._drain_buffer())
 
     def write_state(self) -> None:
         """Write a `state` event, for example to show that a node was alive at the end of a recorded scenario."""
@@ -134,11 +134,11 @@ class EventWriter:
         with self._lock:
             oldest = max(self._first_seq, self._seq - size + 1)
             first = seq + 1
-            if not oldest <= first <= self._shown + 1:
-                first = self._state_seq
-                if not oldest <= first <= self._shown:
+            if not oldest <= first <= self._flushed_seq + 1:
+                first = self._last_state_seq
+                if not oldest <= first <= self._flushed_seq:
                     return [], seq
-            end = min(first + max(limit, 0), self._shown + 1)
+            end = min(first + max(limit, 0), self._flushed_seq + 1)
             return [self._ring[number % size] for number in range(first, end)], end - 1
 
     def close(self) -> None:
@@ -149,26 +149,26 @@ class EventWriter:
                 self._file.close()
                 self._file = None
 
-    def _add(self, event: str, term: int, why: str, fields: dict[str, object] | str) -> None:
+    def _buffer_event(self, event: str, term: int, why: str, fields: dict[str, object] | str) -> None:
         """Number, timestamp and buffer one event. The caller must hold `_lock`."""
         self._seq += 1
         self._clock += 1
         self._buffer.append((self._seq, self._clock, self._now(), self._mono(), event, term, why, fields))
 
-    def _add_state(self, fields: dict[str, object]) -> None:
+    def _buffer_state_event(self, fields: dict[str, object]) -> None:
         term = fields.pop("term", 0)
         # Encode immediately, because the node's state keeps changing.
-        self._add("state", int(term) if isinstance(term, int) else 0, "", _encode(fields))
-        self._state_seq = self._seq
+        self._buffer_event("state", int(term) if isinstance(term, int) else 0, "", _encode_fields(fields))
+        self._last_state_seq = self._seq
 
-    def _line(self, event: _Buffered) -> str:
+    def _serialize_to_ring(self, event: _BufferedEvent) -> str:
         """Serialize an event, store the line in the ring buffer and return it. The caller must hold `_lock`."""
         seq, clock, ts, mono, name, term, why, fields = event
-        text = fields if isinstance(fields, str) else _encode(fields)
-        reason = f',"why":{_quote(why)}' if why else ""
-        rest = "}" if text == "{}" else "," + text[1:]
+        encoded = fields if isinstance(fields, str) else _encode_fields(fields)
+        reason = f',"why":{_encode_string(why)}' if why else ""
+        rest = "}" if encoded == "{}" else "," + encoded[1:]
         line = (
-            f'{{"ts":{ts:.6f},"mono":{mono:.6f},"clock":{clock}{self._node_text}{seq}'
+            f'{{"ts":{ts:.6f},"mono":{mono:.6f},"clock":{clock}{self._node_json_fragment}{seq}'
             f',"event":"{name}","term":{term}{reason}{rest}'
         )
         self._ring[seq % len(self._ring)] = line
@@ -176,85 +176,87 @@ class EventWriter:
 
     def _write_state(self) -> None:
         self._state_due = False
-        fields = dict(self._whole_state())
+        fields = dict(self._get_full_state())
         with self._lock:
-            self._add_state(fields)
+            self._buffer_state_event(fields)
 
-    def _take(self) -> list[str]:
+    def _drain_buffer(self) -> list[str]:
         """Empty the buffer and return its events as lines, which become visible to `since`."""
         with self._lock:
-            lines = [self._line(event) for event in self._buffer]
+            lines = [self._serialize_to_ring(event) for event in self._buffer]
             self._buffer.clear()
-            self._shown = self._seq
+            self._flushed_seq = self._seq
         return lines
 
-    def _take_before_state(self) -> tuple[list[str], str]:
+    def _drain_buffer_with_state(self) -> tuple[list[str], str]:
         """Empty the buffer, and return its lines and a new `state` line that directly follows them."""
-        fields = dict(self._whole_state())
+        fields = dict(self._get_full_state())
         with self._lock:
-            self._add_state(fields)
-            *lines, state = [self._line(event) for event in self._buffer]
+            self._buffer_state_event(fields)
+            *lines, state = [self._serialize_to_ring(event) for event in self._buffer]
             self._buffer.clear()
-            self._shown = self._seq
+            self._flushed_seq = self._seq
         return lines, state
 
     def _rotate(self, file: EventFile) -> None:
-        lines, state = self._take_before_state()
-        if not self._put(file, lines):
+        lines, state = self._drain_buffer_with_state()
+        if not self._append_lines(file, lines):
             return
         try:
             file.rotate()
-            self._rotate_at = self._max_bytes
+            self._rotate_at_bytes = self._max_bytes
         # Windows cannot rename a file that is being read. Keep appending, and retry later.
         except OSError as error:
-            self._rotate_at = file.size + self._max_bytes // 4
-            self._complain(error, file, "it grows beyond its size until it can be rotated")
-        self._put(file, [state])
+            self._rotate_at_bytes = file.size + self._max_bytes // 4
+            self._warn_once(error, file, "it grows beyond its size until it can be rotated")
+        self._append_lines(file, [state])
 
-    def _try_disk_again(self, file: EventFile) -> None:
+    def _retry_write_if_due(self, file: EventFile) -> None:
         """Drop the buffered events. If a retry is due, resume with a `state` event, because the file has a gap."""
         if self._retry_at is None or self._mono() < self._retry_at:
-            self.dropped += len(self._take())
+            self.dropped += len(self._drain_buffer())
             return
-        lines, state = self._take_before_state()
+        lines, state = self._drain_buffer_with_state()
         self.dropped += len(lines)
         self._retry_at = None
-        self._put(file, [state])
+        self._append_lines(file, [state])
 
-    def _put(self, file: EventFile, lines: list[str]) -> bool:
+    def _append_lines(self, file: EventFile, lines: list[str]) -> bool:
         if not lines:
             return True
         try:
             file.append(("\n".join(lines) + "\n").encode("ascii"))
         except OSError as error:
-            self._complain(error, file, "the log has a gap until the disk takes it again")
-            self._give_up(len(lines))
+            self._warn_once(error, file, "the log has a gap until the disk takes it again")
+            self._record_failed_write(len(lines))
             return False
         return True
 
-    def _give_up(self, lines: int) -> None:
-        self.dropped += lines
+    def _record_failed_write(self, line_count: int) -> None:
+        self.dropped += line_count
         self._retry_at = self._mono() + DISK_RETRY_S
 
-    def _complain(self, error: OSError, file: EventFile, so: str) -> None:
-        if not self._complained:
-            self._complained = True
-            log_warning(f"events: {error.strerror or error} ({file.path}); the node goes on, and {so}")
+    def _warn_once(self, error: OSError, file: EventFile, consequence: str) -> None:
+        if not self._has_warned:
+            self._has_warned = True
+            log_warning(
+                f"events: {error.strerror or error} ({file.path}); the node goes on, and {consequence}"
+            )
 
 
 _encode_strict = make_encoder(default=str)
-_quote: Callable[[str], str] = json.encoder.encode_basestring_ascii
+_encode_string: Callable[[str], str] = json.encoder.encode_basestring_ascii
 
 
-def _encode(fields: dict[str, object]) -> str:
+def _encode_fields(fields: dict[str, object]) -> str:
     """Encode `fields` as a JSON object. Values that JSON cannot represent (inf, nan) become strings."""
     try:
         return _encode_strict(fields)
     except ValueError:
-        return _encode_strict({name: _speakable(value) for name, value in fields.items()})
+        return _encode_strict({name: _make_json_safe(value) for name, value in fields.items()})
 
 
-def _speakable(value: object) -> object:
+def _make_json_safe(value: object) -> object:
     try:
         _encode_strict({"value": value})
     except ValueError:

@@ -19,35 +19,45 @@ accepts a `ClusterState`, such as `ClusterState.of(fold, running={1, 2, 3})`. Th
 
 from glassraft.explain.cluster_state import ClusterState
 from glassraft.explain.commit import why_not_committed
-from glassraft.explain.counterexample import how_to_keep, how_to_lose
-from glassraft.explain.elections import Chance, who_could_win, why_not_leading, why_standing
-from glassraft.explain.entry_loss import Fate, can_vanish
-from glassraft.explain.links import why_not_reached
-from glassraft.explain.node_knowledge import Known, Majorities, known_by, majorities
+from glassraft.explain.counterexample import build_commit_scenario, build_loss_scenario
+from glassraft.explain.elections import (
+    ElectionChance,
+    compute_election_chances,
+    why_campaigning,
+    why_not_leader,
+)
+from glassraft.explain.entry_loss import EntryLossRisk, assess_entry_loss
+from glassraft.explain.links import why_unreachable
+from glassraft.explain.node_knowledge import (
+    MajorityOverlap,
+    PeerKnowledge,
+    find_majority_overlap,
+    get_peer_knowledge,
+)
 from glassraft.explain.node_names import Answer, Condition
 from glassraft.explain.reads import why_read_waits
-from glassraft.explain.votes import why_no_vote, why_refused, why_voted
+from glassraft.explain.votes import why_no_vote, why_rejected, why_voted
 
 __all__ = [
     "Answer",
-    "Chance",
     "ClusterState",
     "Condition",
-    "Fate",
-    "Known",
-    "Majorities",
-    "can_vanish",
-    "how_to_keep",
-    "how_to_lose",
-    "known_by",
-    "majorities",
-    "who_could_win",
+    "ElectionChance",
+    "EntryLossRisk",
+    "MajorityOverlap",
+    "PeerKnowledge",
+    "assess_entry_loss",
+    "build_commit_scenario",
+    "build_loss_scenario",
+    "compute_election_chances",
+    "find_majority_overlap",
+    "get_peer_knowledge",
+    "why_campaigning",
     "why_no_vote",
     "why_not_committed",
-    "why_not_leading",
-    "why_not_reached",
+    "why_not_leader",
     "why_read_waits",
-    "why_refused",
-    "why_standing",
+    "why_rejected",
+    "why_unreachable",
     "why_voted",
 ]

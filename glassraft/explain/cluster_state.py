@@ -7,8 +7,8 @@ queries the state. The other modules draw the conclusions.
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 
-from glassraft.events import Flight, Fold, NodeFold
-from glassraft.events.link_faults import WHOLE
+from glassraft.events import Fold, MessageRecord, ReplayedNode
+from glassraft.events.link_faults import NO_FAULT
 
 
 @dataclass(frozen=True, slots=True)
@@ -18,8 +18,8 @@ class ClusterState:
     The data is not copied from the `Fold`, so use this object before you replay more events.
     """
 
-    nodes: Mapping[int, NodeFold]
-    messages: Mapping[str, Flight] = field(default_factory=dict)
+    nodes: Mapping[int, ReplayedNode]
+    messages: Mapping[str, MessageRecord] = field(default_factory=dict)
     """Recent messages by ID, including those that have been received."""
     running: Collection[int] = frozenset()
     """IDs of the nodes that are running and reachable."""
@@ -42,19 +42,19 @@ class ClusterState:
         """Create a `ClusterState` from the nodes and messages of a `Fold`."""
         return cls(fold.nodes, fold.messages, frozenset(running), now, frozenset(paused), held)
 
-    def node(self, id: int) -> NodeFold:
+    def node(self, id: int) -> ReplayedNode:
         """Return the node with this ID, or a node in its initial state if it has no events."""
-        return self.nodes.get(id) or NodeFold(id)
+        return self.nodes.get(id) or ReplayedNode(id)
 
     @property
-    def under_way(self) -> list[Flight]:
+    def under_way(self) -> list[MessageRecord]:
         """The messages in flight, in the order sent. A duplicated message appears twice."""
         if self.held is not None:
             return [self.messages[id] for id in self.held if id in self.messages]
-        return [flight for flight in self.messages.values() if flight.under_way]
+        return [message for message in self.messages.values() if message.under_way]
 
     @property
-    def leader(self) -> NodeFold | None:
+    def leader(self) -> ReplayedNode | None:
         """The running leader with the highest term, or None if no running node is a leader."""
         leaders = [node for node in self.nodes.values() if node.role == "leader" and node.id in self.running]
         return max(leaders, key=lambda node: node.term, default=None)
@@ -66,22 +66,22 @@ class ClusterState:
 
     def is_cut(self, src: int, dst: int) -> bool:
         """Return whether either node has deliberately cut the link in the direction from `src` to `dst`."""
-        return any(self.node(id).ways.get((src, dst), WHOLE).is_cut for id in (src, dst))
+        return any(self.node(id).ways.get((src, dst), NO_FAULT).is_cut for id in (src, dst))
 
     def heard_by(self, id: int) -> list[int]:
         """Return the voters in the node's configuration that it can reach, including itself."""
         return [voter for voter in self.node(id).members if voter == id or self.reaches(id, voter)]
 
 
-def holds(node: NodeFold, index: int, term: int) -> bool:
+def has_entry(node: ReplayedNode, index: int, term: int) -> bool:
     """Return whether the node's log contains the entry. A compacted entry does not count."""
     return node.term_at(index) == term
 
 
 def is_majority(ids: Iterable[int], voters: Collection[int]) -> bool:
     """Return whether `ids` includes more than half of `voters` (§5.2)."""
-    return len(set(ids) & set(voters)) >= needed(voters)
+    return len(set(ids) & set(voters)) >= majority_size(voters)
 
 
-def needed(voters: Collection[int]) -> int:
+def majority_size(voters: Collection[int]) -> int:
     return len(voters) // 2 + 1

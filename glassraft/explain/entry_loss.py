@@ -11,15 +11,15 @@ from dataclasses import dataclass
 from typing import Literal
 
 from glassraft.explain.cluster_state import ClusterState
-from glassraft.explain.commit import is_committed, is_forgotten
-from glassraft.explain.node_names import listed
-from glassraft.explain.reachability import Choice, Future, Servers, Way
+from glassraft.explain.commit import is_committed, is_obscured_by_compaction
+from glassraft.explain.node_names import format_node_list
+from glassraft.explain.reachability import Election, SearchPath, ServersById, StateSpace
 
 Verdict = Literal["committed", "safe", "can vanish", "not known"]
 
 
 @dataclass(frozen=True, slots=True)
-class Fate:
+class EntryLossRisk:
     """The verdict on whether a log entry can still be lost.
 
     "safe" means that no node knows the entry to be committed, but every node that can still win an election has
@@ -35,55 +35,61 @@ class Fate:
     """The voters that would elect `winner`, including the winner itself."""
 
 
-def can_vanish(moment: ClusterState, index: int, term: int) -> Fate:
+def assess_entry_loss(moment: ClusterState, index: int, term: int) -> EntryLossRisk:
     """Determine whether a different entry can still be committed at this entry's index."""
     if is_committed(moment, index, term):
-        return Fate("committed", "No: it is committed.")
-    if is_forgotten(moment, index, term):
-        return Fate("not known", "Not if it was the one that was committed there.")
-    way, is_sure = way_to_lose(moment, index, term)
-    if way is None:
-        if is_sure:
-            return Fate(
+        return EntryLossRisk("committed", "No: it is committed.")
+    if is_obscured_by_compaction(moment, index, term):
+        return EntryLossRisk("not known", "Not if it was the one that was committed there.")
+    path, is_exhaustive = find_path_to_loss(moment, index, term)
+    if path is None:
+        if is_exhaustive:
+            return EntryLossRisk(
                 "safe", "No: all who can still win an election have it, though nobody knows that yet."
             )
-        return Fate("not known", "Too many messages are under way to try what may come of them.")
-    winner, voters = way.choice
-    if not way.steps and moment.leader is moment.node(winner):
-        return Fate("can vanish", f"Yes: n{winner} leads without it.", winner, voters)
+        return EntryLossRisk("not known", "Too many messages are under way to try what may come of them.")
+    winner, voters = path.election
+    if not path.steps and moment.leader is moment.node(winner):
+        return EntryLossRisk("can vanish", f"Yes: n{winner} leads without it.", winner, voters)
     others = [id for id in voters if id != winner]
-    late = " once messages arrive that are under way" if way.steps else ""
-    with_whom = f" with {listed(others)}" if others else ""
-    return Fate("can vanish", f"Yes: n{winner} can win{with_whom}{late}.", winner, voters)
+    late = " once messages arrive that are under way" if path.steps else ""
+    with_voters = f" with {format_node_list(others)}" if others else ""
+    return EntryLossRisk("can vanish", f"Yes: n{winner} can win{with_voters}{late}.", winner, voters)
 
 
-def way_to_lose(moment: ClusterState, index: int, term: int) -> tuple[Way | None, bool]:
+def find_path_to_loss(cluster: ClusterState, index: int, term: int) -> tuple[SearchPath | None, bool]:
     """Return a path on which a server without the entry becomes leader, and whether the search was complete."""
-    return _way(moment, lambda node_term: node_term != term, index)
+    return _find_election_path(cluster, lambda node_term: node_term != term, index)
 
 
-def way_to_keep(moment: ClusterState, index: int, term: int) -> Way | None:
+def find_path_to_commit(cluster: ClusterState, index: int, term: int) -> SearchPath | None:
     """Return a path on which a server with the entry becomes or remains the leader, or None if none is found."""
-    way, _ = _way(moment, lambda node_term: node_term == term, index)
-    return way
+    path, _ = _find_election_path(cluster, lambda node_term: node_term == term, index)
+    return path
 
 
-def _way(moment: ClusterState, suits: Callable[[int], bool], index: int) -> tuple[Way | None, bool]:
-    future = Future(moment)
-    up, leads = set(moment.running), moment.leader.id if moment.leader else None
+def _find_election_path(
+    cluster: ClusterState, accepts_term: Callable[[int], bool], index: int
+) -> tuple[SearchPath | None, bool]:
+    space = StateSpace(cluster)
+    running, leader_id = set(cluster.running), cluster.leader.id if cluster.leader else None
 
-    def who_wins(servers: Servers) -> Choice | None:
-        choices = [
-            choice
+    def find_winner(servers: ServersById) -> Election | None:
+        elections = [
+            election
             for server in servers.values()
-            if suits(server.log.term_at(index))
-            and (choice := future.majority(servers, server, up)) is not None
+            if accepts_term(server.log.term_at(index))
+            and (election := space.find_majority(servers, server, running)) is not None
         ]
         # Prefer the election that involves the fewest stopped nodes, and then the current leader.
         return min(
-            choices,
-            key=lambda choice: (len({choice[0], *choice[1]} - up), choice[0] != leads, choice),
+            elections,
+            key=lambda election: (
+                len({election[0], *election[1]} - running),
+                election[0] != leader_id,
+                election,
+            ),
             default=None,
         )
 
-    return future.search(who_wins), not future.gave_up
+    return space.search(find_winner), not space.hit_state_limit

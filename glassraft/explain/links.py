@@ -1,10 +1,10 @@
 """Explanation of why one node cannot reach another (§5.5)."""
 
 from glassraft.explain.cluster_state import ClusterState
-from glassraft.explain.node_names import Answer, Condition, answer
+from glassraft.explain.node_names import Answer, Condition, build_answer
 
 
-def why_not_reached(moment: ClusterState, src: int, dst: int) -> Answer:
+def why_unreachable(moment: ClusterState, src: int, dst: int) -> Answer:
     """Explain why node `src` cannot reach node `dst`, or receives no response from it."""
     state = "" if dst in moment.running else "paused" if dst in moment.paused else "gone"
     conditions = {
@@ -17,5 +17,5 @@ def why_not_reached(moment: ClusterState, src: int, dst: int) -> Answer:
         ): f"n{dst} gets what n{src} sends, but nothing passes back until that link is healed.",
     }
     lost = f"The message or its answer was lost on the way, or is late. n{src} sends it again."
-    ending = next((said for each, said in conditions.items() if not each.holds), lost)
-    return answer(f"Why can n{src} not reach n{dst}?", list(conditions), ending)
+    conclusion = next((text for each, text in conditions.items() if not each.holds), lost)
+    return build_answer(f"Why can n{src} not reach n{dst}?", list(conditions), conclusion)

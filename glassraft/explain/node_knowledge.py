@@ -2,13 +2,13 @@
 
 from typing import NamedTuple
 
-from glassraft.events import Flight
+from glassraft.events import MessageRecord
 from glassraft.explain.cluster_state import ClusterState
-from glassraft.explain.commit import who_has
-from glassraft.explain.elections import who_elected
+from glassraft.explain.commit import find_nodes_with_entry
+from glassraft.explain.elections import find_electors
 
 
-class Known(NamedTuple):
+class PeerKnowledge(NamedTuple):
     """The state of a peer according to its last message to a node. The peer may have changed since then."""
 
     as_of: float
@@ -19,38 +19,42 @@ class Known(NamedTuple):
     """The highest index that the peer's log is known to reach, or 0 if its messages did not reveal one."""
 
 
-def known_by(moment: ClusterState, id: int) -> dict[int, Known | None]:
+def get_peer_knowledge(moment: ClusterState, id: int) -> dict[int, PeerKnowledge | None]:
     """Return what the node knows about each peer from received messages, or None for a peer that sent none."""
     node = moment.node(id)
     return {
-        other: Known(flight.sent_ts, _own_term(flight), max(_told(flight), node.match_index.get(other, 0)))
-        if (flight := node.heard.get(other))
+        other: PeerKnowledge(
+            message.sent_ts,
+            _get_sender_term(message),
+            max(_get_sender_last_index(message), node.match_index.get(other, 0)),
+        )
+        if (message := node.heard.get(other))
         else None
         for other in moment.nodes
         if other != id
     }
 
 
-def _own_term(flight: Flight) -> int:
+def _get_sender_term(message: MessageRecord) -> int:
     """Return the sender's current term. A pre-vote request carries the following term (diss. §9.6)."""
-    is_ahead = flight.kind == "RequestVote" and flight.fields.get("pre_vote")
-    return flight.term - 1 if is_ahead else flight.term
+    is_ahead = message.kind == "RequestVote" and message.fields.get("pre_vote")
+    return message.term - 1 if is_ahead else message.term
 
 
-def _told(flight: Flight) -> int:
+def _get_sender_last_index(message: MessageRecord) -> int:
     """Return the index up to which a message shows that its sender has log entries, or 0."""
-    match flight.kind:
+    match message.kind:
         case "RequestVote":
-            return int(flight.fields["last"][1])
+            return int(message.fields["last"][1])
         case "AppendEntries":
-            return int(flight.fields["prev"][1] + flight.fields["count"])
+            return int(message.fields["prev"][1] + message.fields["count"])
         case "AppendEntriesReply":
-            return int(flight.fields.get("match", 0))
+            return int(message.fields.get("match", 0))
         case _:
             return 0
 
 
-class Majorities(NamedTuple):
+class MajorityOverlap(NamedTuple):
     """The voters that store an entry and those that elected the leader. Any two majorities share a voter."""
 
     entry: tuple[int, int]
@@ -66,10 +70,10 @@ class Majorities(NamedTuple):
         return tuple(sorted(set(self.holders) & set(self.electors)))
 
 
-def majorities(moment: ClusterState, index: int, term: int) -> Majorities:
+def find_majority_overlap(moment: ClusterState, index: int, term: int) -> MajorityOverlap:
     """Return the voters that store the entry, and those that elected the current leader, if one exists."""
     leader = moment.leader
     voters = leader.members if leader else sorted(moment.nodes)
-    has = who_has(moment, index, term)
-    holding = tuple(id for id in voters if id in has)
-    return Majorities((index, term), holding, who_elected(moment, leader.id) if leader else ())
+    holders = find_nodes_with_entry(moment, index, term)
+    voting_holders = tuple(id for id in voters if id in holders)
+    return MajorityOverlap((index, term), voting_holders, find_electors(moment, leader.id) if leader else ())

@@ -2,23 +2,25 @@
 
 from collections.abc import Collection, Iterable
 
-from glassraft.explanation import Answer, Condition, answer
+from glassraft.explanation import Answer, Condition, build_answer
 
-__all__ = ["Answer", "Condition", "answer", "listed", "names", "share"]
+__all__ = ["Answer", "Condition", "build_answer", "format_node_list", "format_nodes", "format_tally"]
 
 
-def names(ids: Iterable[int]) -> str:
+def format_nodes(ids: Iterable[int]) -> str:
     """Format node IDs for a row of values, as in "n1 n2 n3", with a placeholder if there are none."""
     return " ".join(f"n{id}" for id in sorted(ids)) or "nobody"
 
 
-def listed(ids: Iterable[int]) -> str:
+def format_node_list(ids: Iterable[int]) -> str:
     """Format node IDs for a sentence, as in "n1, n2 and n3"."""
-    words = [f"n{id}" for id in sorted(ids)]
-    return " and ".join([", ".join(words[:-1]), words[-1]]) if len(words) > 1 else "".join(words) or "nobody"
+    labels = [f"n{id}" for id in sorted(ids)]
+    return (
+        " and ".join([", ".join(labels[:-1]), labels[-1]]) if len(labels) > 1 else "".join(labels) or "nobody"
+    )
 
 
-def share(ids: Collection[int], voters: Collection[int]) -> str:
+def format_tally(ids: Collection[int], voters: Collection[int]) -> str:
     """Format the voters among `ids` and their count, as in "n1 n2 n3: 3 of 5"."""
     counted = set(ids) & set(voters)
-    return f"{names(counted)}: {len(counted)} of {len(voters)}"
+    return f"{format_nodes(counted)}: {len(counted)} of {len(voters)}"

@@ -10,28 +10,28 @@ from collections import deque
 from collections.abc import Callable, Collection, Iterator
 from typing import Final, NamedTuple
 
-from glassraft.events import Flight, NodeFold
-from glassraft.events.replay import Run
-from glassraft.explain.cluster_state import ClusterState, is_majority, needed
+from glassraft.events import MessageRecord, ReplayedNode
+from glassraft.events.replay import TermRun
+from glassraft.explain.cluster_state import ClusterState, is_majority, majority_size
 
-MOST_STATES: Final = 4_000
+MAX_SEARCH_STATES: Final = 4_000
 """Number of states after which a search gives up. Visiting them takes about a quarter of a second."""
 
-NOBODY: Final[frozenset[int]] = frozenset()
+NO_VOTES: Final[frozenset[int]] = frozenset()
 
 
 Position = tuple[int, int]
 """Term and index of an entry. Tuples in this order compare the way voters compare logs (§5.4.1)."""
 
 
-class Log(NamedTuple):
+class ModelLog(NamedTuple):
     """A log reduced to the terms of its entries, as runs. `base` is the position before the first entry."""
 
     base: Position
-    runs: tuple[Run, ...]
+    runs: tuple[TermRun, ...]
 
     @classmethod
-    def of(cls, node: NodeFold) -> "Log":
+    def from_node(cls, node: ReplayedNode) -> "ModelLog":
         base = (node.base_term, node.first_log_index - 1)
         return cls(base, tuple((first, last, term) for first, last, term in node.log))
 
@@ -44,14 +44,14 @@ class Log(NamedTuple):
         """Return the term of the entry at `index`, or 0 if the log has no such entry."""
         return next((term for first, last, term in self.runs if first <= index <= last), 0)
 
-    def matches(self, prev: Position) -> bool:
+    def matches_prev_entry(self, prev: Position) -> bool:
         """Return whether `prev` passes the consistency check (§5.3). Compacted entries were committed, so they do
         (§7).
         """
         term, index = prev
         return index < self.base[1] or prev == self.base or self.term_at(index) == term != 0
 
-    def with_entries(self, entries: tuple[Run, ...]) -> "Log":
+    def with_entries(self, entries: tuple[TermRun, ...]) -> "ModelLog":
         """Return the log after receiving `entries`: truncated at the first conflict, then extended (§5.3)."""
         for first, last, term in entries:
             index = max(first, self.base[1] + 1)
@@ -59,27 +59,27 @@ class Log(NamedTuple):
                 if self.term_at(index) != term:
                     new = [run for run in entries if run[1] >= index]
                     new[0] = (index, new[0][1], new[0][2])
-                    return self._before(index)._and(new)
-                index = next(end for begin, end, _ in self.runs if begin <= index <= end) + 1
+                    return self._truncate_from(index)._append_runs(new)
+                index = next(end for start, end, _ in self.runs if start <= index <= end) + 1
         return self
 
-    def _before(self, index: int) -> "Log":
-        return Log(
+    def _truncate_from(self, index: int) -> "ModelLog":
+        return ModelLog(
             self.base,
             tuple((first, min(last, index - 1), term) for first, last, term in self.runs if first < index),
         )
 
-    def _and(self, new: list[Run]) -> "Log":
+    def _append_runs(self, new: list[TermRun]) -> "ModelLog":
         runs = list(self.runs)
         for first, last, term in new:
             if runs and runs[-1][2] == term:
                 runs[-1] = (runs[-1][0], last, term)
             else:
                 runs.append((first, last, term))
-        return Log(self.base, tuple(runs))
+        return ModelLog(self.base, tuple(runs))
 
 
-class Server(NamedTuple):
+class ModelServer(NamedTuple):
     """The state of one server in the search. A server whose process has exited is modelled as a follower."""
 
     id: int
@@ -87,81 +87,83 @@ class Server(NamedTuple):
     vote: int | None
     role: str
     votes: frozenset[int]
-    log: Log
+    log: ModelLog
 
-    def enters(self, term: int) -> "Server":
+    def observe_term(self, term: int) -> "ModelServer":
         """Return this server after it sees `term`. A newer term makes it a follower that has not voted (§5.1)."""
-        return self if term <= self.term else Server(self.id, term, None, "follower", NOBODY, self.log)
+        return self if term <= self.term else ModelServer(self.id, term, None, "follower", NO_VOTES, self.log)
 
-    def is_free(self, term: int, candidate: int) -> bool:
+    def can_vote_for(self, term: int, candidate: int) -> bool:
         """Return whether this server's term and earlier vote allow it to vote for `candidate` in `term` (§5.2)."""
         return self.term < term or (self.term == term and self.vote in (None, candidate))
 
 
-Servers = dict[int, Server]
+ServersById = dict[int, ModelServer]
 
 
-class Arrival(NamedTuple):
+class DeliveryStep(NamedTuple):
     """A search step that delivers a message in flight. Delivering a RequestVote also delivers its reply."""
 
-    flight: Flight
+    message: MessageRecord
 
 
-class Writing(NamedTuple):
+class AppendStep(NamedTuple):
     """A search step in which a leader appends an entry of its own term."""
 
     leader: int
 
 
-Step = Arrival | Writing
+SearchStep = DeliveryStep | AppendStep
 
 
-Choice = tuple[int, tuple[int, ...]]
+Election = tuple[int, tuple[int, ...]]
 """A candidate's ID and a majority that would elect it. The candidate is listed first if it is a voter."""
 
 
-class Way(NamedTuple):
+class SearchPath(NamedTuple):
     """A search result: the steps taken, the resulting servers, and an election that is then possible."""
 
-    steps: tuple[Step, ...]
-    servers: Servers
-    choice: Choice
+    steps: tuple[SearchStep, ...]
+    servers: ServersById
+    election: Election
 
 
-class Future:
+class StateSpace:
     """The states that are reachable from a `ClusterState`, and the voting rules that apply in them."""
 
-    def __init__(self, moment: ClusterState) -> None:
-        self.messages = moment.under_way
-        self.servers: Servers = {}
+    def __init__(self, cluster: ClusterState) -> None:
+        self.messages = cluster.under_way
+        self.servers: ServersById = {}
         self._configurations: list[tuple[int, int, tuple[int, ...]]] = []
-        self._first: dict[int, tuple[int, ...]] = {}
-        self._committed: dict[int, int] = {}
-        self.gave_up = False
+        self._base_voters: dict[int, tuple[int, ...]] = {}
+        self._commit_indexes: dict[int, int] = {}
+        self.hit_state_limit = False
         """Whether the last search reached `MAX_SEARCH_STATES` before it had explored every state."""
-        for id, node in sorted(moment.nodes.items()):
-            role = node.role if id in moment.running or id in moment.paused else "follower"
-            votes = frozenset({*node.votes_granted, id}) if role == "candidate" else NOBODY
-            self.servers[id] = Server(id, node.term, node.voted_for, role, votes, Log.of(node))
+        for id, node in sorted(cluster.nodes.items()):
+            role = node.role if id in cluster.running or id in cluster.paused else "follower"
+            votes = frozenset({*node.votes_granted, id}) if role == "candidate" else NO_VOTES
+            self.servers[id] = ModelServer(
+                id, node.term, node.voted_for, role, votes, ModelLog.from_node(node)
+            )
             rows = node.configurations or [[0, node.members, []]]
-            self._first[id] = tuple(rows[0][1])
-            self._committed[id] = node.commit_index
+            self._base_voters[id] = tuple(rows[0][1])
+            self._commit_indexes[id] = node.commit_index
             self._configurations += [(row[0], node.term_at(row[0]), tuple(row[1])) for row in rows if row[0]]
         self._configurations.sort(reverse=True)
 
-    def voters(self, server: Server, up_to: int | None = None) -> tuple[int, ...]:
+    def voters(self, server: ModelServer, up_to: int | None = None) -> tuple[int, ...]:
         """Return the voters of the latest configuration in the server's log, committed or not (diss. §4.1)."""
         for index, term, voters in self._configurations:
             if (up_to is None or index <= up_to) and term and server.log.term_at(index) == term:
                 return voters
-        return self._first[server.id]
+        return self._base_voters[server.id]
 
-    def may_campaign(self, server: Server) -> bool:
+    def may_campaign(self, server: ModelServer) -> bool:
         """Return whether the server is a voter, or its removal is not yet committed (diss. §4.2.2)."""
-        committed = self.voters(server, self._committed[server.id])
+        committed = self.voters(server, self._commit_indexes[server.id])
         return server.id in self.voters(server) or server.id in committed
 
-    def willing(self, servers: Servers, candidate: Server) -> list[int]:
+    def find_supporters(self, servers: ServersById, candidate: ModelServer) -> list[int]:
         """Return the voters that have a configuration and whose logs are no more up to date than the candidate's
         (§5.4.1).
         """
@@ -169,86 +171,98 @@ class Future:
             id
             for id in self.voters(candidate)
             if id == candidate.id
-            or (id in servers and self._first[id] and servers[id].log.last <= candidate.log.last)
+            or (id in servers and self._base_voters[id] and servers[id].log.last <= candidate.log.last)
         ]
 
-    def majority(self, servers: Servers, candidate: Server, preferred: Collection[int]) -> Choice | None:
+    def find_majority(
+        self, servers: ServersById, candidate: ModelServer, preferred: Collection[int]
+    ) -> Election | None:
         """Return a minimal majority that would elect `candidate` in a new term (§5.4.1).
 
         Voters in `preferred` are chosen first, then those with the least up-to-date logs. The result is None if
         too few would vote for the candidate, or if it may not campaign.
         """
-        voters, willing = self.voters(candidate), self.willing(servers, candidate)
-        if len(willing) < needed(voters) or not self.may_campaign(candidate):
+        voters, supporters = self.voters(candidate), self.find_supporters(servers, candidate)
+        if len(supporters) < majority_size(voters) or not self.may_campaign(candidate):
             return None
-        willing.sort(key=lambda id: (id != candidate.id, id not in preferred, servers[id].log.last, -id))
-        first, *others = willing[: needed(voters)]
+        supporters.sort(key=lambda id: (id != candidate.id, id not in preferred, servers[id].log.last, -id))
+        first, *others = supporters[: majority_size(voters)]
         return candidate.id, (first, *sorted(others))
 
-    def search(self, goal: Callable[[Servers], Choice | None]) -> Way | None:
+    def search(self, goal: Callable[[ServersById], Election | None]) -> SearchPath | None:
         """Return the shortest path to a state in which `goal` returns an election, or None if none is found."""
-        self.gave_up = False
+        self.hit_state_limit = False
         seen = {tuple(self.servers.values())}
-        waiting: deque[tuple[tuple[Step, ...], Servers]] = deque([((), self.servers)])
-        while waiting:
-            steps, servers = waiting.popleft()
-            choice = goal(servers)
-            if choice is not None:
-                return Way(steps, servers, choice)
-            if len(seen) > MOST_STATES:
-                self.gave_up = True
+        frontier: deque[tuple[tuple[SearchStep, ...], ServersById]] = deque([((), self.servers)])
+        while frontier:
+            steps, servers = frontier.popleft()
+            election = goal(servers)
+            if election is not None:
+                return SearchPath(steps, servers, election)
+            if len(seen) > MAX_SEARCH_STATES:
+                self.hit_state_limit = True
                 return None
-            for step, changed in self._next(servers):
+            for step, changed in self._successors(servers):
                 after = {**servers, **changed}
                 state = tuple(after.values())
                 if state not in seen:
                     seen.add(state)
-                    waiting.append(((*steps, step), after))
+                    frontier.append(((*steps, step), after))
         return None
 
-    def _next(self, servers: Servers) -> Iterator[tuple[Step, Servers]]:
+    def _successors(self, servers: ServersById) -> Iterator[tuple[SearchStep, ServersById]]:
         """Yield each step that changes a log or adds a vote, with the servers that it changes."""
-        for flight in self.messages:
-            if flight.src in servers and flight.dst in servers:
-                changed = _ARRIVALS.get(flight.kind, _nothing)(self, servers, flight)
+        for message in self.messages:
+            if message.src in servers and message.dst in servers:
+                changed = _DELIVERY_HANDLERS.get(message.kind, _ignore_message)(self, servers, message)
                 if changed:
-                    yield Arrival(flight), changed
+                    yield DeliveryStep(message), changed
         for server in servers.values():
             if server.role == "leader" and server.log.last[0] != server.term:
                 index = server.log.last[1] + 1
                 log = server.log.with_entries(((index, index, server.term),))
-                yield Writing(server.id), {server.id: server._replace(log=log)}
+                yield AppendStep(server.id), {server.id: server._replace(log=log)}
 
-    def entries_arrive(self, servers: Servers, flight: Flight) -> Servers:
+    def deliver_append_entries(self, servers: ServersById, message: MessageRecord) -> ServersById:
         """Return the servers changed by an AppendEntries: none if its term is stale or `prev` differs (§5.1, §5.3)."""
-        receiver = servers[flight.dst]
-        term, index = flight.fields["prev"]
-        if not flight.entries or flight.term < receiver.term or not receiver.log.matches((term, index)):
+        receiver = servers[message.dst]
+        term, index = message.fields["prev"]
+        if (
+            not message.entries
+            or message.term < receiver.term
+            or not receiver.log.matches_prev_entry((term, index))
+        ):
             return {}
-        log = receiver.log.with_entries(flight.entries)
+        log = receiver.log.with_entries(message.entries)
         if log == receiver.log:
             return {}
-        return {receiver.id: receiver.enters(flight.term)._replace(log=log, role="follower", votes=NOBODY)}
+        return {
+            receiver.id: receiver.observe_term(message.term)._replace(
+                log=log, role="follower", votes=NO_VOTES
+            )
+        }
 
-    def vote_arrives(self, servers: Servers, flight: Flight) -> Servers:
+    def deliver_vote_reply(self, servers: ServersById, message: MessageRecord) -> ServersById:
         """Count a granted vote if its receiver is still a candidate in that term (§5.2). Return the changed servers."""
-        candidate = servers[flight.dst]
-        is_vote = flight.fields["granted"] and not flight.fields.get("pre_vote")
-        return self._counted(candidate, flight.src) if is_vote and flight.term == candidate.term else {}
+        candidate = servers[message.dst]
+        is_vote = message.fields["granted"] and not message.fields.get("pre_vote")
+        return self._count_vote(candidate, message.src) if is_vote and message.term == candidate.term else {}
 
-    def request_arrives(self, servers: Servers, flight: Flight) -> Servers:
+    def deliver_vote_request(self, servers: ServersById, message: MessageRecord) -> ServersById:
         """Grant and count the requested vote if the voter may give it (§5.2, §5.4.1). Return the changed servers."""
-        candidate, voter = servers[flight.src], servers[flight.dst].enters(flight.term)
-        term, index = flight.fields["last"]
-        is_free = voter.term == flight.term and voter.vote in (None, candidate.id) and self._first[voter.id]
-        if flight.fields.get("pre_vote") or flight.term != candidate.term or not is_free:
+        candidate, voter = servers[message.src], servers[message.dst].observe_term(message.term)
+        term, index = message.fields["last"]
+        can_vote = (
+            voter.term == message.term and voter.vote in (None, candidate.id) and self._base_voters[voter.id]
+        )
+        if message.fields.get("pre_vote") or message.term != candidate.term or not can_vote:
             return {}
         if voter.log.last > (term, index):
             return {}
-        counted = self._counted(candidate, voter.id)
+        counted = self._count_vote(candidate, voter.id)
         return {**counted, voter.id: voter._replace(vote=candidate.id)} if counted else {}
 
-    def _counted(self, candidate: Server, voter: int) -> Servers:
+    def _count_vote(self, candidate: ModelServer, voter: int) -> ServersById:
         if candidate.role != "candidate" or voter in candidate.votes:
             return {}
         votes = candidate.votes | {voter}
@@ -256,12 +270,12 @@ class Future:
         return {candidate.id: candidate._replace(votes=votes, role=role)}
 
 
-def _nothing(future: Future, servers: Servers, flight: Flight) -> Servers:
+def _ignore_message(space: StateSpace, servers: ServersById, message: MessageRecord) -> ServersById:
     return {}
 
 
-_ARRIVALS: Final[dict[str, Callable[[Future, Servers, Flight], Servers]]] = {
-    "AppendEntries": Future.entries_arrive,
-    "RequestVote": Future.request_arrives,
-    "RequestVoteReply": Future.vote_arrives,
+_DELIVERY_HANDLERS: Final[dict[str, Callable[[StateSpace, ServersById, MessageRecord], ServersById]]] = {
+    "AppendEntries": StateSpace.deliver_append_entries,
+    "RequestVote": StateSpace.deliver_vote_request,
+    "RequestVoteReply": StateSpace.deliver_vote_reply,
 }

@@ -3,35 +3,35 @@
 from collections.abc import Callable, Mapping
 from typing import Final, NamedTuple
 
-from glassraft.events import Flight
-from glassraft.events.replay import Voter
+from glassraft.events import MessageRecord
+from glassraft.events.replay import VoterState
 from glassraft.explain.cluster_state import ClusterState
-from glassraft.explain.node_names import Answer, Condition, answer
+from glassraft.explain.node_names import Answer, Condition, build_answer
 
 # Denied votes and rejected entries
 
 
-class Rule(NamedTuple):
+class RequestCheck(NamedTuple):
     """A check that a node applies to a request: its wording for users, and its section of the paper."""
 
-    words: str
+    description: str
     section: str
-    values: Callable[[Flight | None, Flight], str]
+    format_values: Callable[[MessageRecord | None, MessageRecord], str]
     """A function that formats the compared values, given the request (None if unknown) and the reply."""
 
 
-def _terms(request: Flight | None, reply: Flight) -> str:
+def _format_terms(request: MessageRecord | None, reply: MessageRecord) -> str:
     return (
         f"{request.term}, n{reply.src} is in {reply.term}" if request else f"n{reply.src} is in {reply.term}"
     )
 
 
-def _logs(request: Flight | None, reply: Flight) -> str:
-    own = f"n{reply.src} has {_place(reply.voter.last)}" if reply.voter else ""
-    return f"{_place(request.fields['last'])}, {own}" if request and own else own
+def _format_last_entries(request: MessageRecord | None, reply: MessageRecord) -> str:
+    own = f"n{reply.src} has {_format_position(reply.voter.last)}" if reply.voter else ""
+    return f"{_format_position(request.fields['last'])}, {own}" if request and own else own
 
 
-def _whose_is_newer(request: Flight | None, reply: Flight) -> str:
+def _describe_log_comparison(request: MessageRecord | None, reply: MessageRecord) -> str:
     """Describe why the voter's log is more up to date: a later last term, or else a greater length (§5.4.1)."""
     if request is None or reply.voter is None:
         return f"n{reply.src}'s log is more up to date"
@@ -41,60 +41,66 @@ def _whose_is_newer(request: Flight | None, reply: Flight) -> str:
     return f"Both logs end in term {term}, and n{reply.src}'s is longer"
 
 
-def _vote(request: Flight | None, reply: Flight) -> str:
+def _format_voted_for(request: MessageRecord | None, reply: MessageRecord) -> str:
     voted = reply.voter.voted_for if reply.voter else None
     return f"n{voted} has it" if voted else ""
 
 
-def _leader(request: Flight | None, reply: Flight) -> str:
+def _format_known_leader(request: MessageRecord | None, reply: MessageRecord) -> str:
     leader = reply.voter.leader_id if reply.voter else None
     return f"n{leader}" if leader else ""
 
 
-def _previous(request: Flight | None, reply: Flight) -> str:
+def _format_log_conflict(request: MessageRecord | None, reply: MessageRecord) -> str:
     term, index = reply.fields.get("conflict", (0, 0))
-    there = f"n{reply.src} has term {term} from {index} on" if term else f"its log ends at {index - 1}"
-    return f"{_place(request.fields['prev'])}, {there}" if request else there
+    conflict = f"n{reply.src} has term {term} from {index} on" if term else f"its log ends at {index - 1}"
+    return f"{_format_position(request.fields['prev'])}, {conflict}" if request else conflict
 
 
-def _unknown(request: Flight | None, reply: Flight) -> str:
+def _format_no_values(request: MessageRecord | None, reply: MessageRecord) -> str:
     return ""
 
 
-STALE: Final = Rule("the term is not over", "§5.1", _terms)
-UP_TO_DATE: Final = Rule("the candidate's log is as up to date", "§5.4.1", _logs)
-BEFORE_ANY: Final[Mapping[str, Rule]] = {
-    "term_is_stale": STALE,
-    "knows_its_cluster": Rule("it knows who belongs to the cluster", "diss. §4.2.1", _unknown),
-    "leader_is_alive": Rule("it has not just heard a leader", "diss. §4.2.3", _leader),
+STALE_TERM_CHECK: Final = RequestCheck("the term is not over", "§5.1", _format_terms)
+LOG_UP_TO_DATE_CHECK: Final = RequestCheck(
+    "the candidate's log is as up to date", "§5.4.1", _format_last_entries
+)
+COMMON_VOTE_CHECKS: Final[Mapping[str, RequestCheck]] = {
+    "term_is_stale": STALE_TERM_CHECK,
+    "knows_its_cluster": RequestCheck(
+        "it knows who belongs to the cluster", "diss. §4.2.1", _format_no_values
+    ),
+    "leader_is_alive": RequestCheck("it has not just heard a leader", "diss. §4.2.3", _format_known_leader),
 }
-VOTE: Final[Mapping[str, Rule]] = {
-    **BEFORE_ANY,
-    "may_grant_vote": Rule("its vote is free in this term", "§5.2", _vote),
-    "candidate_log_is_up_to_date": UP_TO_DATE,
+VOTE_CHECKS: Final[Mapping[str, RequestCheck]] = {
+    **COMMON_VOTE_CHECKS,
+    "may_grant_vote": RequestCheck("its vote is free in this term", "§5.2", _format_voted_for),
+    "candidate_log_is_up_to_date": LOG_UP_TO_DATE_CHECK,
 }
-PRE_VOTE: Final[Mapping[str, Rule]] = {
-    **BEFORE_ANY,
-    "may_grant_pre_vote": Rule("the term is still to come", "diss. §9.6", _terms),
-    "candidate_log_is_up_to_date": UP_TO_DATE,
+PRE_VOTE_CHECKS: Final[Mapping[str, RequestCheck]] = {
+    **COMMON_VOTE_CHECKS,
+    "may_grant_pre_vote": RequestCheck("the term is still to come", "diss. §9.6", _format_terms),
+    "candidate_log_is_up_to_date": LOG_UP_TO_DATE_CHECK,
 }
-ENTRIES: Final[Mapping[str, Rule]] = {
-    "term_is_stale": STALE,
-    "log_holds_previous_entry": Rule("it has the entry before them", "§5.3", _previous),
+APPEND_ENTRIES_CHECKS: Final[Mapping[str, RequestCheck]] = {
+    "term_is_stale": STALE_TERM_CHECK,
+    "log_holds_previous_entry": RequestCheck("it has the entry before them", "§5.3", _format_log_conflict),
 }
 """The checks on AppendEntries, in order. As in the tables above, each key is a rule name from the `why` event field."""
 
 
-def why_refused(moment: ClusterState, message: str) -> Answer:
+def why_rejected(moment: ClusterState, message: str) -> Answer:
     """Explain why a request was rejected. `message` is the ID of either the request or its reply."""
-    flight = moment.messages[message]
-    reply = flight if flight.kind.endswith("Reply") else answer_to(moment, flight)
+    record = moment.messages[message]
+    reply = record if record.kind.endswith("Reply") else find_reply(moment, record)
     if reply is None:
-        what = f"n{flight.dst} has not answered n{flight.src}."
+        conclusion = f"n{record.dst} has not answered n{record.src}."
         return Answer(
-            f"What did n{flight.dst} answer?", (Condition("it got the request", _has_come(flight)),), what
+            f"What did n{record.dst} answer?",
+            (Condition("it got the request", _was_received(record)),),
+            conclusion,
         )
-    return _why(flight if flight is not reply else _request_of(moment, reply), reply)
+    return _explain_reply(record if record is not reply else _find_request(moment, reply), reply)
 
 
 def why_voted(
@@ -102,56 +108,78 @@ def why_voted(
 ) -> Answer:
     """Explain why `voter` has just granted or denied its vote. `rule` names the rule that decided."""
     node = moment.node(voter)
-    heard = node.heard.get(candidate)
+    last_message = node.heard.get(candidate)
     fields = {"granted": granted, "pre_vote": pre_vote}
-    stands = Voter((node.last_term, node.last_index), node.voted_for, node.leader_id)
-    reply = Flight(
-        "", "RequestVoteReply", voter, candidate, node.term, moment.now, fields=fields, why=rule, voter=stands
+    voter_state = VoterState((node.last_term, node.last_index), node.voted_for, node.leader_id)
+    reply = MessageRecord(
+        "",
+        "RequestVoteReply",
+        voter,
+        candidate,
+        node.term,
+        moment.now,
+        fields=fields,
+        why=rule,
+        voter=voter_state,
     )
-    return _why(heard if heard is not None and heard.kind == "RequestVote" else None, reply)
+    return _explain_reply(
+        last_message if last_message is not None and last_message.kind == "RequestVote" else None, reply
+    )
 
 
-def _why(request: Flight | None, reply: Flight) -> Answer:
+def _explain_reply(request: MessageRecord | None, reply: MessageRecord) -> Answer:
     """Explain which checks a request passed and, if it was rejected, which one it failed."""
     is_vote = reply.kind == "RequestVoteReply"
-    rules = (PRE_VOTE if reply.fields.get("pre_vote") else VOTE) if is_vote else ENTRIES
-    what = "its vote" if is_vote else "entries"
+    rules = (
+        (PRE_VOTE_CHECKS if reply.fields.get("pre_vote") else VOTE_CHECKS)
+        if is_vote
+        else APPEND_ENTRIES_CHECKS
+    )
+    subject = "its vote" if is_vote else "entries"
     if reply.fields.get("granted", reply.fields.get("success", True)):
         met = tuple(
-            Condition(rule.words, True, _logs(request, reply) if rule is UP_TO_DATE else "", rule.section)
+            Condition(
+                rule.description,
+                True,
+                _format_last_entries(request, reply) if rule is LOG_UP_TO_DATE_CHECK else "",
+                rule.section,
+            )
             for rule in rules.values()
         )
-        question = f"Why did n{reply.src} not refuse n{reply.dst} {what}?"
+        question = f"Why did n{reply.src} not refuse n{reply.dst} {subject}?"
         if is_vote:
-            does = "would" if reply.fields.get("pre_vote") else "did"
-            question = f"Why {does} n{reply.src} vote for n{reply.dst}?"
+            verb = "would" if reply.fields.get("pre_vote") else "did"
+            question = f"Why {verb} n{reply.src} vote for n{reply.dst}?"
         return Answer(question, met, "Nothing stood against it.")
-    question = f"Why did n{reply.src} refuse n{reply.dst} {what}?"
+    question = f"Why did n{reply.src} refuse n{reply.dst} {subject}?"
     if reply.why not in rules:
         return Answer(question, (), "The events do not tell: its sender's are missing.")
-    asked = list(rules).index(reply.why)
-    rows = [Condition(rule.words, True, section=rule.section) for rule in list(rules.values())[:asked]]
+    failed_index = list(rules).index(reply.why)
+    rows = [
+        Condition(rule.description, True, section=rule.section)
+        for rule in list(rules.values())[:failed_index]
+    ]
     rule = rules[reply.why]
-    rows.append(Condition(rule.words, False, rule.values(request, reply), rule.section))
-    return answer(question, rows, _so(request, reply))
+    rows.append(Condition(rule.description, False, rule.format_values(request, reply), rule.section))
+    return build_answer(question, rows, _describe_consequence(request, reply))
 
 
-def _so(request: Flight | None, reply: Flight) -> str:
+def _describe_consequence(request: MessageRecord | None, reply: MessageRecord) -> str:
     """Return a sentence that describes the consequence of a rejection."""
-    voter, asker = f"n{reply.src}", f"n{reply.dst}"
+    voter, requester = f"n{reply.src}", f"n{reply.dst}"
     match reply.why:
         case "term_is_stale":
-            return f"{asker} is behind: it learns of term {reply.term}, and follows in it."
+            return f"{requester} is behind: it learns of term {reply.term}, and follows in it."
         case "log_holds_previous_entry":
-            return f"{asker} goes further back in its log, until both agree."
+            return f"{requester} goes further back in its log, until both agree."
         case "candidate_log_is_up_to_date":
-            return f"{_whose_is_newer(request, reply)}: it may have committed entries that {asker} lacks."
+            return f"{_describe_log_comparison(request, reply)}: it may have committed entries that {requester} lacks."
         case "may_grant_vote":
             return f"{voter} votes once in a term, so that a term has one leader."
         case "leader_is_alive":
             return f"{voter} wants no other leader while it hears one."
         case "may_grant_pre_vote":
-            return f"{asker} has to try a later term."
+            return f"{requester} has to try a later term."
         case _:
             return f"{voter} votes for nobody until it knows whose member it is."
 
@@ -162,56 +190,66 @@ def _so(request: Flight | None, reply: Flight) -> str:
 def why_no_vote(moment: ClusterState, message: str) -> Answer:
     """Explain why the RequestVote with this message ID did or did not gain a vote, even after the election."""
     request = moment.messages[message]
-    candidate, voter, reply = request.src, request.dst, answer_to(moment, request)
-    stands = Condition(f"n{candidate} stands for election", True, f"term {request.term}", "§5.2")
+    candidate, voter, reply = request.src, request.dst, find_reply(moment, request)
+    campaigns = Condition(f"n{candidate} stands for election", True, f"term {request.term}", "§5.2")
     if request.fields.get("pre_vote"):
-        stands = Condition(f"n{candidate} asks in a pre-vote", True, f"for term {request.term}", "diss. §9.6")
-    asked = Condition(f"its request has reached n{voter}", _has_come(request), section="§5.2")
-    said = None if reply is None else bool(reply.fields["granted"])
-    granted = Condition(f"n{voter} said yes", said, section="§5.2")
-    came = Condition("the answer has come back", None if reply is None else _has_come(reply), section="§5.2")
-    if said and came.holds:
-        return Answer(f"Has n{candidate} the vote of n{voter}?", (stands, asked, granted, came), "Yes.")
-    rows = [stands, asked, granted, came]
-    if reply is not None and not said:
-        rows = [stands, asked, *why_refused(moment, reply.id).conditions]
-    return answer(
-        f"Why has n{candidate} no vote of n{voter}?", rows, f"n{voter}: {_fate(moment, voter, request)}."
+        campaigns = Condition(
+            f"n{candidate} asks in a pre-vote", True, f"for term {request.term}", "diss. §9.6"
+        )
+    request_arrived = Condition(f"its request has reached n{voter}", _was_received(request), section="§5.2")
+    is_granted = None if reply is None else bool(reply.fields["granted"])
+    granted = Condition(f"n{voter} said yes", is_granted, section="§5.2")
+    reply_arrived = Condition(
+        "the answer has come back", None if reply is None else _was_received(reply), section="§5.2"
+    )
+    if is_granted and reply_arrived.holds:
+        return Answer(
+            f"Has n{candidate} the vote of n{voter}?",
+            (campaigns, request_arrived, granted, reply_arrived),
+            "Yes.",
+        )
+    rows = [campaigns, request_arrived, granted, reply_arrived]
+    if reply is not None and not is_granted:
+        rows = [campaigns, request_arrived, *why_rejected(moment, reply.id).conditions]
+    return build_answer(
+        f"Why has n{candidate} no vote of n{voter}?",
+        rows,
+        f"n{voter}: {_describe_request_outcome(moment, voter, request)}.",
     )
 
 
-def what_became_of_the_vote(moment: ClusterState, candidate: int, voter: int, pre_vote: bool) -> str:
+def describe_missing_vote(cluster: ClusterState, candidate: int, voter: int, pre_vote: bool) -> str:
     """Return a short phrase that describes why the candidate does not have this voter's vote."""
-    request = _last_request(moment, candidate, voter, pre_vote)
-    if request is None and _knows_since(moment, moment.node(candidate).timer_started):
+    request = _find_last_vote_request(cluster, candidate, voter, pre_vote)
+    if request is None and _has_messages_before(cluster, cluster.node(candidate).timer_started):
         return "not asked yet"
-    return _fate(moment, voter, request)
+    return _describe_request_outcome(cluster, voter, request)
 
 
-def _knows_since(moment: ClusterState, then: float) -> bool:
+def _has_messages_before(cluster: ClusterState, timestamp: float) -> bool:
     """Return whether the retained messages go back to before `timestamp`."""
-    first = next(iter(moment.messages.values()), None)
-    return first is not None and first.sent_ts < then
+    first = next(iter(cluster.messages.values()), None)
+    return first is not None and first.sent_ts < timestamp
 
 
-def _fate(moment: ClusterState, voter: int, request: Flight | None) -> str:
+def _describe_request_outcome(cluster: ClusterState, voter: int, request: MessageRecord | None) -> str:
     if request is None:
         return "not known, since the events do not go back so far"
-    reply = answer_to(moment, request)
+    reply = find_reply(cluster, request)
     if reply is None:
-        if voter not in moment.running:
-            return "paused, or cannot be reached" if voter in moment.paused else "not running"
-        if _has_come(request):
+        if voter not in cluster.running:
+            return "paused, or cannot be reached" if voter in cluster.paused else "not running"
+        if _was_received(request):
             return "no answer yet"
-        return "the request is under way" if request in moment.under_way else "the request was lost"
+        return "the request is under way" if request in cluster.under_way else "the request was lost"
     if not reply.fields["granted"]:
-        return REASONS.get(reply.why, "refused")
-    if reply in moment.under_way:
+        return DENIAL_REASONS.get(reply.why, "refused")
+    if reply in cluster.under_way:
         return "the vote is under way"
-    return "the vote came too late" if _has_come(reply) else "the vote was lost"
+    return "the vote came too late" if _was_received(reply) else "the vote was lost"
 
 
-REASONS: Final[Mapping[str, str]] = {
+DENIAL_REASONS: Final[Mapping[str, str]] = {
     "term_is_stale": "in a later term",
     "knows_its_cluster": "not told yet who belongs to the cluster",
     "leader_is_alive": "hearing a leader",
@@ -221,51 +259,59 @@ REASONS: Final[Mapping[str, str]] = {
 }
 
 
-def answer_to(moment: ClusterState, request: Flight) -> Flight | None:
+def find_reply(cluster: ClusterState, request: MessageRecord) -> MessageRecord | None:
     """Return the reply to `request`, or None if it is not among the retained messages."""
     wanted = (request.dst, request.src, f"{request.kind}Reply")
     is_later = False
-    for flight in moment.messages.values():
-        if flight is request:
+    for message in cluster.messages.values():
+        if message is request:
             is_later = True
-        elif is_later and (flight.src, flight.dst, flight.kind) == wanted and _belong(request, flight):
-            return flight
+        elif (
+            is_later and (message.src, message.dst, message.kind) == wanted and _is_reply_to(request, message)
+        ):
+            return message
     return None
 
 
-def _request_of(moment: ClusterState, reply: Flight) -> Flight | None:
+def _find_request(cluster: ClusterState, reply: MessageRecord) -> MessageRecord | None:
     wanted = (reply.dst, reply.src, reply.kind.removesuffix("Reply"))
-    for flight in moment.messages.values():
-        if (flight.src, flight.dst, flight.kind) == wanted and answer_to(moment, flight) is reply:
-            return flight
+    for message in cluster.messages.values():
+        if (message.src, message.dst, message.kind) == wanted and find_reply(cluster, message) is reply:
+            return message
     return None
 
 
-def _belong(request: Flight, reply: Flight) -> bool:
+def _is_reply_to(request: MessageRecord, reply: MessageRecord) -> bool:
     """Return whether `reply` can be the reply to `request`: by round number, or by timing for votes."""
     if "round" in request.fields:
         return bool(reply.fields.get("round") == request.fields["round"])
     is_pre_vote = bool(request.fields.get("pre_vote"))
-    came = request.received_ts
-    return bool(reply.fields.get("pre_vote")) == is_pre_vote and came is not None and reply.sent_ts >= came
+    received_ts = request.received_ts
+    return (
+        bool(reply.fields.get("pre_vote")) == is_pre_vote
+        and received_ts is not None
+        and reply.sent_ts >= received_ts
+    )
 
 
-def _last_request(moment: ClusterState, candidate: int, voter: int, pre_vote: bool) -> Flight | None:
+def _find_last_vote_request(
+    cluster: ClusterState, candidate: int, voter: int, pre_vote: bool
+) -> MessageRecord | None:
     """Return the candidate's latest RequestVote to `voter` in its current term or later, or None."""
-    term = moment.node(candidate).term
+    term = cluster.node(candidate).term
     found = None
-    for flight in moment.messages.values():
-        is_request = (flight.src, flight.dst, flight.kind) == (candidate, voter, "RequestVote")
-        if is_request and flight.term >= term and bool(flight.fields.get("pre_vote")) == pre_vote:
-            found = flight
+    for message in cluster.messages.values():
+        is_request = (message.src, message.dst, message.kind) == (candidate, voter, "RequestVote")
+        if is_request and message.term >= term and bool(message.fields.get("pre_vote")) == pre_vote:
+            found = message
     return found
 
 
-def _has_come(flight: Flight) -> bool:
-    return flight.received_ts is not None
+def _was_received(message: MessageRecord) -> bool:
+    return message.received_ts is not None
 
 
-def _place(position: "tuple[int, int] | list[int]") -> str:
+def _format_position(position: "tuple[int, int] | list[int]") -> str:
     """Format a (term, index) position as "7 of term 2", or as "none" for index 0."""
     term, index = position
     return f"{index} of term {term}" if index else "none"

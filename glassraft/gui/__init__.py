@@ -26,7 +26,7 @@ class DisplayMissing(GlassraftError):
 
 
 @contextmanager
-def needing_tk() -> Iterator[None]:
+def require_tk() -> Iterator[None]:
     """Wrap the import of a window module, and raise `DisplayMissing` if tkinter is not installed."""
     try:
         yield

@@ -13,16 +13,16 @@ from glassraft.errors import BadArgument
 from glassraft.gui.drawing.theme import Theme
 from glassraft.util import text_input
 
-PAPER: Final = "lessons/paper"
-CLASSIC: Final = "lessons/classic"
-OWN: Final = "lessons/own"
+PAPER_DIR: Final = "lessons/paper"
+CLASSIC_DIR: Final = "lessons/classic"
+USER_LESSONS_DIR: Final = "lessons/own"
 """Directory for the lessons that users add."""
 
-NUMBERED: Final = "Lessons"
-BY_SECTION: Final = "The paper, by section"
-BROKEN: Final = "What a broken rule does"
+LESSONS_CHAPTER: Final = "Lessons"
+PAPER_CHAPTER: Final = "The paper, by section"
+BROKEN_RULES_CHAPTER: Final = "What a broken rule does"
 
-NUMBER: Final = re.compile(r"Lesson (\d+)[,:] ")
+LESSON_NUMBER_PATTERN: Final = re.compile(r"Lesson (\d+)[,:] ")
 """Pattern for the lesson number at the start of a script's title."""
 
 
@@ -32,65 +32,69 @@ class Lesson(NamedTuple):
     title: str
     file: Path
     part: int = 1
-    is_broken: bool = False
+    has_broken_rule: bool = False
     """Whether the scenario deliberately breaks a Raft rule."""
 
     @property
     def number(self) -> int:
         """The lesson number in the title, counted from 1, or 0 if the title has none."""
-        found = NUMBER.match(self.title)
+        found = LESSON_NUMBER_PATTERN.match(self.title)
         return int(found[1]) if found else 0
 
 
-class Lessons(NamedTuple):
+class WindowLaunchers(NamedTuple):
     """Callbacks that open another window and block until the user closes it."""
 
-    learn: Callable[[Theme], None] | None = None
+    open_course: Callable[[Theme], None] | None = None
     """Callback that opens the course window with the given theme."""
-    try_out: Callable[[Sequence[str], int, Theme], None] | None = None
+    open_playground: Callable[[Sequence[str], int, Theme], None] | None = None
     """Callback that opens a playground, given its script lines, the number of steps to undo and a theme."""
 
 
-NO_LESSONS: Final = Lessons()
+NO_LAUNCHERS: Final = WindowLaunchers()
 
 
-def chapters(root: Path) -> Mapping[str, Sequence[Lesson]]:
+def read_chapters(root: Path) -> Mapping[str, Sequence[Lesson]]:
     """Return all playable scenarios by chapter title. The result is empty outside a source checkout."""
-    of_paper = _in_folder(root / PAPER)
-    lessons = [each for folder in (CLASSIC, OWN) for each in _in_folder(root / folder)]
+    paper_lessons = _read_directory(root / PAPER_DIR)
+    lessons = [
+        each for directory in (CLASSIC_DIR, USER_LESSONS_DIR) for each in _read_directory(root / directory)
+    ]
     found = {
-        NUMBERED: sorted((each for each in lessons if each.number), key=lambda each: each.number),
+        LESSONS_CHAPTER: sorted((each for each in lessons if each.number), key=lambda each: each.number),
         # The paper comes first, then the dissertation that extends it.
-        BY_SECTION: sorted((each for each in of_paper if not each.is_broken), key=_is_of_the_dissertation),
-        BROKEN: [each for each in of_paper + lessons if each.is_broken],
+        PAPER_CHAPTER: sorted(
+            (each for each in paper_lessons if not each.has_broken_rule), key=_is_from_dissertation
+        ),
+        BROKEN_RULES_CHAPTER: [each for each in paper_lessons + lessons if each.has_broken_rule],
     }
     return {chapter: lessons for chapter, lessons in found.items() if lessons}
 
 
-def _in_folder(folder: Path) -> list[Lesson]:
+def _read_directory(directory: Path) -> list[Lesson]:
     found: list[Lesson] = []
-    for file in sorted(folder.glob("*.txt")):
+    for file in sorted(directory.glob("*.txt")):
         with suppress(BadArgument):  # The course page reports unreadable files.
-            found += lessons_in(file)
+            found += read_lessons(file)
     return found
 
 
-def _is_of_the_dissertation(lesson: Lesson) -> bool:
+def _is_from_dissertation(lesson: Lesson) -> bool:
     return lesson.title.lower().startswith("diss.")
 
 
-def lessons_in(file: Path) -> Sequence[Lesson]:
+def read_lessons(file: Path) -> Sequence[Lesson]:
     """Return a `Lesson` for each cluster in a scenario file. Raises `BadArgument` if the file is unreadable."""
     found: list[Lesson] = []
-    whole, title = "", ""
-    for line in text_input.text(file).splitlines():
+    file_title, title = "", ""
+    for line in text_input.read_text(file).splitlines():
         if line.startswith("cluster "):
-            about, _, _ = whole.partition(":")
-            words = f"{about}: {title}" if found and about != whole else whole or file.stem
-            found.append(Lesson(words.rstrip(":,"), file, len(found) + 1, "broken=" in line))
+            prefix, _, _ = file_title.partition(":")
+            full_title = f"{prefix}: {title}" if found and prefix != file_title else file_title or file.stem
+            found.append(Lesson(full_title.rstrip(":,"), file, len(found) + 1, "broken=" in line))
         elif line.startswith("#"):
             title = title or line.removeprefix("#").strip()
-            whole = whole or title
+            file_title = file_title or title
         elif not line:
             title = ""
     return found

@@ -14,49 +14,55 @@ from typing import Final
 from glassraft.config import load
 from glassraft.errors import GlassraftError
 from glassraft.gui.drawing.theme import LIGHT, Theme
-from glassraft.gui.lesson_catalog import CLASSIC, Lessons
-from glassraft.util.paths import PROGRAMS
+from glassraft.gui.lesson_catalog import CLASSIC_DIR, WindowLaunchers
+from glassraft.util.paths import SCRIPTS_DIR
 
-WINDOW: Final = "visualizer.py"
+VISUALIZER_SCRIPT: Final = "visualizer.py"
 
 
-def lessons_beside(config: Path) -> Lessons:
+def make_launchers(config: Path) -> WindowLaunchers:
     """Return the callbacks that open other windows. A packed run has no lessons, so it offers no course."""
-    has_lessons = (PROGRAMS / CLASSIC).is_dir()
-    return Lessons(partial(learn, config) if has_lessons else None, partial(try_out, config))
+    has_lessons = (SCRIPTS_DIR / CLASSIC_DIR).is_dir()
+    return WindowLaunchers(
+        partial(open_course, config) if has_lessons else None, partial(open_playground, config)
+    )
 
 
-def learn(config: Path, theme: Theme = LIGHT) -> None:
+def open_course(config: Path, theme: Theme = LIGHT) -> None:
     """Open the course window and block until it is closed. Raises `GlassraftError` if it cannot be opened."""
-    _run(config, theme, "--learn")
+    _run_visualizer(config, theme, "--learn")
 
 
-def try_out(config: Path, lines: Sequence[str], back: int = 0, theme: Theme = LIGHT) -> None:
+def open_playground(config: Path, lines: Sequence[str], back: int = 0, theme: Theme = LIGHT) -> None:
     """Open a playground that has executed `lines` and undone the last `back` steps.
 
     Blocks until the window is closed. Raises `GlassraftError` if it cannot be opened.
     """
-    with tempfile.TemporaryDirectory() as folder:
-        script = Path(folder) / "moment.txt"
+    with tempfile.TemporaryDirectory() as directory:
+        script = Path(directory) / "moment.txt"
         script.write_text("\n".join(lines), encoding="utf-8")
-        _run(config, theme, "--playground", str(script), "--back", str(back))
+        _run_visualizer(config, theme, "--playground", str(script), "--back", str(back))
 
 
-def start(config: Path, program: str, arguments: Sequence[str], theme: Theme) -> None:
+def spawn_window(config: Path, program: str, arguments: Sequence[str], theme: Theme) -> None:
     """Start a window that outlives the current one. Raises `GlassraftError` if it needs an invalid `config`."""
     if not arguments:  # Without arguments, the window attaches to the configured cluster.
         load(config)
-    subprocess.Popen(_command(config, theme, arguments, program))
+    subprocess.Popen(_build_command(config, theme, arguments, program))
 
 
-def _run(config: Path, theme: Theme, *arguments: str) -> None:
-    played = subprocess.run(_command(config, theme, arguments), stderr=subprocess.PIPE, text=True)
-    if played.returncode > 0:
-        raise GlassraftError(played.stderr.strip().rpartition("\n")[2])
+def _run_visualizer(config: Path, theme: Theme, *arguments: str) -> None:
+    result = subprocess.run(_build_command(config, theme, arguments), stderr=subprocess.PIPE, text=True)
+    if result.returncode > 0:
+        raise GlassraftError(result.stderr.strip().rpartition("\n")[2])
 
 
-def _command(config: Path, theme: Theme, arguments: Sequence[str], program: str = WINDOW) -> Sequence[str]:
-    file = PROGRAMS if PROGRAMS.is_file() else PROGRAMS / program  # A packed run is itself executable.
-    look = [] if theme.name == LIGHT.name else [f"--{theme.name}"]
-    look += ["--large"] if theme.zoom > 1 else []
-    return [sys.executable, str(file), "--config", str(config), *arguments, *look]
+def _build_command(
+    config: Path, theme: Theme, arguments: Sequence[str], program: str = VISUALIZER_SCRIPT
+) -> Sequence[str]:
+    file = (
+        SCRIPTS_DIR if SCRIPTS_DIR.is_file() else SCRIPTS_DIR / program
+    )  # A packed run is itself executable.
+    theme_options = [] if theme.name == LIGHT.name else [f"--{theme.name}"]
+    theme_options += ["--large"] if theme.zoom > 1 else []
+    return [sys.executable, str(file), "--config", str(config), *arguments, *theme_options]

@@ -18,16 +18,16 @@ from typing import Any, Final
 from glassraft.errors import StorageError
 from glassraft.jobqueue.machine import schema
 from glassraft.jobqueue.machine.versions import VERSION
-from glassraft.util.fsync import sync_file, sync_folder
+from glassraft.util.fsync import sync_directory, sync_file
 
-FORMAT: Final = 1
+BACKUP_FORMAT_VERSION: Final = 1
 """Version of the backup file format, recorded in the trailer."""
 
-LONGEST_LINE: Final = 4_096
-READ_BYTES: Final = 1024 * 1024
-_SQLITE: Final = b"SQLite format 3\0"
+MAX_TRAILER_BYTES: Final = 4_096
+READ_CHUNK_BYTES: Final = 1024 * 1024
+_SQLITE_MAGIC: Final = b"SQLite format 3\0"
 
-_APPLIED: Final = (
+_SELECT_APPLIED_STATE: Final = (
     "SELECT format, machine_version, cluster_id, applied_index, applied_term, now_ms FROM applied"
     " WHERE one = 1"
 )
@@ -52,32 +52,32 @@ class Backup:
 
     def check(self) -> None:
         """Read the whole backup and raise `BadBackup` if its checksum does not match."""
-        for _ in self._content():
+        for _ in self._read_chunks():
             pass
 
     def copy_to(self, target: Path) -> None:
         """Copy the database to `target` without syncing it. Raise `BadBackup` if its checksum does not match."""
         try:
-            with refusing(self.path), target.open("wb") as copy:
-                copy.writelines(self._content())
+            with _translate_errors(self.path), target.open("wb") as copy:
+                copy.writelines(self._read_chunks())
         except BadBackup:
             target.unlink(missing_ok=True)
             raise
 
-    def _content(self) -> Iterator[bytes]:
+    def _read_chunks(self) -> Iterator[bytes]:
         """Yield the database in chunks, then raise `BadBackup` if its checksum does not match."""
-        digest, left = hashlib.sha256(), self.size
-        with refusing(self.path), self.path.open("rb") as file:
-            while left > 0 and (piece := file.read(min(left, READ_BYTES))):
-                left -= len(piece)
-                digest.update(piece)
-                yield piece
+        digest, remaining = hashlib.sha256(), self.size
+        with _translate_errors(self.path), self.path.open("rb") as file:
+            while remaining > 0 and (chunk := file.read(min(remaining, READ_CHUNK_BYTES))):
+                remaining -= len(chunk)
+                digest.update(chunk)
+                yield chunk
         if digest.hexdigest() != self.sha256:
             raise BadBackup(f"{self.path} is damaged (its SHA-256 is not what it was): take another backup")
 
 
 @dataclass(frozen=True, slots=True)
-class Applied:
+class AppliedState:
     """The versions, cluster ID and last applied log entry of the queue in a backup."""
 
     format: int
@@ -89,7 +89,7 @@ class Applied:
 
 
 @contextmanager
-def refusing(path: Path) -> Any:
+def _translate_errors(path: Path) -> Any:
     """Convert OS and SQLite errors raised inside the block to `BadBackup`."""
     try:
         yield
@@ -107,87 +107,91 @@ def write(path: Path, content: Iterable[bytes], sha256: str, made_ms: int, relea
     """
     if path.exists():
         read(path)
-    there = Path(os.path.realpath(path))
+    target = Path(os.path.realpath(path))
     digest, size = hashlib.sha256(), 0
-    with refusing(path):
-        number, name = tempfile.mkstemp(dir=there.parent, prefix=f"{there.name}.", suffix=".part")
-    unfinished = Path(name)
+    with _translate_errors(path):
+        descriptor, name = tempfile.mkstemp(dir=target.parent, prefix=f"{target.name}.", suffix=".part")
+    temporary = Path(name)
     try:
-        with refusing(path):
-            with os.fdopen(number, "wb") as file:
-                for piece in content:
-                    digest.update(piece)
-                    size += len(piece)
-                    file.write(piece)
-                line = {"glassraft_backup": FORMAT, "size": size, "sha256": sha256}
-                file.write(_last_line(line | {"made_ms": made_ms, "release": release}))
+        with _translate_errors(path):
+            with os.fdopen(descriptor, "wb") as file:
+                for chunk in content:
+                    digest.update(chunk)
+                    size += len(chunk)
+                    file.write(chunk)
+                trailer = {"glassraft_backup": BACKUP_FORMAT_VERSION, "size": size, "sha256": sha256}
+                file.write(_encode_trailer(trailer | {"made_ms": made_ms, "release": release}))
             if digest.hexdigest() != sha256:
                 raise BadBackup("the backup has changed on its way here: take it again")
-            sync_file(unfinished)
-            unfinished.replace(there)
-            sync_folder(there.parent)
+            sync_file(temporary)
+            temporary.replace(target)
+            sync_directory(target.parent)
     except BaseException:
         with suppress(OSError):
-            unfinished.unlink()
+            temporary.unlink()
         raise
     return Backup(path, size, sha256, made_ms, release)
 
 
-def _last_line(said: dict[str, Any]) -> bytes:
-    return b"\n" + json.dumps(said).encode("ascii") + b"\n"
+def _encode_trailer(trailer: dict[str, Any]) -> bytes:
+    return b"\n" + json.dumps(trailer).encode("ascii") + b"\n"
 
 
 def read(path: Path) -> Backup:
     """Read a backup's trailer, or raise `BadBackup`. Use `Backup.check` to verify the checksum."""
-    with refusing(path), path.open("rb") as file:
-        beginning = file.read(len(_SQLITE))
+    with _translate_errors(path), path.open("rb") as file:
+        magic = file.read(len(_SQLITE_MAGIC))
         length = file.seek(0, os.SEEK_END)
-        file.seek(max(0, length - LONGEST_LINE))
-        end = file.read()
-    if beginning != _SQLITE:
+        file.seek(max(0, length - MAX_TRAILER_BYTES))
+        tail = file.read()
+    if magic != _SQLITE_MAGIC:
         raise BadBackup(f"{path} is no backup of a Glassraft queue")
-    last = end.rstrip(b"\n").rpartition(b"\n")[2]
+    last_line = tail.rstrip(b"\n").rpartition(b"\n")[2]
     try:
-        said = json.loads(last)
-        format = int(said["glassraft_backup"])
-        backup = Backup(path, said["size"], said["sha256"], said["made_ms"], said["release"])
+        trailer = json.loads(last_line)
+        version = int(trailer["glassraft_backup"])
+        backup = Backup(path, trailer["size"], trailer["sha256"], trailer["made_ms"], trailer["release"])
     except (ValueError, KeyError, TypeError):
         raise BadBackup(
             f"{path} is not a whole backup: its end is missing, or it is another SQLite file"
         ) from None
-    if format > FORMAT:
-        raise _is_newer(path, f"format {format}, this one reads {FORMAT}")
-    if backup.size + len(last) + 2 != length:
+    if version > BACKUP_FORMAT_VERSION:
+        raise _newer_version_error(path, f"format {version}, this one reads {BACKUP_FORMAT_VERSION}")
+    if backup.size + len(last_line) + 2 != length:
         raise BadBackup(
             f"{path} is damaged: it has {length:,} bytes, and its last line tells of {backup.size:,}"
         )
     return backup
 
 
-def _is_newer(path: Path, what: str) -> BadBackup:
-    return BadBackup(f"{path} was written by a newer Glassraft ({what}): use that version")
+def _newer_version_error(path: Path, detail: str) -> BadBackup:
+    return BadBackup(f"{path} was written by a newer Glassraft ({detail}): use that version")
 
 
 @contextmanager
-def opened(path: Path) -> Any:
+def open_database(path: Path) -> Any:
     """Open a read-only SQLite connection to a backup. Errors are raised as `BadBackup`."""
-    place = path.resolve().as_uri()
-    if not place.startswith("file:///"):  # a Windows network share: SQLite expects the host in the path
-        place = place.replace("file://", "file:////", 1)
+    uri = path.resolve().as_uri()
+    if not uri.startswith("file:///"):  # a Windows network share: SQLite expects the host in the path
+        uri = uri.replace("file://", "file:////", 1)
     with (
-        refusing(path),
-        closing(sqlite3.connect(f"{place}?mode=ro&immutable=1", uri=True)) as connection,
+        _translate_errors(path),
+        closing(sqlite3.connect(f"{uri}?mode=ro&immutable=1", uri=True)) as connection,
     ):
         yield connection
 
 
-def applied(connection: sqlite3.Connection, path: Path) -> Applied:
+def read_applied_state(connection: sqlite3.Connection, path: Path) -> AppliedState:
     """Return a backup's `AppliedState`. Raise `BadBackup` if its schema or state machine version is too new."""
-    with refusing(path):
-        row = connection.execute(_APPLIED).fetchone()
-    found = Applied(*row)
-    if found.format > schema.FORMAT:
-        raise _is_newer(path, f"tables of format {found.format}, this one knows {schema.FORMAT}")
-    if found.machine_version > VERSION:
-        raise _is_newer(path, f"version {found.machine_version} of the queue, this one knows up to {VERSION}")
-    return found
+    with _translate_errors(path):
+        row = connection.execute(_SELECT_APPLIED_STATE).fetchone()
+    state = AppliedState(*row)
+    if state.format > schema.FORMAT_VERSION:
+        raise _newer_version_error(
+            path, f"tables of format {state.format}, this one knows {schema.FORMAT_VERSION}"
+        )
+    if state.machine_version > VERSION:
+        raise _newer_version_error(
+            path, f"version {state.machine_version} of the queue, this one knows up to {VERSION}"
+        )
+    return state

@@ -17,7 +17,7 @@ MAX_NESTING = 100
 
 _encode = make_encoder(sort_keys=True, may_be_long=True)
 
-as_json = make_encoder(sort_keys=True)
+canonical_unchecked = make_encoder(sort_keys=True)
 """Encode canonical JSON without validation, for trusted values such as a response built from stored data."""
 
 
@@ -38,67 +38,67 @@ def canonical(value: Any, max_nesting: int = MAX_NESTING) -> str:
         raise BadArgument(f"nested deeper than {max_nesting} levels") from None
     except (TypeError, ValueError) as error:
         with suppress(RecursionError):
-            _refuse_other_keys(value)  # gives a clearer message than the error from sorting mixed keys
+            _check_string_keys(value)  # gives a clearer message than the error from sorting mixed keys
         raise BadArgument(f"not a JSON value: {error}") from None
-    _refuse_deep(text, max_nesting)
+    _check_nesting_depth(text, max_nesting)
     if "{" in text:
-        _refuse_other_keys(value)
+        _check_string_keys(value)
     return text
 
 
 def parse(text: str) -> Any:
     """Parse a JSON string. Raise `BadArgument` if it is invalid, too deeply nested, or contains NaN or Infinity."""
     try:
-        _refuse_deep(text, MAX_NESTING)
+        _check_nesting_depth(text, MAX_NESTING)
         return _decode(text)
     except RecursionError:
         raise BadArgument(f"nested deeper than {MAX_NESTING} levels") from None
     except ValueError as error:
-        shown = text if len(text) <= 60 else text[:57] + "..."
-        raise BadArgument(f"not JSON: {shown!r} ({error})") from None
+        excerpt = text if len(text) <= 60 else text[:57] + "..."
+        raise BadArgument(f"not JSON: {excerpt!r} ({error})") from None
 
 
-def _refuse_constant(name: str) -> None:
+def _reject_nan_or_infinity(name: str) -> None:
     raise ValueError(f"{name} is not JSON")
 
 
-_decode = json.JSONDecoder(parse_constant=_refuse_constant).decode
+_decode = json.JSONDecoder(parse_constant=_reject_nan_or_infinity).decode
 
 
-def _refuse_other_keys(value: Any) -> None:
+def _check_string_keys(value: Any) -> None:
     """Reject non-string dict keys, because `json` would encode the keys 1 and "1" identically."""
     if isinstance(value, dict):
         for key, inner in value.items():
             if not isinstance(key, str):
                 raise BadArgument(f"not a JSON value: the key {key!r} is not a string")
-            _refuse_other_keys(inner)
+            _check_string_keys(inner)
     elif isinstance(value, list | tuple):
         for inner in value:
-            _refuse_other_keys(inner)
+            _check_string_keys(inner)
 
 
-def _has_more_brackets(text: str, count: int) -> bool:
+def _exceeds_bracket_count(text: str, count: int) -> bool:
     """Return True if `text` has more than `count` opening brackets. `str.count` would be as slow as parsing."""
     for bracket in "[{":
-        at = text.find(bracket)
-        while at >= 0:
+        position = text.find(bracket)
+        while position >= 0:
             if not count:
                 return True
             count -= 1
-            at = text.find(bracket, at + 1)
+            position = text.find(bracket, position + 1)
     return False
 
 
-_STRINGS = re.compile(r'"(?:[^"\\]++|\\.)*+"')
-_BRACKETS = re.compile(r"[][{}]")
+_STRING_LITERAL_RE = re.compile(r'"(?:[^"\\]++|\\.)*+"')
+_BRACKET_RE = re.compile(r"[][{}]")
 
 
-def _refuse_deep(text: str, max_nesting: int) -> None:
+def _check_nesting_depth(text: str, max_nesting: int) -> None:
     """Reject JSON that is nested too deeply. Regular expressions keep this fast for commands of several megabytes."""
-    if not _has_more_brackets(text, max_nesting):
+    if not _exceeds_bracket_count(text, max_nesting):
         return
     depth = 0
-    for bracket in _BRACKETS.findall(_STRINGS.sub("", text)):
+    for bracket in _BRACKET_RE.findall(_STRING_LITERAL_RE.sub("", text)):
         if bracket in "[{":
             depth += 1
             if depth > max_nesting:

@@ -16,22 +16,22 @@ from glassraft.jobqueue.canonical import canonical
 SECOND_MS: Final = 1_000
 HOUR_MS: Final = 3_600 * SECOND_MS
 DAY_MS: Final = 24 * HOUR_MS
-LONGEST_MS: Final = 3_650 * DAY_MS
+MAX_DURATION_MS: Final = 3_650 * DAY_MS
 """Longest duration that a command can specify: ten years, in milliseconds."""
-LAST_INSTANT_MS: Final = 253_402_300_799_999
-LEAST_RETENTION_MS: Final = 600 * SECOND_MS
+MAX_TIMESTAMP_MS: Final = 253_402_300_799_999
+MIN_RETENTION_MS: Final = 600 * SECOND_MS
 """Minimum time for which a finished job is retained, so that a retried request gets its original response."""
-LATELY_MS: Final = 15 * SECOND_MS
+WORKER_SILENT_AFTER_MS: Final = 15 * SECOND_MS
 """Time without contact after which a worker counts as silent. Job lease renewals arrive more often than this."""
-MAX_TOKEN: Final = 2**53 - 1
-MAX_NAME: Final = 200
+MAX_FENCING_TOKEN: Final = 2**53 - 1
+MAX_NAME_LENGTH: Final = 200
 MAX_PAYLOAD_BYTES: Final = 1024 * 1024
 """Highest payload limit that a cluster can set. Such a payload still fits in a command after JSON escaping."""
 MAX_PAYLOAD_NESTING: Final = 64
 """Maximum nesting depth of a payload. It is below `MAX_NESTING`, so a response can always wrap the payload."""
 MAX_ERROR_BYTES: Final = 2 * 1024
 MAX_TRACEBACK_BYTES: Final = 16 * 1024
-MAX_NOTE: Final = 200
+MAX_PROGRESS_NOTE_LENGTH: Final = 200
 
 
 class TooLarge(BadArgument):
@@ -49,27 +49,27 @@ class Limits:
     max_payload_bytes: int = 256 * 1024
 
 
-LIMITS: Final = Limits()
-WIDEST: Final = Limits(max_payload_bytes=MAX_PAYLOAD_BYTES)
+DEFAULT_LIMITS: Final = Limits()
+MAX_LIMITS: Final = Limits(max_payload_bytes=MAX_PAYLOAD_BYTES)
 """The most permissive limits, for callers that leave it to the leader to enforce the cluster's own."""
 
-Check: TypeAlias = Callable[[Any], Any]
+Validator: TypeAlias = Callable[[Any], Any]
 """A function that returns a field's value as the command stores it, or raises `BadArgument`."""
 
-_name = re.compile(r"[^\x00-\x1f\x7f-\x9f\ud800-\udfff]{1,200}").fullmatch
+_match_valid_name = re.compile(r"[^\x00-\x1f\x7f-\x9f\ud800-\udfff]{1,200}").fullmatch
 
 
-def typed_text(text: str) -> str:
+def decode_cli_argument(text: str) -> str:
     """Return a command-line argument decoded as UTF-8, whatever the locale, or raise `BadArgument`."""
-    if storable(text) == text:
+    if replace_surrogates(text) == text:
         return text
     try:  # Python represents the bytes that it could not decode as lone surrogates
         return os.fsencode(text).decode("utf-8")
     except UnicodeError:
-        raise BadArgument(f"{shown(text)} is no text in UTF-8") from None
+        raise BadArgument(f"{short_repr(text)} is no text in UTF-8") from None
 
 
-def typed_name(text: str) -> str:
+def normalise_name(text: str) -> str:
     """Strip surrounding whitespace from a user-supplied name and normalise it to NFC.
 
     File names on macOS have decomposed accents, whereas Python function names never do.
@@ -77,102 +77,104 @@ def typed_name(text: str) -> str:
     return unicodedata.normalize("NFC", text.strip())
 
 
-def check_name(value: Any, what: str = "name") -> str:
+def check_name(value: Any, label: str = "name") -> str:
     """Return `value` if it is a string of 1 to 200 characters with no control characters, or raise `BadArgument`."""
     if not isinstance(value, str):
-        raise BadArgument(f"{what} must be text, not {shown(value)}")
-    if not _name(value):
-        rule = f"1 to {MAX_NAME} characters without control characters"
-        raise BadArgument(f"{what} must be {rule}, not {shown(value)}")
+        raise BadArgument(f"{label} must be text, not {short_repr(value)}")
+    if not _match_valid_name(value):
+        rule = f"1 to {MAX_NAME_LENGTH} characters without control characters"
+        raise BadArgument(f"{label} must be {rule}, not {short_repr(value)}")
     return value
 
 
-def shown(value: object) -> str:
+def short_repr(value: object) -> str:
     text = repr(value)
     return text if len(text) <= 60 else text[:57] + "..."
 
 
-def integer(what: str, least: int, most: int) -> Callable[[Any], int]:
+def int_validator(label: str, minimum: int, maximum: int) -> Callable[[Any], int]:
     def check(value: Any) -> int:
-        if type(value) is not int or not least <= value <= most:
-            raise BadArgument(f"{what} must be a whole number from {least} to {most}, not {shown(value)}")
+        if type(value) is not int or not minimum <= value <= maximum:
+            raise BadArgument(
+                f"{label} must be a whole number from {minimum} to {maximum}, not {short_repr(value)}"
+            )
         return value
 
     return check
 
 
-def flag(what: str) -> Callable[[Any], bool]:
+def bool_validator(label: str) -> Callable[[Any], bool]:
     def check(value: Any) -> bool:
         if not isinstance(value, bool):
-            raise BadArgument(f"{what} must be true or false, not {shown(value)}")
+            raise BadArgument(f"{label} must be true or false, not {short_repr(value)}")
         return value
 
     return check
 
 
-def one_of(what: str, known: Collection[str]) -> Callable[[Any], str]:
+def choice_validator(label: str, choices: Collection[str]) -> Callable[[Any], str]:
     def check(value: Any) -> str:
-        if value not in known:
-            raise BadArgument(f"{what} must be one of {', '.join(known)}, not {shown(value)}")
+        if value not in choices:
+            raise BadArgument(f"{label} must be one of {', '.join(choices)}, not {short_repr(value)}")
         return str(value)
 
     return check
 
 
-def named(what: str) -> Callable[[Any], str]:
-    return lambda value: check_name(value, what)
+def name_validator(label: str) -> Callable[[Any], str]:
+    return lambda value: check_name(value, label)
 
 
-def payload(value: Any, what: str, limits: Limits = WIDEST) -> str:
+def encode_payload(value: Any, label: str, limits: Limits = MAX_LIMITS) -> str:
     """Return a payload's canonical JSON. Raise `TooLarge` if it exceeds the limit, or `BadArgument` if it is not
     JSON.
     """
-    text = unmeasured(value, what)
-    refuse_large(text, what, limits)
+    text = encode_payload_any_size(value, label)
+    check_payload_size(text, label, limits)
     return text
 
 
-def unmeasured(value: Any, what: str) -> str:
+def encode_payload_any_size(value: Any, label: str) -> str:
     """Return a payload's canonical JSON. The caller must call `check_payload_size` once it knows the limit."""
     try:
         return canonical(value, MAX_PAYLOAD_NESTING)
     except BadArgument as error:
-        raise BadArgument(f"{what}: {error}") from None
+        raise BadArgument(f"{label}: {error}") from None
 
 
-def refuse_large(text: str, what: str, limits: Limits) -> None:
+def check_payload_size(text: str, label: str, limits: Limits) -> None:
     """Raise `TooLarge` if a payload's JSON exceeds `limits.max_payload_bytes`."""
     if len(text) > limits.max_payload_bytes:
         limit = f"{limits.max_payload_bytes:,}"
-        if limits is WIDEST:
-            limit = f"{LIMITS.max_payload_bytes:,}, or what the cluster allows, up to {limit}"
+        if limits is MAX_LIMITS:
+            limit = f"{DEFAULT_LIMITS.max_payload_bytes:,}, or what the cluster allows, up to {limit}"
         raise TooLarge(
-            f"{what} is {len(text):,} bytes of JSON; the limit is {limit}: keep what is "
+            f"{label} is {len(text):,} bytes of JSON; the limit is {limit}: keep what is "
             "large in a file or a store, and pass its name"
         )
 
 
-def refuse_unknown(given: Mapping[str, Any], known: Collection[str], what: str) -> None:
+def check_known_keys(given: Mapping[str, Any], known: Collection[str], message: str) -> None:
     unknown = [key for key in given if key not in known]
     if unknown:
-        raise BadArgument(f"{what} {shown(unknown[0])}; those known are {', '.join(known)}")
+        raise BadArgument(f"{message} {short_repr(unknown[0])}; those known are {', '.join(known)}")
 
 
 # Strings that are truncated instead of rejected
 
 
-def storable(text: str) -> str:
+def replace_surrogates(text: str) -> str:
     """Replace lone surrogates, which UTF-8 cannot encode, with question marks."""
     return text.encode("utf-8", "replace").decode("utf-8")
 
 
-def cut_end(text: str, limit_bytes: int) -> str:
+def truncate_end(text: str, limit_bytes: int) -> str:
     """Return the longest prefix of `text` that fits in `limit_bytes` of UTF-8."""
     data = text.encode("utf-8", "replace")
     return data[:limit_bytes].decode("utf-8", "ignore")
 
 
-def cut_start(text: str, limit_bytes: int) -> str:
+def truncate_start(text: str, limit_bytes: int) -> str:
     """Return the longest suffix of `text` that fits in `limit_bytes` of UTF-8, such as the end of a traceback."""
     data = text.encode("utf-8", "replace")
     return data[-limit_bytes:].decode("utf-8", "ignore")

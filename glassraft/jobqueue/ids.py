@@ -12,55 +12,55 @@ from functools import lru_cache
 
 from glassraft.errors import BadArgument
 
-POSITIONS = 1024
+IDS_PER_ENTRY = 1024
 """Number of job IDs available to one log entry: exactly two base-32 digits."""
 
 MAX_INDEX = 2**53 - 1
 
-_DIGITS = "0123456789abcdefghjkmnpqrstvwxyz"
-_VALUES = {digit: value for value, digit in enumerate(_DIGITS)}
-_LENGTH_LETTERS = "abcdefghjkm"
-_DIGITS_OF_LETTER = {letter: count for count, letter in enumerate(_LENGTH_LETTERS, start=3)}
-_LETTER_OF_DIGITS = {count: letter for letter, count in _DIGITS_OF_LETTER.items()}
-_PAIRS = [high + low for high in _DIGITS for low in _DIGITS]
-_POSITION_OF_PAIR = {pair: position for position, pair in enumerate(_PAIRS)}
-_TYPED = str.maketrans("OoIiLl", "001111")
-_CACHED = 64
+_BASE32_DIGITS = "0123456789abcdefghjkmnpqrstvwxyz"
+_DIGIT_VALUES = {digit: value for value, digit in enumerate(_BASE32_DIGITS)}
+_LENGTH_PREFIXES = "abcdefghjkm"
+_LENGTH_BY_PREFIX = {letter: count for count, letter in enumerate(_LENGTH_PREFIXES, start=3)}
+_PREFIX_BY_LENGTH = {count: letter for letter, count in _LENGTH_BY_PREFIX.items()}
+_DIGIT_PAIRS = [high + low for high in _BASE32_DIGITS for low in _BASE32_DIGITS]
+_POSITION_BY_DIGITS = {pair: position for position, pair in enumerate(_DIGIT_PAIRS)}
+_TYPO_CORRECTIONS = str.maketrans("OoIiLl", "001111")
+_PREFIX_CACHE_SIZE = 64
 """Number of entries whose ID prefixes are cached. A larger cache would fragment the heap and slow down allocation."""
 
 
-def number(entry: int, position: int) -> int:
+def make_id(entry: int, position: int) -> int:
     """Return the numeric ID of the job at `position` (0 to 1023) in an entry's command."""
-    return entry * POSITIONS + position
+    return entry * IDS_PER_ENTRY + position
 
 
 def to_text(job: int) -> str:
     """Return the string form of a numeric job ID."""
-    return _beginning(job // POSITIONS) + _PAIRS[job % POSITIONS]
+    return _entry_prefix(job // IDS_PER_ENTRY) + _DIGIT_PAIRS[job % IDS_PER_ENTRY]
 
 
-def joined(jobs: Sequence[int], between: str) -> str:
+def join_ids(jobs: Sequence[int], separator: str) -> str:
     """Format ascending job IDs and join them with `separator`, without building a string for each ID."""
-    entries, at = [], 0
-    while at < len(jobs):
-        entry = jobs[at] // POSITIONS
-        end = bisect_left(jobs, number(entry + 1, 0), at)
-        beginning = _beginning(entry)
-        pairs = [_PAIRS[job % POSITIONS] for job in jobs[at:end]]
-        entries.append(beginning + (between + beginning).join(pairs))
-        at = end
-    return between.join(entries)
+    entries, start = [], 0
+    while start < len(jobs):
+        entry = jobs[start] // IDS_PER_ENTRY
+        end = bisect_left(jobs, make_id(entry + 1, 0), start)
+        prefix = _entry_prefix(entry)
+        pairs = [_DIGIT_PAIRS[job % IDS_PER_ENTRY] for job in jobs[start:end]]
+        entries.append(prefix + (separator + prefix).join(pairs))
+        start = end
+    return separator.join(entries)
 
 
-@lru_cache(_CACHED)
-def _beginning(entry: int) -> str:
+@lru_cache(_PREFIX_CACHE_SIZE)
+def _entry_prefix(entry: int) -> str:
     """Return the prefix that all job IDs of an entry share. It is cached because active jobs need it often."""
     digits = ""
     while entry:
-        digits = _PAIRS[entry % POSITIONS] + digits
-        entry //= POSITIONS
+        digits = _DIGIT_PAIRS[entry % IDS_PER_ENTRY] + digits
+        entry //= IDS_PER_ENTRY
     digits = digits.lstrip("0")
-    return _LETTER_OF_DIGITS[len(digits) + 2] + digits
+    return _PREFIX_BY_LENGTH[len(digits) + 2] + digits
 
 
 def from_text(text: str) -> int:
@@ -69,36 +69,36 @@ def from_text(text: str) -> int:
     To tolerate typing errors, upper case is accepted, O is read as 0, and I and L are read as 1.
     """
     try:
-        return number(_entry_of(text[:-2]), _POSITION_OF_PAIR[text[-2:]])
+        return make_id(_parse_entry_prefix(text[:-2]), _POSITION_BY_DIGITS[text[-2:]])
     except (BadArgument, KeyError, TypeError):
-        return _as_typed(text)
+        return _parse_leniently(text)
 
 
-@lru_cache(_CACHED)
-def _entry_of(beginning: str) -> int:
+@lru_cache(_PREFIX_CACHE_SIZE)
+def _parse_entry_prefix(prefix: str) -> int:
     """Return the entry that a job ID prefix encodes. Raise `BadArgument` or `KeyError` if it is not canonical."""
-    entry = _as_typed(f"{beginning}00") // POSITIONS
-    if _beginning(entry) != beginning:
-        raise KeyError(beginning)
+    entry = _parse_leniently(f"{prefix}00") // IDS_PER_ENTRY
+    if _entry_prefix(entry) != prefix:
+        raise KeyError(prefix)
     return entry
 
 
-def _as_typed(text: str) -> int:
-    typed = text.strip() if isinstance(text, str) else ""
-    letter, digits = typed[:1].lower(), typed[1:].translate(_TYPED).lower()
-    if not digits or len(digits) != _DIGITS_OF_LETTER.get(letter) or digits[0] == "0":
-        raise _not_an_id(text)
+def _parse_leniently(text: str) -> int:
+    stripped = text.strip() if isinstance(text, str) else ""
+    letter, digits = stripped[:1].lower(), stripped[1:].translate(_TYPO_CORRECTIONS).lower()
+    if not digits or len(digits) != _LENGTH_BY_PREFIX.get(letter) or digits[0] == "0":
+        raise _invalid_id_error(text)
     job = 0
     try:
         for digit in digits:
-            job = job * 32 + _VALUES[digit]
+            job = job * 32 + _DIGIT_VALUES[digit]
     except KeyError:
-        raise _not_an_id(text) from None
-    if job // POSITIONS > MAX_INDEX:
-        raise _not_an_id(text)
+        raise _invalid_id_error(text) from None
+    if job // IDS_PER_ENTRY > MAX_INDEX:
+        raise _invalid_id_error(text)
     return job
 
 
-def _not_an_id(text: object) -> BadArgument:
-    shown = repr(text) if len(repr(text)) <= 60 else repr(text)[:57] + "..."
-    return BadArgument(f"{shown} is not a job's id; one looks like 'm2d17bgg7esc00'")
+def _invalid_id_error(text: object) -> BadArgument:
+    excerpt = repr(text) if len(repr(text)) <= 60 else repr(text)[:57] + "..."
+    return BadArgument(f"{excerpt} is not a job's id; one looks like 'm2d17bgg7esc00'")

@@ -17,14 +17,14 @@ SUCCEEDED: Final = "succeeded"
 DEAD: Final = "dead"
 CANCELLED: Final = "cancelled"
 
-NOWHERE: Final = ""
+NONEXISTENT: Final = ""
 """Pseudo-state of a job before it is submitted and after it is purged or pruned."""
 
 UNFINISHED: Final = (WAITING, SCHEDULED, READY, RUNNING)
 FINISHED: Final = (SUCCEEDED, DEAD, CANCELLED)
 STATES: Final = (*UNFINISHED, *FINISHED)
 
-MEANING: Final[Mapping[str, str]] = {
+STATE_DESCRIPTIONS: Final[Mapping[str, str]] = {
     WAITING: "jobs it comes after are not finished",
     SCHEDULED: "its time has not come: a delay, a set time, or a retry's backoff",
     READY: "any worker may take it",
@@ -34,18 +34,18 @@ MEANING: Final[Mapping[str, str]] = {
     CANCELLED: "by a person, a deadline, or a dependency",
 }
 
-_ENDS_OF_AN_ATTEMPT = {RUNNING: (SCHEDULED, READY, DEAD, CANCELLED)}
+_ATTEMPT_END_TRANSITIONS = {RUNNING: (SCHEDULED, READY, DEAD, CANCELLED)}
 
 TRANSITIONS: Final[Mapping[str, Mapping[str, tuple[str, ...]]]] = {
-    "submitted": {NOWHERE: (READY, SCHEDULED, WAITING)},
+    "submitted": {NONEXISTENT: (READY, SCHEDULED, WAITING)},
     "came_due": {SCHEDULED: (READY,)},
     "updated": {WAITING: (WAITING,), SCHEDULED: (SCHEDULED, READY), READY: (READY, SCHEDULED)},
     "taken": {READY: (RUNNING,)},
     "completed": {RUNNING: (SUCCEEDED,)},
-    "failed": _ENDS_OF_AN_ATTEMPT,
-    "released": _ENDS_OF_AN_ATTEMPT,
-    "lease_expired": _ENDS_OF_AN_ATTEMPT,
-    "timed_out": _ENDS_OF_AN_ATTEMPT,
+    "failed": _ATTEMPT_END_TRANSITIONS,
+    "released": _ATTEMPT_END_TRANSITIONS,
+    "lease_expired": _ATTEMPT_END_TRANSITIONS,
+    "timed_out": _ATTEMPT_END_TRANSITIONS,
     "never_started": {RUNNING: (READY, DEAD, CANCELLED)},
     "dependencies_done": {WAITING: (READY, SCHEDULED)},
     "dependency_ended": {WAITING: (CANCELLED,)},
@@ -53,12 +53,12 @@ TRANSITIONS: Final[Mapping[str, Mapping[str, tuple[str, ...]]]] = {
     "cancel_requested": {RUNNING: (RUNNING,)},
     "cancelled": {WAITING: (CANCELLED,), SCHEDULED: (CANCELLED,), READY: (CANCELLED,), RUNNING: (CANCELLED,)},
     "retried": {DEAD: (READY, SCHEDULED, WAITING), CANCELLED: (READY, SCHEDULED, WAITING)},
-    "purged": {SUCCEEDED: (NOWHERE,), DEAD: (NOWHERE,), CANCELLED: (NOWHERE,)},
-    "pruned": {SUCCEEDED: (NOWHERE,), DEAD: (NOWHERE,), CANCELLED: (NOWHERE,)},
+    "purged": {SUCCEEDED: (NONEXISTENT,), DEAD: (NONEXISTENT,), CANCELLED: (NONEXISTENT,)},
+    "pruned": {SUCCEEDED: (NONEXISTENT,), DEAD: (NONEXISTENT,), CANCELLED: (NONEXISTENT,)},
 }
 """The allowed job state transitions, as event -> current state -> possible next states."""
 
-_ALLOWED: Final = frozenset(
+_ALLOWED_TRANSITIONS: Final = frozenset(
     (event, before, after)
     for event, moves in TRANSITIONS.items()
     for before, afters in moves.items()
@@ -70,7 +70,7 @@ class ImpossibleTransition(GlassraftError):
     """The state machine attempted a job transition that is not allowed. This is a bug, and must stop the node."""
 
 
-def check(event: str, before: str, after: str) -> None:
+def check_transition(event: str, before: str, after: str) -> None:
     """Raise `ImpossibleTransition` unless `event` may move a job from state `before` to state `after`."""
-    if (event, before, after) not in _ALLOWED:
+    if (event, before, after) not in _ALLOWED_TRANSITIONS:
         raise ImpossibleTransition(f"no transition {event!r} leads from {before!r} to {after!r}")

@@ -12,96 +12,100 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from glassraft.errors import GlassraftError
-from glassraft.learning.course import Lesson, left_out, read_lesson
-from glassraft.learning.lesson import Choice, Step
-from glassraft.learning.playground_runner import Guide
-from glassraft.simulation.scenario import ScenarioError, played
+from glassraft.learning.course import Lesson, find_skipped_lessons, read_lesson
+from glassraft.learning.lesson import AnswerChoice, LessonStep
+from glassraft.learning.playground_runner import PlaygroundLessonRunner
+from glassraft.simulation.scenario import ScenarioError, run_transcript
 from glassraft.util import console, text_input
 
-MOST_WORDS: Final = 45
+MAX_TEXT_WORDS: Final = 45
 """Maximum number of words in the text or the explanation of a lesson step. Learners skip longer texts."""
 
-MOST_LETTERS: Final = 70
+MAX_CHOICE_CHARS: Final = 70
 """Maximum number of characters in an answer choice, which must fit on one line."""
 
-TITLE_LETTERS: Final = 40
+MAX_TITLE_CHARS: Final = 40
 """Maximum number of characters in a lesson title, which must fit on one line."""
 
-UNANSWERED: Final = (
+AMBIGUOUS_ANSWER_MESSAGE: Final = (
     "the run does not say which answer is right: the line of one must come, or one alone have none"
 )
 
 
-class Taken(NamedTuple):
+class StepResult(NamedTuple):
     """An executed lesson step, its transcript lines and the index of its correct answer."""
 
-    step: Step
-    told: Sequence[str]
-    right: int | None
+    step: LessonStep
+    transcript: Sequence[str]
+    correct_choice: int | None
 
 
-def walk(guide: Guide) -> Iterator[Taken]:
+def run_remaining_steps(runner: PlaygroundLessonRunner) -> Iterator[StepResult]:
     """Run the remaining steps of a lesson and yield their results. Raise ScenarioError if a command fails."""
-    while not guide.is_over:
-        step, playground = guide.step, guide.playground
-        guide.go_on()
-        yield Taken(step, playground.here.told if step.lines else (), _only(step.choices, guide.right))
-        if step.lines and step.stops:
-            guide.go_on()
+    while not runner.is_finished:
+        step, playground = runner.step, runner.playground
+        runner.advance()
+        yield StepResult(
+            step,
+            playground.current.transcript if step.lines else (),
+            _unambiguous_choice(step.choices, runner.correct_choice),
+        )
+        if step.lines and step.pauses_afterwards:
+            runner.advance()
 
 
-def _only(choices: Sequence[Choice], right: int | None) -> int | None:
+def _unambiguous_choice(choices: Sequence[AnswerChoice], correct: int | None) -> int | None:
     """Return `correct`, or None if another choice has the same expected line, which makes the answer ambiguous."""
-    lines = [choice.comes for choice in choices]
-    return right if right is not None and lines.count(lines[right]) == 1 else None
+    lines = [choice.expected_line for choice in choices]
+    return correct if correct is not None and lines.count(lines[correct]) == 1 else None
 
 
-def complaints(lesson: Lesson) -> Iterator[str]:
+def find_overlong_texts(lesson: Lesson) -> Iterator[str]:
     """Yield a message for each title, text or answer choice that is too long for the lesson window."""
     for title in (lesson.title, *(part.title for part in lesson.parts[1:])):
-        if len(title) > TITLE_LETTERS:
-            yield f"a title has at most {TITLE_LETTERS} letters: {title}"
+        if len(title) > MAX_TITLE_CHARS:
+            yield f"a title has at most {MAX_TITLE_CHARS} letters: {title}"
     for step in (step for part in lesson.parts for step in part.steps):
-        for text in (step.text, step.seen):
-            if len(text.split()) > MOST_WORDS:
-                yield f"at most {MOST_WORDS} words are read at once, not {len(text.split())}: {text}"
+        for text in (step.text, step.explanation):
+            if len(text.split()) > MAX_TEXT_WORDS:
+                yield f"at most {MAX_TEXT_WORDS} words are read at once, not {len(text.split())}: {text}"
         for choice in step.choices:
-            if len(choice.text) > MOST_LETTERS:
-                yield f"an answer has at most {MOST_LETTERS} letters: {choice.text}"
+            if len(choice.text) > MAX_CHOICE_CHARS:
+                yield f"an answer has at most {MAX_CHOICE_CHARS} letters: {choice.text}"
 
 
-def _tell(taken: Taken) -> None:
-    step = taken.step
+def _print_step_result(result: StepResult) -> None:
+    step = result.step
     print(f"\n{step.text}")
-    for at, choice in enumerate(step.choices):
-        print(f"  {'*' if at == taken.right else ' '} {choice.text}")
-    for line in taken.told:
+    for index, choice in enumerate(step.choices):
+        print(f"  {'*' if index == result.correct_choice else ' '} {choice.text}")
+    for line in result.transcript:
         print(f"      {line}")
-    if step.seen:
-        print(step.seen)
+    if step.explanation:
+        print(step.explanation)
 
 
-def _play(file: Path) -> None:
+def _run_as_transcript(file: Path) -> None:
     """Run a lesson file as a transcript, so that a failing command raises ScenarioError with its line number.
 
     The lesson runner does not track line numbers, and it skips setup commands that fail.
     """
     try:
-        played(text_input.text(file))
+        run_transcript(text_input.read_text(file))
     except ScenarioError as error:
         raise ScenarioError(f"{file}, {error}") from None
 
 
-def _go_through(lesson: Lesson) -> Iterator[str]:
+def _check_steps(lesson: Lesson) -> Iterator[str]:
     """Print the result of each step, and yield a message for each question that has no unique correct answer."""
-    with closing(Guide(lesson.parts)) as guide:
-        for taken in walk(guide):
-            _tell(taken)
-            if taken.step.choices and taken.right is None:
-                yield f"{UNANSWERED}: {taken.step.text}"
+    with closing(PlaygroundLessonRunner(lesson.parts)) as runner:
+        for result in run_remaining_steps(runner):
+            _print_step_result(result)
+            if result.step.choices and result.correct_choice is None:
+                yield f"{AMBIGUOUS_ANSWER_MESSAGE}: {result.step.text}"
 
 
-@console.program
+@console.cli_entry_point
 def main(arguments: list[str] | None = None) -> int:
     """Check a lesson file. Return 1 if it has problems, 2 if it cannot be read or run, and 0 otherwise."""
     parser = argparse.ArgumentParser(
@@ -112,19 +116,21 @@ def main(arguments: list[str] | None = None) -> int:
     file = parser.parse_args(arguments).file
     try:
         lesson = read_lesson(file)
-        print(f"Lesson {lesson.number}: {lesson.title}, {lesson.minutes} min")
+        print(f"Lesson {lesson.number}: {lesson.title}, {lesson.estimated_minutes} min")
         try:
-            found = [*complaints(lesson), *_go_through(lesson)]
+            problems = [*find_overlong_texts(lesson), *_check_steps(lesson)]
         finally:
-            _play(file)
-        place = file.resolve()
-        found += [why for other, why in left_out(place.parent.parent).items() if other == place]
+            _run_as_transcript(file)
+        path = file.resolve()
+        problems += [
+            reason for other, reason in find_skipped_lessons(path.parent.parent).items() if other == path
+        ]
     except GlassraftError as error:
         print(error, file=sys.stderr)
         return 2
-    for what in found:
-        print(what, file=sys.stderr)
-    return 1 if found else 0
+    for problem in problems:
+        print(problem, file=sys.stderr)
+    return 1 if problems else 0
 
 
 if __name__ == "__main__":

@@ -10,59 +10,61 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from glassraft.learning.course import parts_of
-from glassraft.learning.lesson import LessonError, Part
+from glassraft.learning.course import read_lesson_parts
+from glassraft.learning.lesson import LessonError, LessonPart
 
-FOLDER: Final = "rules"
+RULES_DIR: Final = "rules"
 
-HEAD: Final = re.compile(r"If (.+?), (?!and not |not |too, )(.+)\.")
-ABOUT: Final = re.compile(r"(.+?): (.+) Breaks: (.+)\. Shortest: (\d+ \w+), (.+)\.")
+TITLE_PATTERN: Final = re.compile(r"If (.+?), (?!and not |not |too, )(.+)\.")
+HEADER_PATTERN: Final = re.compile(r"(.+?): (.+) Breaks: (.+)\. Shortest: (\d+ \w+), (.+)\.")
 """Pattern for the header lines below the title of a rule lesson, joined into one line."""
 
 
-class Rule(NamedTuple):
+class BrokenRuleLesson(NamedTuple):
     """A lesson about one broken Raft rule: the fields of its header, and its counterexample."""
 
     name: str
     """Name of the broken rule, as used in the scenario option `broken=NAME`."""
     title: str
     """Description of the mistake that the faulty server makes."""
-    so: str
+    consequence: str
     """Description of what goes wrong when the rule is broken."""
     section: str
-    about: str
+    statement: str
     """The correct Raft rule, stated in plain language."""
-    breaks: str
+    violated_property: str
     """Name of the property that the counterexample violates."""
     length: str
     """Length of the shortest counterexample, such as "2 moves"."""
-    found: str
+    minimality_note: str
     """Statement of whether, and within which bounds, the counterexample is proved to be the shortest."""
-    part: Part
+    part: LessonPart
 
     @property
     def is_proved(self) -> bool:
         """Whether the model checker has proved that no shorter counterexample exists within the stated bounds."""
-        return self.found.startswith("proved")
+        return self.minimality_note.startswith("proved")
 
 
-def read_rules(folder: Path) -> Sequence[Rule]:
+def read_rule_lessons(lessons_dir: Path) -> Sequence[BrokenRuleLesson]:
     """Read all rule lessons: proved ones first, then by length. Raise LessonError if a file is malformed."""
-    return sorted(map(_read, (folder / FOLDER).glob("*.txt")), key=_how_short)
+    return sorted(map(_read_rule_lesson, (lessons_dir / RULES_DIR).glob("*.txt")), key=_rule_sort_key)
 
 
-def _read(file: Path) -> Rule:
-    parts = parts_of(file)
-    head = HEAD.fullmatch(parts[0].title) if len(parts) == 1 else None
-    about = ABOUT.fullmatch(parts[0].steps[0].text) if head else None
-    if head is None or about is None:
+def _read_rule_lesson(file: Path) -> BrokenRuleLesson:
+    parts = read_lesson_parts(file)
+    title_match = TITLE_PATTERN.fullmatch(parts[0].title) if len(parts) == 1 else None
+    header_match = HEADER_PATTERN.fullmatch(parts[0].steps[0].text) if title_match else None
+    if title_match is None or header_match is None:
         raise LessonError(f"{file}: it must begin like the others of its folder")
     [part] = parts
-    title = head[1][:1].upper() + head[1][1:]
-    section, rule, breaks, length, found = about.groups()
+    title = title_match[1][:1].upper() + title_match[1][1:]
+    section, rule, breaks, length, minimality_note = header_match.groups()
     shown = replace(part, title=title, steps=part.steps[1:])
-    return Rule(file.stem, title, head[2], section, rule, breaks, length, found, shown)
+    return BrokenRuleLesson(
+        file.stem, title, title_match[2], section, rule, breaks, length, minimality_note, shown
+    )
 
 
-def _how_short(rule: Rule) -> tuple[bool, int, str]:
+def _rule_sort_key(rule: BrokenRuleLesson) -> tuple[bool, int, str]:
     return not rule.is_proved, int(rule.length.split()[0]), rule.title

@@ -16,11 +16,11 @@ from dataclasses import dataclass
 from typing import Final, NamedTuple
 
 from glassraft.errors import GlassraftError
-from glassraft.simulation.scenario import CHOICE, SEEN
+from glassraft.simulation.scenario import CHOICE_PREFIX, EXPLANATION_PREFIX
 
-WORD_S: Final = 0.3
-QUESTION_S: Final = 15.0
-STEP_S: Final = 6.0
+READING_TIME_PER_WORD_S: Final = 0.3
+THINKING_TIME_PER_QUESTION_S: Final = 15.0
+WATCHING_TIME_PER_STEP_S: Final = 6.0
 """Estimated seconds that a learner spends watching a step, in addition to reading and answering."""
 
 
@@ -28,84 +28,101 @@ class LessonError(GlassraftError):
     """A lesson file cannot be read or is malformed."""
 
 
-class Choice(NamedTuple):
+class AnswerChoice(NamedTuple):
     """An answer choice, and the transcript line that makes it correct. A choice without one is the fallback."""
 
     text: str
-    comes: str = ""
+    expected_line: str = ""
 
 
 @dataclass(frozen=True, slots=True)
-class Step:
+class LessonStep:
     """One step of a lesson: its text, scenario commands, answer choices and closing explanation."""
 
     text: str
     lines: Sequence[str] = ()
-    choices: Sequence[Choice] = ()
-    seen: str = ""
+    choices: Sequence[AnswerChoice] = ()
+    explanation: str = ""
 
     @property
-    def stops(self) -> bool:
+    def pauses_afterwards(self) -> bool:
         """Whether the lesson pauses after running this step, to show the correct answer or an explanation."""
-        return bool(self.choices or self.seen)
+        return bool(self.choices or self.explanation)
 
     @property
-    def seconds(self) -> float:
+    def estimated_duration_s(self) -> float:
         """Estimated seconds that a learner needs for this step."""
-        words = [self.text, self.seen, *(choice.text for choice in self.choices)]
-        read = sum(len(each.split()) for each in words)
-        return STEP_S + WORD_S * read + QUESTION_S * bool(self.choices)
+        texts = [self.text, self.explanation, *(choice.text for choice in self.choices)]
+        word_count = sum(len(each.split()) for each in texts)
+        return (
+            WATCHING_TIME_PER_STEP_S
+            + READING_TIME_PER_WORD_S * word_count
+            + THINKING_TIME_PER_QUESTION_S * bool(self.choices)
+        )
 
 
 @dataclass(frozen=True, slots=True)
-class Part:
+class LessonPart:
     """A section of a lesson that runs on one cluster: its title, setup commands and steps."""
 
     title: str
-    scene: Sequence[str]
-    steps: Sequence[Step]
+    setup_lines: Sequence[str]
+    steps: Sequence[LessonStep]
 
 
-def read_part(lines: Iterable[str]) -> Part:
+def parse_lesson_part(lines: Iterable[str]) -> LessonPart:
     """Parse the script lines of one cluster, without output, as a lesson part. Raise LessonError if malformed."""
-    said: list[str] = []
-    done: list[str] = []
-    found: list[tuple[list[str], list[str]]] = []
+    comments: list[str] = []
+    commands: list[str] = []
+    sections: list[tuple[list[str], list[str]]] = []
     for line in (*lines, "#"):
         if not line.startswith("#"):
-            done += [line] if line.strip() else []
+            commands += [line] if line.strip() else []
             continue
-        remark = line.removeprefix("#").strip()
-        if done and not remark.startswith(SEEN):
-            found.append((said, done))
-            said, done = [], []
-        said += [remark] if remark else []
-    if not found or not found[0][0] or not found[0][1][0].startswith("cluster "):
+        comment = line.removeprefix("#").strip()
+        if commands and not comment.startswith(EXPLANATION_PREFIX):
+            sections.append((comments, commands))
+            comments, commands = [], []
+        comments += [comment] if comment else []
+    if not sections or not sections[0][0] or not sections[0][1][0].startswith("cluster "):
         raise LessonError("a lesson begins with a remark, its title, and a cluster, such as: cluster 5")
-    (title, *about), scene = found[0]
-    told = [_step(about, ())] if about else []
-    return Part(title, scene, [*told, *(_step(*each) for each in found[1:])])
+    (title, *introduction), setup_lines = sections[0]
+    intro_steps = [_parse_step(introduction, ())] if introduction else []
+    return LessonPart(title, setup_lines, [*intro_steps, *(_parse_step(*each) for each in sections[1:])])
 
 
-def _step(said: Sequence[str], done: Sequence[str]) -> Step:
-    choices = [each.removeprefix(CHOICE).partition(" | ") for each in said if each.startswith(CHOICE)]
-    return Step(
-        " ".join(each for each in said if not each.startswith((CHOICE, SEEN))),
-        tuple(done),
-        tuple(Choice(words.strip(), _spaced(comes)) for words, _, comes in choices),
-        " ".join(each.removeprefix(SEEN) for each in said if each.startswith(SEEN)),
+def _parse_step(comments: Sequence[str], commands: Sequence[str]) -> LessonStep:
+    choices = [
+        each.removeprefix(CHOICE_PREFIX).partition(" | ")
+        for each in comments
+        if each.startswith(CHOICE_PREFIX)
+    ]
+    return LessonStep(
+        " ".join(each for each in comments if not each.startswith((CHOICE_PREFIX, EXPLANATION_PREFIX))),
+        tuple(commands),
+        tuple(
+            AnswerChoice(text.strip(), _normalise_whitespace(expected_line))
+            for text, _, expected_line in choices
+        ),
+        " ".join(
+            each.removeprefix(EXPLANATION_PREFIX) for each in comments if each.startswith(EXPLANATION_PREFIX)
+        ),
     )
 
 
-def right(choices: Sequence[Choice], told: Iterable[str]) -> int | None:
+def find_correct_choice(choices: Sequence[AnswerChoice], transcript: Iterable[str]) -> int | None:
     """Return the index of the choice that a step's transcript shows to be correct, or None if there is none."""
-    lines = [_spaced(line) for line in told]
-    places = {at: lines.index(each.comes) for at, each in enumerate(choices) if each.comes in lines}
-    if places:
-        return min(places, key=lambda at: places[at])
-    return next((at for at, each in enumerate(choices) if not each.comes), None)
+    lines = [_normalise_whitespace(line) for line in transcript]
+    positions = {
+        index: lines.index(each.expected_line)
+        for index, each in enumerate(choices)
+        if each.expected_line in lines
+    }
+    if positions:
+        return min(positions, key=lambda index: positions[index])
+    return next((index for index, each in enumerate(choices) if not each.expected_line), None)
 
 
-def _spaced(line: str) -> str:
+def _normalise_whitespace(line: str) -> str:
     """Collapse runs of whitespace, so that column widths do not affect the comparison of transcript lines."""
     return re.sub(r"\s+", " ", line).strip()

@@ -7,56 +7,56 @@ import threading
 from collections.abc import Sequence
 
 from glassraft.errors import GlassraftError
-from glassraft.learning.lesson import Part
-from glassraft.learning.live_commands import RealCluster
-from glassraft.learning.runner import Way
-from glassraft.learning.translations import ENGLISH, Texts
+from glassraft.learning.lesson import LessonPart
+from glassraft.learning.live_commands import LiveLessonCluster
+from glassraft.learning.runner import LessonRunner
+from glassraft.learning.translations import ENGLISH, Translator
 from glassraft.util.diagnostics import log_exception
 
 
-class OnProcesses(Way):
+class LiveLessonRunner(LessonRunner):
     """Runs a single-part lesson on a cluster of real processes that has already been set up."""
 
-    def __init__(self, part: Part, cluster: RealCluster, say: Texts = ENGLISH) -> None:
-        super().__init__([part], say)
+    def __init__(self, part: LessonPart, cluster: LiveLessonCluster, translate: Translator = ENGLISH) -> None:
+        super().__init__([part], translate)
         self._cluster = cluster
-        self.trouble = ""
+        self.error = ""
         """Error message of the last step if it failed, otherwise empty."""
 
-    def go_on(self) -> None:
+    def advance(self) -> None:
         """Start the current step in a background thread, or move to the next step. Do nothing while a step runs."""
-        if self.is_happening or self.is_over:
+        if self.is_step_running or self.is_finished:
             return
-        if self.step.lines and not self.has_happened and self.here.told is None:
-            self.is_happening, self.trouble = True, ""
-            threading.Thread(target=self._let_happen, name="lesson", daemon=True).start()
-        elif self.step.lines and not self.has_happened and self.step.stops:
-            self.has_happened = True  # The learner has returned to a step that already ran.
+        if self.step.lines and not self.has_step_run and self.current_record.transcript is None:
+            self.is_step_running, self.error = True, ""
+            threading.Thread(target=self._execute_step, name="lesson", daemon=True).start()
+        elif self.step.lines and not self.has_step_run and self.step.pauses_afterwards:
+            self.has_step_run = True  # The learner has returned to a step that already ran.
         else:
-            self._next()
+            self._move_to_next_step()
 
     def go_back(self) -> None:
         """Show the previous text, unless a step is running."""
-        if not self.is_happening:
+        if not self.is_step_running:
             super().go_back()
 
-    def _let_happen(self) -> None:
-        told: list[str] = []
+    def _execute_step(self) -> None:
+        transcript: list[str] = []
         try:
             for line in self.step.lines:
-                told += self._cluster.do(line)
+                transcript += self._cluster.run_command(line)
         except GlassraftError as error:
-            self.trouble = str(error)
+            self.error = str(error)
         except Exception as error:
-            self.trouble = "this step failed: the terminal says more"
+            self.error = "this step failed: the terminal says more"
             log_exception(error)
         else:
-            self._has_happened(told)
+            self._finish_step(transcript)
         finally:
-            self.is_happening = False
+            self.is_step_running = False
 
-    def _has_happened(self, told: Sequence[str]) -> None:
-        self.here.told = told
-        self.has_happened = True
-        if not self.step.stops:
-            self._next()
+    def _finish_step(self, transcript: Sequence[str]) -> None:
+        self.current_record.transcript = transcript
+        self.has_step_run = True
+        if not self.step.pauses_afterwards:
+            self._move_to_next_step()

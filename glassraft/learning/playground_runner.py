@@ -6,68 +6,68 @@ A learner who acts in the playground starts a new branch of its history. `return
 from collections.abc import Sequence
 from typing import NamedTuple
 
-from glassraft.learning.lesson import Part
-from glassraft.learning.runner import Way
-from glassraft.learning.translations import ENGLISH, Texts
-from glassraft.playground.history_tree import Step
+from glassraft.learning.lesson import LessonPart
+from glassraft.learning.runner import LessonRunner
+from glassraft.learning.translations import ENGLISH, Translator
+from glassraft.playground.history_tree import HistoryStep
 from glassraft.playground.playground import Playground
 from glassraft.simulation.scenario import ScenarioError
 
 
-class Stand(NamedTuple):
+class StepPositions(NamedTuple):
     """The playground's history steps before and after one lesson step."""
 
-    before: Step
-    after: Step
+    before: HistoryStep
+    after: HistoryStep
 
 
-class Guide(Way):
+class PlaygroundLessonRunner(LessonRunner):
     """Runs a lesson on simulated clusters, with one playground for each part."""
 
-    def __init__(self, parts: Sequence[Part], say: Texts = ENGLISH) -> None:
+    def __init__(self, parts: Sequence[LessonPart], translate: Translator = ENGLISH) -> None:
         """Set up the first part of the lesson. Raise ScenarioError if its setup fails."""
-        super().__init__(parts, say)
+        super().__init__(parts, translate)
         self._playgrounds: dict[int, Playground] = {}
-        self._stands: dict[int, Stand] = {}
+        self._positions: dict[int, StepPositions] = {}
         """Playground positions by the index of the lesson step."""
-        self._arrive()
+        self._enter_step()
 
     @property
     def playground(self) -> Playground:
         """The playground of the current lesson part."""
-        return self._playgrounds[self.here.part]
+        return self._playgrounds[self.current_record.part_index]
 
     @property
-    def is_off(self) -> bool:
-        return self.playground.here is not self._stand
+    def is_off_script(self) -> bool:
+        return self.playground.current is not self._lesson_position
 
     # Navigation
 
-    def go_on(self) -> None:
+    def advance(self) -> None:
         """Run the current step, or move to the next step if there is nothing left to run or show.
 
         If a command or the next part's setup fails, raise ScenarioError and stay at the current step.
         """
-        if self.is_over:
+        if self.is_finished:
             return
-        if self.has_happened or not self.step.lines:
-            return self._next()
-        self._let_happen()
-        if not self.step.stops:
-            self._next()
+        if self.has_step_run or not self.step.lines:
+            return self._move_to_next_step()
+        self._execute_step()
+        if not self.step.pauses_afterwards:
+            self._move_to_next_step()
 
     def go_back(self) -> None:
         super().go_back()
-        self.follow()
+        self.return_to_lesson()
 
     def skip_to(self, step: int) -> None:
         """Run all lesson steps before the step with the given index, without pausing."""
-        while self.at < min(step, self.count - 1):
-            self.go_on()
+        while self.step_index < min(step, self.step_count - 1):
+            self.advance()
 
-    def follow(self) -> None:
+    def return_to_lesson(self) -> None:
         """Move the playground to the lesson's current position. The learner's own actions remain as a branch."""
-        self.playground.go_to(self._stand)
+        self.playground.go_to(self._lesson_position)
 
     def close(self) -> None:
         """Shut down the playgrounds of all lesson parts."""
@@ -75,37 +75,37 @@ class Guide(Way):
             playground.close()
 
     @property
-    def _stand(self) -> Step:
-        stand = self._stands[min(self.at, self.count - 1)]
-        return stand.after if self.has_happened or self.is_over else stand.before
+    def _lesson_position(self) -> HistoryStep:
+        positions = self._positions[min(self.step_index, self.step_count - 1)]
+        return positions.after if self.has_step_run or self.is_finished else positions.before
 
-    def _next(self) -> None:
-        before = self.at, self.has_happened
-        super()._next()
+    def _move_to_next_step(self) -> None:
+        before = self.step_index, self.has_step_run
+        super()._move_to_next_step()
         try:
-            self._arrive()
+            self._enter_step()
         except ScenarioError:
-            self.at, self.has_happened = before
+            self.step_index, self.has_step_run = before
             raise
 
-    def _arrive(self) -> None:
+    def _enter_step(self) -> None:
         """Prepare the current step: create its part's playground if needed, and start where the previous step ended."""
-        if self.is_over:
+        if self.is_finished:
             return
-        part = self.here.part
+        part = self.current_record.part_index
         if part not in self._playgrounds:
-            self._playgrounds[part] = Playground(self.parts[part].scene)
-        if self.at not in self._stands:
-            begins = not self.at or self.places[self.at - 1].part != part
-            before = self.playground.here if begins else self._stands[self.at - 1].after
-            self._stands[self.at] = Stand(before, before)
-        self.follow()
+            self._playgrounds[part] = Playground(self.parts[part].setup_lines)
+        if self.step_index not in self._positions:
+            starts_part = not self.step_index or self.records[self.step_index - 1].part_index != part
+            before = self.playground.current if starts_part else self._positions[self.step_index - 1].after
+            self._positions[self.step_index] = StepPositions(before, before)
+        self.return_to_lesson()
 
-    def _let_happen(self) -> None:
+    def _execute_step(self) -> None:
         """Run the commands of the current lesson step as a single playground step."""
-        self.follow()
-        self.playground.do("\n".join(self.step.lines))
-        here = self.playground.here
-        self._stands[self.at] = self._stands[self.at]._replace(after=here)
-        self.here.told = here.told
-        self.has_happened = True
+        self.return_to_lesson()
+        self.playground.run_step("\n".join(self.step.lines))
+        current = self.playground.current
+        self._positions[self.step_index] = self._positions[self.step_index]._replace(after=current)
+        self.current_record.transcript = current.transcript
+        self.has_step_run = True

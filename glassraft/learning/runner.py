@@ -6,116 +6,123 @@ The subclasses in playground_runner.py and live_runner.py execute the steps.
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from glassraft.learning.lesson import LessonError, Part, Step, right
-from glassraft.learning.translations import ENGLISH, Texts
+from glassraft.learning.lesson import LessonError, LessonPart, LessonStep, find_correct_choice
+from glassraft.learning.translations import ENGLISH, Translator
 
 
 @dataclass(slots=True)
-class Place:
+class StepRecord:
     """A lesson step with the index of its part, the learner's answer and the step's result."""
 
-    part: int
-    step: Step
-    guess: int | None = None
-    first: int | None = None
+    part_index: int
+    step: LessonStep
+    selected_choice: int | None = None
+    scored_choice: int | None = None
     """The answer that the learner chose before the step first ran. Only this answer counts for the score."""
-    told: Sequence[str] | None = None
+    transcript: Sequence[str] | None = None
     """Transcript lines that the step produced, or None if it has not run yet."""
 
 
-class Way:
+class LessonRunner:
     """A learner's position and answers in one pass through a lesson."""
 
-    is_happening = False
+    is_step_running = False
     """Whether a step is currently executing in the background."""
 
-    def __init__(self, parts: Sequence[Part], say: Texts = ENGLISH) -> None:
+    def __init__(self, parts: Sequence[LessonPart], translate: Translator = ENGLISH) -> None:
         """Start at the first step. Raise LessonError if a part has no step with commands."""
         for part in parts:
             if not any(step.lines for step in part.steps):
                 raise LessonError(
                     f"{part.title}: no step follows its scene; a line such as # Who leads? begins one"
                 )
-        self.parts, self.say = parts, say
-        self.places = [Place(at, step) for at, part in enumerate(parts) for step in part.steps]
-        self.at = 0
+        self.parts, self.translate = parts, translate
+        self.records = [StepRecord(index, step) for index, part in enumerate(parts) for step in part.steps]
+        self.step_index = 0
         """Index of the current step. Equals the number of steps when the lesson is finished."""
-        self.has_happened = False
+        self.has_step_run = False
         """Whether the current step has run and its result is being shown."""
 
     @property
-    def is_off(self) -> bool:
+    def is_off_script(self) -> bool:
         """Whether the learner has left the lesson's script to experiment in the playground."""
         return False
 
     @property
-    def here(self) -> Place:
+    def current_record(self) -> StepRecord:
         """The record of the current step, or of the last step if the lesson is finished."""
-        return self.places[min(self.at, self.count - 1)]
+        return self.records[min(self.step_index, self.step_count - 1)]
 
     @property
     def title(self) -> str:
         """The title of the current lesson part."""
-        return self.parts[self.here.part].title
+        return self.parts[self.current_record.part_index].title
 
     @property
-    def step(self) -> Step:
+    def step(self) -> LessonStep:
         """The current lesson step."""
-        return self.here.step
+        return self.current_record.step
 
     @property
-    def count(self) -> int:
+    def step_count(self) -> int:
         """The number of steps in all parts of the lesson."""
-        return len(self.places)
+        return len(self.records)
 
     @property
-    def is_over(self) -> bool:
+    def is_finished(self) -> bool:
         """Whether the learner has moved past the last step."""
-        return self.at == self.count
+        return self.step_index == self.step_count
 
     @property
-    def is_asked(self) -> bool:
+    def accepts_answer(self) -> bool:
         """Whether the learner can still choose an answer for the current step."""
-        return not (self.has_happened or self.is_happening or self.is_over or self.is_off)
+        return not (self.has_step_run or self.is_step_running or self.is_finished or self.is_off_script)
 
     @property
     def seconds_left(self) -> float:
         """Estimated seconds needed for the current step and all later steps."""
-        return sum(place.step.seconds for place in self.places[self.at :])
+        return sum(record.step.estimated_duration_s for record in self.records[self.step_index :])
 
     @property
-    def guess(self) -> int | None:
+    def selected_choice(self) -> int | None:
         """Index of the answer that the learner chose for the current step, or None."""
-        return self.here.guess
+        return self.current_record.selected_choice
 
     @property
-    def right(self) -> int | None:
+    def correct_choice(self) -> int | None:
         """Index of the correct answer for the current step, or None until the step has run."""
-        told = self.here.told if self.has_happened else None
-        return None if told is None else right(self.step.choices, told)
+        transcript = self.current_record.transcript if self.has_step_run else None
+        return None if transcript is None else find_correct_choice(self.step.choices, transcript)
 
     @property
     def score(self) -> tuple[int, int]:
         """The number of questions answered correctly on the first attempt, and the total number of questions."""
-        asked = [place for place in self.places if place.step.choices]
-        known = [place for place in asked if place.first is not None and place.told is not None]
-        return sum(place.first == right(place.step.choices, place.told or ()) for place in known), len(asked)
+        questions = [record for record in self.records if record.step.choices]
+        answered = [
+            record
+            for record in questions
+            if record.scored_choice is not None and record.transcript is not None
+        ]
+        return sum(
+            record.scored_choice == find_correct_choice(record.step.choices, record.transcript or ())
+            for record in answered
+        ), len(questions)
 
     def go_back(self) -> None:
         """Go back to the current step's question, or to the previous step. Chosen answers are retained."""
-        if self.has_happened and not self.is_over:
-            self.has_happened = False
-        elif self.at:
-            self.at -= 1
-            self.has_happened = bool(self.step.stops and self.step.lines)
+        if self.has_step_run and not self.is_finished:
+            self.has_step_run = False
+        elif self.step_index:
+            self.step_index -= 1
+            self.has_step_run = bool(self.step.pauses_afterwards and self.step.lines)
 
-    def _next(self) -> None:
-        self.at += 1
-        self.has_happened = False
+    def _move_to_next_step(self) -> None:
+        self.step_index += 1
+        self.has_step_run = False
 
-    def choose(self, answer: int) -> None:
+    def select_choice(self, answer: int) -> None:
         """Record the learner's answer for the current step, if the step still accepts one."""
-        if self.is_asked and answer < len(self.step.choices):
-            self.here.guess = answer
-            if self.here.told is None:
-                self.here.first = answer
+        if self.accepts_answer and answer < len(self.step.choices):
+            self.current_record.selected_choice = answer
+            if self.current_record.transcript is None:
+                self.current_record.scored_choice = answer

@@ -16,87 +16,112 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from glassraft.learning import ui_strings
-from glassraft.learning.broken_rules import Rule, read_rules
-from glassraft.learning.course import LIVE, OTHERS, PAPER, Chapter, Lesson, parts_of, read_course, read_quiz
-from glassraft.learning.lesson import Part, Step
-from glassraft.learning.progress import Progress
+from glassraft.learning.broken_rules import BrokenRuleLesson, read_rule_lessons
+from glassraft.learning.course import (
+    EXTRA_CHAPTER_TITLE,
+    LIVE_LESSONS_DIR,
+    PAPER_SCENARIOS_DIR,
+    Chapter,
+    Lesson,
+    read_course,
+    read_lesson_parts,
+    read_quiz,
+)
+from glassraft.learning.lesson import LessonPart, LessonStep
+from glassraft.learning.progress import LearnerProgress
 from glassraft.util import console, text_input
-from glassraft.util.paths import PROGRAMS
+from glassraft.util.paths import SCRIPTS_DIR
 
-FOLDER: Final = "languages"
-TRANSLATION: Final = "= "
-NAME: Final = "English"
+LANGUAGES_DIR: Final = "languages"
+TRANSLATION_PREFIX: Final = "= "
+LANGUAGE_NAME_TEXT: Final = "English"
 """The text whose translation is the name of the language in that language."""
 
-FILLED: Final = re.compile(r"\{[^{}]*\}|[{}]")
+PLACEHOLDER_PATTERN: Final = re.compile(r"\{[^{}]*\}|[{}]")
 """Pattern for a placeholder in braces, or for an unmatched brace, which would also break formatting."""
 
-LANGUAGE: Final = "language"
+LANGUAGE_PREFERENCE_KEY: Final = "language"
 """Key under which the learner's choice of language is saved in the progress file."""
 
 
-class Texts:
+class Translator:
     """Translates English texts into one language, falling back to English if a translation is missing."""
 
-    def __init__(self, known: Mapping[str, str] | None = None) -> None:
-        self._known = known or {}
+    def __init__(self, translations: Mapping[str, str] | None = None) -> None:
+        self._translations = translations or {}
 
     @property
     def language(self) -> str:
         """The native name of the language, such as "Deutsch"."""
-        return self(NAME)
+        return self(LANGUAGE_NAME_TEXT)
 
-    def __call__(self, text: str, **filled: object) -> str:
+    def __call__(self, text: str, **values: object) -> str:
         """Translate `text` and substitute `values` for its placeholders."""
-        said = self._known.get(text, text)
-        return said.format(**filled) if filled else said
+        translated = self._translations.get(text, text)
+        return translated.format(**values) if values else translated
 
-    def part(self, part: Part) -> Part:
+    def translate_part(self, part: LessonPart) -> LessonPart:
         """Return a copy of a lesson part with its title and steps translated."""
-        return replace(part, title=self(part.title), steps=[self._step(step) for step in part.steps])
+        return replace(
+            part, title=self(part.title), steps=[self._translate_step(step) for step in part.steps]
+        )
 
-    def _step(self, step: Step) -> Step:
+    def _translate_step(self, step: LessonStep) -> LessonStep:
         choices = [choice._replace(text=self(choice.text)) for choice in step.choices]
-        return replace(step, text=self(step.text), choices=choices, seen=self(step.seen))
+        return replace(step, text=self(step.text), choices=choices, explanation=self(step.explanation))
 
-    def chapter(self, chapter: Chapter) -> Chapter:
+    def translate_chapter(self, chapter: Chapter) -> Chapter:
         """Return a copy of a chapter with its title and lessons translated."""
         return replace(
-            chapter, title=self(chapter.title), lessons=[self._lesson(each) for each in chapter.lessons]
+            chapter,
+            title=self(chapter.title),
+            lessons=[self._translate_lesson(each) for each in chapter.lessons],
         )
 
-    def _lesson(self, lesson: Lesson) -> Lesson:
-        return replace(lesson, title=self(lesson.title), parts=[self.part(part) for part in lesson.parts])
+    def _translate_lesson(self, lesson: Lesson) -> Lesson:
+        return replace(
+            lesson, title=self(lesson.title), parts=[self.translate_part(part) for part in lesson.parts]
+        )
 
-    def rule(self, rule: Rule) -> Rule:
+    def translate_rule_lesson(self, rule: BrokenRuleLesson) -> BrokenRuleLesson:
         """Return a copy of a broken-rule lesson with its header and steps translated."""
-        title, so, about, breaks, length = map(self, _told_of(rule))
+        title, consequence, statement, breaks, length = map(self, _rule_header_texts(rule))
         return rule._replace(
-            title=title, so=so, about=about, breaks=breaks, length=length, part=self.part(rule.part)
+            title=title,
+            consequence=consequence,
+            statement=statement,
+            violated_property=breaks,
+            length=length,
+            part=self.translate_part(rule.part),
         )
 
 
-def _told_of(rule: Rule) -> Sequence[str]:
+def _rule_header_texts(rule: BrokenRuleLesson) -> Sequence[str]:
     """Return the translatable header fields of a broken-rule lesson."""
-    return rule.title, rule.so, rule.about, rule.breaks, rule.length
+    return rule.title, rule.consequence, rule.statement, rule.violated_property, rule.length
 
 
-ENGLISH: Final = Texts()
+ENGLISH: Final = Translator()
 
 
-def read_texts(folder: Path) -> Sequence[Texts]:
+def load_translators(lessons_dir: Path) -> Sequence[Translator]:
     """Return translators for English and each language file. Raise GlassraftError if a file is unreadable."""
-    files = sorted((folder / FOLDER).glob("*.txt"))
+    files = sorted((lessons_dir / LANGUAGES_DIR).glob("*.txt"))
     return [
         ENGLISH,
-        *(Texts({NAME: file.stem.capitalize(), **_known(_translations(file))}) for file in files),
+        *(
+            Translator(
+                {LANGUAGE_NAME_TEXT: file.stem.capitalize(), **_valid_translations(_read_language_file(file))}
+            )
+            for file in files
+        ),
     ]
 
 
-def chosen(languages: Iterable[Texts], progress: Progress) -> Texts:
+def preferred_translator(languages: Iterable[Translator], progress: LearnerProgress) -> Translator:
     """Return the translator for the learner's saved language, or for English if none is saved."""
-    name = progress.chosen(LANGUAGE)
-    return next((say for say in languages if say.language == name), ENGLISH)
+    name = progress.preference(LANGUAGE_PREFERENCE_KEY)
+    return next((translator for translator in languages if translator.language == name), ENGLISH)
 
 
 class Translation(NamedTuple):
@@ -104,66 +129,74 @@ class Translation(NamedTuple):
 
     line: int
     text: str
-    said: str
+    translated: str
 
     @property
-    def fits(self) -> bool:
+    def has_matching_placeholders(self) -> bool:
         """Whether the translation keeps the placeholders. Only interface strings are checked; lessons have none."""
-        return self.text not in ui_strings.ALL or _filled(self.text) == _filled(self.said)
+        return self.text not in ui_strings.ALL_STRINGS or _find_placeholders(self.text) == _find_placeholders(
+            self.translated
+        )
 
 
-def _filled(text: str) -> Collection[str]:
-    return set(FILLED.findall(text))
+def _find_placeholders(text: str) -> Collection[str]:
+    return set(PLACEHOLDER_PATTERN.findall(text))
 
 
-def _translations(file: Path) -> Iterator[Translation]:
+def _read_language_file(file: Path) -> Iterator[Translation]:
     """Yield the entries of a language file, skipping those whose translation is empty."""
     text = ""
-    for number, line in enumerate(text_input.text(file).splitlines(), start=1):
-        if line.startswith(TRANSLATION.strip()):  # Editors may strip the trailing space.
-            if said := line.removeprefix(TRANSLATION.strip()).strip():
-                yield Translation(number, text, said)
+    for number, line in enumerate(text_input.read_text(file).splitlines(), start=1):
+        if line.startswith(TRANSLATION_PREFIX.strip()):  # Editors may strip the trailing space.
+            if translated := line.removeprefix(TRANSLATION_PREFIX.strip()).strip():
+                yield Translation(number, text, translated)
         elif line and not line.startswith("#"):
             text = line
 
 
-def _known(translations: Iterable[Translation]) -> Mapping[str, str]:
+def _valid_translations(translations: Iterable[Translation]) -> Mapping[str, str]:
     """Return the valid translations, keyed by their English texts."""
-    return {each.text: each.said for each in translations if each.fits}
+    return {each.text: each.translated for each in translations if each.has_matching_placeholders}
 
 
-def texts_of(parts: Iterable[Part]) -> Iterator[str]:
+def iter_part_texts(parts: Iterable[LessonPart]) -> Iterator[str]:
     """Yield every translatable text of the lesson parts in order, including duplicates."""
     for part in parts:
         yield part.title
         for step in part.steps:
-            yield from (step.text, *(choice.text for choice in step.choices), step.seen)
+            yield from (step.text, *(choice.text for choice in step.choices), step.explanation)
 
 
-def all_texts(folder: Path) -> Sequence[str]:
+def all_translatable_texts(lessons_dir: Path) -> Sequence[str]:
     """Return every distinct text of the lessons and their interface that a language file should translate."""
-    chapters = read_course(folder)
+    chapters = read_course(lessons_dir)
     lessons = [lesson for chapter in chapters for lesson in chapter.lessons]
-    rules = read_rules(folder)
+    rules = read_rule_lessons(lessons_dir)
     live, paper = (
-        [part for file in sorted((folder / inner).glob("*.txt")) for part in parts_of(file)]
-        for inner in (LIVE, PAPER)
+        [
+            part
+            for file in sorted((lessons_dir / subdirectory).glob("*.txt"))
+            for part in read_lesson_parts(file)
+        ]
+        for subdirectory in (LIVE_LESSONS_DIR, PAPER_SCENARIOS_DIR)
     )
-    found = [
-        NAME,
-        OTHERS,
-        *ui_strings.ALL,
+    texts = [
+        LANGUAGE_NAME_TEXT,
+        EXTRA_CHAPTER_TITLE,
+        *ui_strings.ALL_STRINGS,
         *(chapter.title for chapter in chapters),
         *(lesson.title for lesson in lessons),
     ]
-    found += texts_of([*(part for lesson in lessons for part in lesson.parts), *read_quiz(folder), *live])
+    texts += iter_part_texts(
+        [*(part for lesson in lessons for part in lesson.parts), *read_quiz(lessons_dir), *live]
+    )
     for rule in rules:
-        found += [*_told_of(rule), *texts_of([rule.part])]
-    found += [part.title for part in paper]
-    return list(dict.fromkeys(text for text in found if text))
+        texts += [*_rule_header_texts(rule), *iter_part_texts([rule.part])]
+    texts += [part.title for part in paper]
+    return list(dict.fromkeys(text for text in texts if text))
 
 
-@console.program
+@console.cli_entry_point
 def main(arguments: Sequence[str] | None = None) -> int:
     """Print the untranslated texts of a language in the language file format. Return 1 if there are any."""
     parser = argparse.ArgumentParser(
@@ -174,15 +207,15 @@ def main(arguments: Sequence[str] | None = None) -> int:
     language = parser.parse_args(arguments).language
     if Path(language).stem != language:
         parser.error(f"name a language without folder and ending, such as german, not {language}")
-    folder = PROGRAMS / "lessons"
-    file = folder / FOLDER / f"{language}.txt"
-    translations = list(_translations(file)) if file.exists() else []
-    for line, text, _ in (each for each in translations if not each.fits):
+    lessons_dir = SCRIPTS_DIR / "lessons"
+    file = lessons_dir / LANGUAGES_DIR / f"{language}.txt"
+    translations = list(_read_language_file(file)) if file.exists() else []
+    for line, text, _ in (each for each in translations if not each.has_matching_placeholders):
         print(f"{file}:{line}: keep the words in braces as they are in: {text}", file=sys.stderr)
-    known = _known(translations)
-    missing = [text for text in all_texts(folder) if text not in known]
+    known = _valid_translations(translations)
+    missing = [text for text in all_translatable_texts(lessons_dir) if text not in known]
     for text in missing:
-        print(f"{text}\n{TRANSLATION}\n")
+        print(f"{text}\n{TRANSLATION_PREFIX}\n")
     return 1 if missing else 0
 
 

@@ -5,82 +5,86 @@ Each string is a key in the files of lessons/languages. Words in braces are plac
 
 from typing import Final
 
-LEARN: Final = "Learn"
-MY_CLUSTER: Final = "My cluster"
-PLAYGROUND: Final = "Playground"
+LEARN_HEADING: Final = "Learn"
+MY_CLUSTER_BUTTON: Final = "My cluster"
+PLAYGROUND_BUTTON: Final = "Playground"
 
-TITLE: Final = "See it happen, then say why"
-ABOUT: Final = "Each lesson is a real run of the real code. Stop anywhere, change what happens, come back."
-SOME_DONE: Final = "{done} of {count} done · {minutes} min"
-ALL_DONE: Final = "all done"
-LIVE: Final = "live"
-GO_ON_THERE: Final = "go on"
+HOME_TITLE: Final = "See it happen, then say why"
+HOME_DESCRIPTION: Final = (
+    "Each lesson is a real run of the real code. Stop anywhere, change what happens, come back."
+)
+CHAPTER_PROGRESS: Final = "{done} of {count} done · {minutes} min"
+CHAPTER_COMPLETE: Final = "all done"
+LIVE_LESSON_LABEL: Final = "live"
+RESUME_LESSON_LABEL: Final = "go on"
 
-BREAK: Final = "Break a rule"
-BREAK_ABOUT: Final = "The shortest run in which it matters, beside that run intact."
-RULES: Final = "{count} rules"
-PROVED: Final = "No shorter run can break them"
-FOUND: Final = "The shortest that was found"
-ALL_RULES: Final = "All {count} …"
-RULES_PAGE: Final = "All rules"
-BROKEN: Final = "With the rule broken"
-INTACT: Final = "Intact"
-THEY_PART: Final = "They part here. {how}"
-DUEL_STEP: Final = "step {at} of {count} · {length}"
-NEXT_RULE: Final = "Another rule"
+BROKEN_RULES_TITLE: Final = "Break a rule"
+BROKEN_RULES_DESCRIPTION: Final = "The shortest run in which it matters, beside that run intact."
+RULE_COUNT: Final = "{count} rules"
+PROVED_SHORTEST_HEADING: Final = "No shorter run can break them"
+SHORTEST_FOUND_HEADING: Final = "The shortest that was found"
+ALL_RULES_LINK: Final = "All {count} …"
+ALL_RULES_BUTTON: Final = "All rules"
+BROKEN_RUN_TITLE: Final = "With the rule broken"
+INTACT_RUN_TITLE: Final = "Intact"
+RUNS_DIVERGE_MESSAGE: Final = "They part here. {how}"
+COMPARISON_PROGRESS: Final = "step {at} of {count} · {length}"
+NEXT_RULE_BUTTON: Final = "Another rule"
 
-TEST: Final = "Test yourself"
-TEST_ABOUT: Final = (
+QUIZ_TITLE: Final = "Test yourself"
+QUIZ_DESCRIPTION: Final = (
     "The quiz of the Raft user study, with runs in place of drawings. After an hour of lectures students reached 26 of"
     " 60 points."
 )
-TEST_SIZE: Final = "8 questions · 15 min"
-TEST_BEST: Final = "your best: {best} of 60 points"
-BEGIN: Final = "Begin"
+QUIZ_LENGTH: Final = "8 questions · 15 min"
+QUIZ_BEST_SCORE: Final = "your best: {best} of 60 points"
+START_QUIZ_BUTTON: Final = "Begin"
 
-BEAT: Final = "Beat it"
-BEAT_ABOUT: Final = (
+CHALLENGE_TITLE: Final = "Beat it"
+CHALLENGE_DESCRIPTION: Final = (
     "You are the network: lose, double and delay what you like. Safety cannot be beaten. What else can?"
 )
-BEAT_BEST: Final = "your best, in moves: {moves}"
-BEAT_SAFETY: Final = "Two truths"
-BEAT_LIVENESS: Final = "No leader"
-BEAT_BROKEN: Final = "With a rule off"
+CHALLENGE_BEST_SCORE: Final = "your best, in moves: {moves}"
+SAFETY_CHALLENGE_BUTTON: Final = "Two truths"
+LIVENESS_CHALLENGE_BUTTON: Final = "No leader"
+BROKEN_RULE_CHALLENGE_BUTTON: Final = "With a rule off"
 
-PAPER: Final = "The paper, by section"
-PAPER_ABOUT: Final = (
+PAPER_TITLE: Final = "The paper, by section"
+PAPER_DESCRIPTION: Final = (
     "Its rules, each as a run to watch: elections, missing entries, changes of members, reads."
 )
-PAPER_PLAYED: Final = "Rules and figures of the paper and the dissertation, each played message by message."
-PAPER_SEEN: Final = "Of Figure 2's {count} rules you have seen {seen} at work. Not yet: {next}."
-OPEN: Final = "Open"
+PAPER_PAGE_DESCRIPTION: Final = (
+    "Rules and figures of the paper and the dissertation, each played message by message."
+)
+PAPER_RULES_SEEN: Final = "Of Figure 2's {count} rules you have seen {seen} at work. Not yet: {next}."
+OPEN_BUTTON: Final = "Open"
 
-TEACHERS: Final = "For teachers"
-TEACHERS_ABOUT: Final = (
+TEACHERS_TITLE: Final = "For teachers"
+TEACHERS_DESCRIPTION: Final = (
     "A session of 45 minutes, what to ask, what students answer. Handouts as PNG and SVG. Everything runs without a"
     " network, on any machine with Python."
 )
-LARGE: Final = "Large text"
-PLAN: Final = "Session plan"
-STILL: Final = "Without motion"
-MOVING: Final = "With motion"
-LESSON: Final = "Lesson {number}"
+LARGE_TEXT_BUTTON: Final = "Large text"
+SESSION_PLAN_BUTTON: Final = "Session plan"
+DISABLE_MOTION_BUTTON: Final = "Without motion"
+ENABLE_MOTION_BUTTON: Final = "With motion"
+LESSON_HEADING: Final = "Lesson {number}"
 
-STEP: Final = "step {at} of {count} · {minutes} min left"
-DONE: Final = "done"
-ON_YOUR_OWN: Final = "You play on your own, and the lesson waits. What you do is a branch below."
-OVER: Final = "That was it. Go back to any step, or play on from here."
-OVER_WITH_SCORE: Final = (
+LESSON_PROGRESS: Final = "step {at} of {count} · {minutes} min left"
+LESSON_DONE_LABEL: Final = "done"
+OFF_SCRIPT_MESSAGE: Final = "You play on your own, and the lesson waits. What you do is a branch below."
+LESSON_END_MESSAGE: Final = "That was it. Go back to any step, or play on from here."
+LESSON_END_WITH_SCORE_MESSAGE: Final = (
     "That was it. {right} of {asked} answers were right. Go back to any step, or play on from here."
 )
-TO_LESSON: Final = "Back to the lesson"
-LET_IT_HAPPEN: Final = "Let it happen"
-HAPPENS: Final = "It happens …"
-GO_ON: Final = "Go on"
-SKIP: Final = "Skip"
-CLOSE: Final = "Close"
-BACK: Final = "Back"
+RETURN_TO_LESSON_BUTTON: Final = "Back to the lesson"
+RUN_STEP_BUTTON: Final = "Let it happen"
+STEP_RUNNING_LABEL: Final = "It happens …"
+CONTINUE_BUTTON: Final = "Go on"
+SKIP_BUTTON: Final = "Skip"
+CLOSE_BUTTON: Final = "Close"
+BACK_BUTTON: Final = "Back"
 
-ALL: Final = tuple(
+ALL_STRINGS: Final = tuple(
     value for name, value in list(globals().items()) if name.isupper() and isinstance(value, str)
 )

@@ -15,7 +15,7 @@ import time
 from collections.abc import Sequence
 from typing import Any
 
-from glassraft.auth.credentials import peer_access
+from glassraft.auth.credentials import load_peer_credentials
 from glassraft.config import Config, NodeAddress
 from glassraft.errors import ConfigError
 from glassraft.raft.rules import Rules
@@ -23,10 +23,10 @@ from glassraft.rpc.client import Connection, ConnectionFailed
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.tls import TlsFailed
 
-ASK_TIMEOUT_S = 1.0
+RPC_TIMEOUT_S = 1.0
 
 
-class Founding:
+class BootstrapHandshake:
     """A new node's handshake with the other initial members of its cluster. Close it when bootstrap is complete."""
 
     def __init__(self, config: Config, id: int, backup: str = "") -> None:
@@ -36,83 +36,83 @@ class Founding:
         self._id = str(id)
         self._backup = backup
         self._seed = f"{int(time.time()):08x}{secrets.token_hex(12)}"
-        access = peer_access(config)
-        self._others = {
-            node: Connection(node.host, node.port, connect_timeout_s=ASK_TIMEOUT_S, access=access)
+        access = load_peer_credentials(config)
+        self._connections = {
+            node: Connection(node.host, node.port, connect_timeout_s=RPC_TIMEOUT_S, access=access)
             for node in config.nodes
             if node.id != id
         }
         self._members = {str(node.id): str(node) for node in config.nodes}
         self._seeds = {self._id: self._seed}
-        self._refusals: dict[NodeAddress, str] = {}
+        self._rejections: dict[NodeAddress, str] = {}
         """The reason, in parentheses, for each node that is reachable but rejects the connection or the request."""
 
     @property
-    def seed(self) -> str:
+    def cluster_seed(self) -> str:
         """The seed of the node with the lowest ID, which identifies the cluster once the handshake is complete."""
         return self._seeds[min(self._seeds, key=int)]
 
     @property
-    def began_ms(self) -> int:
+    def bootstrap_time_ms(self) -> int:
         """Unix time in milliseconds at which the node with the lowest ID started. All nodes read it from the seed."""
-        return int(self.seed[:8], 16) * 1_000
+        return int(self.cluster_seed[:8], 16) * 1_000
 
-    def founders(self) -> dict[str, Any]:
+    def handshake_response(self) -> dict[str, Any]:
         """Return the Founders response: `members` ("host:port" by ID), the known `seeds` by ID, and the `backup`
         hash.
         """
         return {"members": self._members, "seeds": self._seeds, "backup": self._backup}
 
-    def meet_all(self) -> Sequence[str]:
+    def poll_peers(self) -> Sequence[str]:
         """Query each other node once and return the names of those that did not reply. If all did, bootstrap is
         complete.
 
         A name is followed by a reason if waiting will not help, such as mismatched secrets or certificates. Raise
         `ConfigError` if a node has bootstrapped without this one, or has a different node list or backup.
         """
-        met = {node: self._ask(node, connection) for node, connection in self._others.items()}
-        missing = [node.name + self._refusals.get(node, "") for node, seed in met.items() if not seed]
+        seeds = {node: self._fetch_seed(node, connection) for node, connection in self._connections.items()}
+        missing = [node.name + self._rejections.get(node, "") for node, seed in seeds.items() if not seed]
         if not missing:
-            self._seeds = {self._id: self._seed, **{str(node.id): seed for node, seed in met.items()}}
+            self._seeds = {self._id: self._seed, **{str(node.id): seed for node, seed in seeds.items()}}
         return missing
 
-    def _ask(self, node: NodeAddress, connection: Connection) -> str:
+    def _fetch_seed(self, node: NodeAddress, connection: Connection) -> str:
         """Return another node's seed, or "" if the node does not reply."""
-        self._refusals.pop(node, None)
+        self._rejections.pop(node, None)
         try:
-            answer = connection.call("Founders", timeout_s=ASK_TIMEOUT_S)
+            response = connection.call("Founders", timeout_s=RPC_TIMEOUT_S)
         except ConnectionFailed as error:
             if isinstance(error.__cause__, TlsFailed):
-                self._refusals[node] = f" ({error})"
+                self._rejections[node] = f" ({error})"
             return ""
         except Fault as fault:
             if fault.name != "unknown_method":
-                self._refusals[node] = f" ({fault.message})"
+                self._rejections[node] = f" ({fault.message})"
                 return ""
-            answer = {}  # an older release that lacks this RPC
+            response = {}  # an older release that lacks this RPC
         # A node that started with existing files has no seeds, and replies with {}.
-        members, seeds = answer.get("members", {}), answer.get("seeds", {})
+        members, seeds = response.get("members", {}), response.get("seeds", {})
         if Rules().newcomer_is_refused(members, seeds, self._id, self._seed):
             raise ConfigError(
                 f"{node.name} belongs to a cluster that has begun already, and this new n{self._id} is no part of it. "
-                + how_to_come_back(self._id, str(node))
+                + rejoin_instructions(self._id, str(node))
             )
         if members != self._members:
             raise ConfigError(
                 f"{node.name} was started with another list of nodes: use the same config.json on every machine"
             )
-        if answer.get("backup", "") != self._backup:
+        if response.get("backup", "") != self._backup:
             raise ConfigError(
-                f"{node.name} begins {'with another' if answer.get('backup') else 'without a'} backup: start all "
+                f"{node.name} begins {'with another' if response.get('backup') else 'without a'} backup: start all "
                 "nodes with the same one (--new --from FILE), or all without"
             )
         return str(seeds.get(str(node.id), ""))
 
-    def is_counted_on(self) -> bool:
+    def may_be_known_to_peers(self) -> bool:
         """Return True if another node may have recorded this node's seed, and would therefore reject a replacement."""
-        for connection in self._others.values():
+        for connection in self._connections.values():
             try:
-                seeds = connection.call("Founders", timeout_s=ASK_TIMEOUT_S).get("seeds")
+                seeds = connection.call("Founders", timeout_s=RPC_TIMEOUT_S).get("seeds")
             except (ConnectionFailed, Fault):
                 return True
             if not seeds or self._id in seeds:
@@ -120,11 +120,11 @@ class Founding:
         return False
 
     def close(self) -> None:
-        for connection in self._others.values():
+        for connection in self._connections.values():
             connection.close()
 
 
-def how_to_come_back(id: int | str, contact: str = "HOST:PORT") -> str:
+def rejoin_instructions(id: int | str, contact: str = "HOST:PORT") -> str:
     """Return instructions for rejoining a node that has lost its files."""
     return (
         f"If n{id} was a member before, its files are gone with all that it promised: remove it (python cluster.py "

@@ -4,28 +4,28 @@ import contextlib
 import time
 from pathlib import Path
 
-from glassraft.auth.credentials import guard_of, server_tls
+from glassraft.auth.credentials import load_access_policy, load_server_tls_context
 from glassraft.config import Config, NodeAddress
 from glassraft.errors import ConfigError
 from glassraft.jobqueue.machine.initial_state import new_cluster_id, restored_cluster_id
-from glassraft.node.bootstrap import Founding, how_to_come_back
-from glassraft.node.shutdown import Ending
+from glassraft.node.bootstrap import BootstrapHandshake, rejoin_instructions
+from glassraft.node.shutdown import ShutdownRequest
 from glassraft.rpc.http_pages import Page
 from glassraft.rpc.server import RpcServer, ServerLimits
 from glassraft.rpc.sockets import is_loopback
 from glassraft.storage import node_files
 from glassraft.storage.identity import Identity
-from glassraft.storage.restoring import Copied
+from glassraft.storage.restoring import StagedRestore
 from glassraft.util.diagnostics import log_info
 
-MEET_AGAIN_S = 0.05
+HANDSHAKE_RETRY_S = 0.05
 """Seconds between handshake rounds. It is short enough for a new cluster to have a leader within two seconds."""
 
-SAY_WHO_IS_MISSING_S = 3.0
+LOG_MISSING_NODES_AFTER_S = 3.0
 STOP_GRACE_S = 1.0
 
 
-def identity_of(config: Config, id: int, cluster_id: str) -> Identity:
+def identity_from_config(config: Config, id: int, cluster_id: str) -> Identity:
     """Return the identity that a node's files should have according to config.json."""
     return Identity(cluster_id, config.cluster, id, {node.id: str(node) for node in config.nodes})
 
@@ -35,44 +35,47 @@ class BootstrapServer(RpcServer):
     requests.
     """
 
-    def __init__(self, config: Config, node: NodeAddress, founding: Founding) -> None:
-        self._node, self._founding = node, founding
-        self._says = f"{node.name} is new, and its cluster has not begun yet"
-        pages = {"/healthz": lambda: Page(200, "ok\n"), "/readyz": lambda: Page(503, f"{self._says}\n")}
+    def __init__(self, config: Config, node: NodeAddress, handshake: BootstrapHandshake) -> None:
+        self._node, self._handshake = node, handshake
+        self._status_message = f"{node.name} is new, and its cluster has not begun yet"
+        pages = {
+            "/healthz": lambda: Page(200, "ok\n"),
+            "/readyz": lambda: Page(503, f"{self._status_message}\n"),
+        }
         limits = ServerLimits(max_connections=0)
         super().__init__(
             node.host,
             node.port,
             limits=limits,
             name=node.name,
-            vital=("Founders",),
+            priority_methods=("Founders",),
             pages=pages,
-            guard=guard_of(config),
-            tls=server_tls(config, node.id),
+            access_policy=load_access_policy(config),
+            tls=load_server_tls_context(config, node.id),
         )
-        self.register_function(founding.founders, "Founders")
+        self.register_function(handshake.handshake_response, "Founders")
 
-    def full(self) -> str:
+    def connection_limit_message(self) -> str:
         """Return the bootstrap status, which is sent to every rejected caller."""
-        return self._says
+        return self._status_message
 
-    def wait(self, ending: Ending) -> None:
+    def wait_for_peers(self, shutdown: ShutdownRequest) -> None:
         """Block until the handshake completes or shutdown is requested. Log the missing nodes if the wait is long."""
-        say_at, said = time.monotonic() + SAY_WHO_IS_MISSING_S, ""
-        while (missing := self._founding.meet_all()) and not ending.told.wait(MEET_AGAIN_S):
-            waits = f"waits for {' and '.join(missing)}: a cluster begins with all its nodes"
-            self._says = f"{self._node.name} is new, and {waits}"
-            if time.monotonic() >= say_at and said != self._says:
-                said = self._says
-                log_info(f"{said}. {how_to_come_back(self._node.id)}")
+        log_at, logged = time.monotonic() + LOG_MISSING_NODES_AFTER_S, ""
+        while (missing := self._handshake.poll_peers()) and not shutdown.requested.wait(HANDSHAKE_RETRY_S):
+            waiting_for = f"waits for {' and '.join(missing)}: a cluster begins with all its nodes"
+            self._status_message = f"{self._node.name} is new, and {waiting_for}"
+            if time.monotonic() >= log_at and logged != self._status_message:
+                logged = self._status_message
+                log_info(f"{logged}. {rejoin_instructions(self._node.id)}")
 
 
-def refuse_loopback(config: Config, id: int) -> None:
+def reject_loopback_address(config: Config, id: int) -> None:
     """Raise `ConfigError` if this node is on loopback but a peer is not. Debian maps the host name to 127.0.1.1."""
     node = config.node(id)
     with contextlib.suppress(OSError, UnicodeError):  # unresolvable hosts are reported later
         if is_loopback(node.host, node.port) and not all(
-            is_loopback(*at) for at in config.addresses().values()
+            is_loopback(*address) for address in config.addresses().values()
         ):
             raise ConfigError(
                 f"{node.host} is a loopback address on this machine, where no other node reaches {node.name}: correct "
@@ -80,32 +83,34 @@ def refuse_loopback(config: Config, id: int) -> None:
             )
 
 
-def found_cluster(
-    config: Config, id: int, name: str, ending: Ending, backup: Path | None = None
-) -> Founding | None:
+def bootstrap_node(
+    config: Config, id: int, name: str, shutdown: ShutdownRequest, backup: Path | None = None
+) -> BootstrapHandshake | None:
     """Complete the bootstrap handshake and create a new node's files. Return None if shutdown is requested first.
 
     `name` is the cluster's display name, and `backup` is an optional backup to restore. Raise `ConfigError` if
     the handshake is rejected or peers could not reach this node, and `BadBackup` if the backup is unusable.
     """
-    refuse_loopback(config, id)
+    reject_loopback_address(config, id)
     files = config.raft_file(id), config.queue_file(id)
-    node_files.check_is_new(files[0])
-    copied = None if backup is None else Copied(backup, *files)
+    node_files.check_node_is_new(files[0])
+    copied = None if backup is None else StagedRestore(backup, *files)
     with contextlib.ExitStack() as cleanup:
-        founding = Founding(config, id, copied.sha256 if copied else "")
-        cleanup.callback(founding.close)
-        if founding.meet_all():
-            lobby = BootstrapServer(config, config.node(id), founding)
-            cleanup.callback(lobby.stop, STOP_GRACE_S)
-            lobby.start()
-            lobby.wait(ending)
-        if ending.told.is_set():
+        handshake = BootstrapHandshake(config, id, copied.sha256 if copied else "")
+        cleanup.callback(handshake.close)
+        if handshake.poll_peers():
+            server = BootstrapServer(config, config.node(id), handshake)
+            cleanup.callback(server.stop, STOP_GRACE_S)
+            server.start()
+            server.wait_for_peers(shutdown)
+        if shutdown.requested.is_set():
             return None
         # Create the files while the server is still running, so that the other nodes can finish their handshakes.
         if copied is None:
-            node_files.create(*files, identity_of(config, id, new_cluster_id(name, founding.seed)))
+            node_files.create(
+                *files, identity_from_config(config, id, new_cluster_id(name, handshake.cluster_seed))
+            )
         else:
-            cluster_id = restored_cluster_id(copied.cluster_id, name, founding.seed)
-            copied.finish(identity_of(config, id, cluster_id), founding.began_ms)
-        return founding
+            cluster_id = restored_cluster_id(copied.cluster_id, name, handshake.cluster_seed)
+            copied.finish(identity_from_config(config, id, cluster_id), handshake.bootstrap_time_ms)
+        return handshake

@@ -10,35 +10,37 @@ from collections.abc import Sequence
 from typing import Final
 
 from glassraft.rpc.client import ConnectionFailed, call_once
-from glassraft.rpc.client_credentials import Access
+from glassraft.rpc.client_credentials import ClientCredentials
 from glassraft.rpc.faults import Fault
-from glassraft.storage.recovery import LeftBehind
+from glassraft.storage.recovery import AbandonedNode
 from glassraft.util import host_port
 from glassraft.util.diagnostics import log_info
 
-ASK_TIMEOUT_S: Final = 1.0
-TELL_AGAIN_S: Final = 5.0
+RPC_TIMEOUT_S: Final = 1.0
+RETRY_INTERVAL_S: Final = 5.0
 
 
-def tell_left_behind(nodes: Sequence[LeftBehind], successor: str, access: Access) -> None:
+def start_fencing_old_nodes(
+    nodes: Sequence[AbandonedNode], successor: str, access: ClientCredentials
+) -> None:
     """Start a daemon thread that keeps sending Retire to the old cluster's nodes until all are fenced."""
     if nodes:
         threading.Thread(
-            target=_tell, args=(list(nodes), successor, access), name="retiring", daemon=True
+            target=_fence_nodes, args=(list(nodes), successor, access), name="retiring", daemon=True
         ).start()
 
 
-def _tell(nodes: Sequence[LeftBehind], successor: str, access: Access) -> None:
+def _fence_nodes(nodes: Sequence[AbandonedNode], successor: str, access: ClientCredentials) -> None:
     while nodes:
-        nodes = [node for node in nodes if not _has_heard(node, successor, access)]
-        time.sleep(TELL_AGAIN_S)
+        nodes = [node for node in nodes if not _try_fence_node(node, successor, access)]
+        time.sleep(RETRY_INTERVAL_S)
 
 
-def _has_heard(node: LeftBehind, successor: str, access: Access) -> bool:
+def _try_fence_node(node: AbandonedNode, successor: str, access: ClientCredentials) -> bool:
     """Send Retire to a node. Return True if no active member of the old cluster remains at its address."""
     address = host_port.from_text(node.address)
     try:
-        call_once(address, "Retire", node.cluster_id, successor, timeout_s=ASK_TIMEOUT_S, access=access)
+        call_once(address, "Retire", node.cluster_id, successor, timeout_s=RPC_TIMEOUT_S, access=access)
     except ConnectionFailed:
         return False
     except Fault as fault:

@@ -9,26 +9,31 @@ from typing import Any
 
 from glassraft.config import Config, NodeAddress
 from glassraft.config.model import MAX_NODE_ID
-from glassraft.config.reader import wrong_with_host
+from glassraft.config.reader import find_host_problem
 from glassraft.errors import ConfigError, GlassraftError
-from glassraft.rpc.client_credentials import Access
+from glassraft.rpc.client_credentials import ClientCredentials
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.rpc.sockets import is_loopback
 from glassraft.storage import node_files
-from glassraft.storage.identity import Identity, read_newest_members
-from glassraft.supervisor.admin_client import add_server, cluster_of, members_of, settled_members
+from glassraft.storage.identity import Identity, read_latest_members
+from glassraft.supervisor.admin_client import (
+    add_server,
+    fetch_cluster_id,
+    fetch_members,
+    wait_for_stable_members,
+)
 from glassraft.util import host_port
 from glassraft.util.diagnostics import log_info
 
 JOIN_TIMEOUT_S = 3600.0
 """Seconds for which a new node keeps trying to join. This is far longer than a large log takes to replicate."""
 
-CHANGE_TIMEOUT_S = 10.0
+MEMBERSHIP_CHANGE_TIMEOUT_S = 10.0
 """Seconds that a joining node waits for a pending membership change, which may be its own removal."""
 
 
-def contact_named(text: str) -> tuple[str, int]:
+def parse_join_address(text: str) -> tuple[str, int]:
     """Parse the HOST:PORT given to `--join`, or raise `ConfigError`."""
     try:
         return host_port.from_text(text)
@@ -37,7 +42,7 @@ def contact_named(text: str) -> tuple[str, int]:
 
 
 @contextlib.contextmanager
-def as_a_member(config: Config) -> Iterator[None]:
+def explain_auth_failure(config: Config) -> Iterator[None]:
     """Convert an "unauthorised" fault to a `ConfigError` that names the settings a joining node is missing."""
     try:
         yield
@@ -50,7 +55,7 @@ def as_a_member(config: Config) -> Iterator[None]:
         ) from fault
 
 
-def address_for_join(config: Config, options: argparse.Namespace) -> NodeAddress:
+def resolve_listen_address(config: Config, options: argparse.Namespace) -> NodeAddress:
     """Return a joining node's address from the command line or else config.json. Raise `ConfigError` if it is
     unusable.
     """
@@ -61,10 +66,10 @@ def address_for_join(config: Config, options: argparse.Namespace) -> NodeAddress
         raise ConfigError(
             f"n{options.id} is not listed in {config.path}: say with --port where it is to serve"
         )
-    if wrong := wrong_with_host(host):
-        raise ConfigError(f"--host is {host}, {wrong}")
+    if problem := find_host_problem(host):
+        raise ConfigError(f"--host is {host}, {problem}")
     with contextlib.suppress(OSError, UnicodeError):  # unresolvable hosts are reported later
-        if is_loopback(host, port) and not _is_here(*contact_named(options.join)):
+        if is_loopback(host, port) and not _is_local_address(*parse_join_address(options.join)):
             raise ConfigError(
                 f"n{options.id} would serve at {host}, where no other machine reaches it: say with --host at which "
                 "address of this machine the others do"
@@ -72,16 +77,16 @@ def address_for_join(config: Config, options: argparse.Namespace) -> NodeAddress
     return NodeAddress(options.id, host, port)
 
 
-def _is_here(host: str, port: int) -> bool:
+def _is_local_address(host: str, port: int) -> bool:
     """Return True if the address belongs to this host. Raise `OSError` if it cannot be resolved."""
-    for family, _, _, _, place in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM):
-        with contextlib.suppress(OSError), socket.socket(family) as found:
-            found.bind((place[0], 0))
+    for family, _, _, _, socket_address in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM):
+        with contextlib.suppress(OSError), socket.socket(family) as probe:
+            probe.bind((socket_address[0], 0))
             return True
     return False
 
 
-def make_joining_files(config: Config, id: int, cluster_id: str) -> None:
+def create_files_for_join(config: Config, id: int, cluster_id: str) -> None:
     """Create a joining node's files with no members. The node learns the membership from the replicated log."""
     if not 1 <= id <= MAX_NODE_ID:
         raise ConfigError(f"--id is {id}; write a whole number from 1 to {MAX_NODE_ID}")
@@ -89,10 +94,10 @@ def make_joining_files(config: Config, id: int, cluster_id: str) -> None:
     node_files.create(config.raft_file(id), config.queue_file(id), identity)
 
 
-def refuse_lost_member(id: int, contact: tuple[str, int], access: Access) -> None:
+def reject_member_without_files(id: int, contact: tuple[str, int], access: ClientCredentials) -> None:
     """Raise `ConfigError` if a node without files is still a member, since its vote could undo committed entries."""
-    with contextlib.closing(LeaderClient([contact], access=access)) as calls:
-        is_member = id in settled_members(calls, CHANGE_TIMEOUT_S)
+    with contextlib.closing(LeaderClient([contact], access=access)) as client:
+        is_member = id in wait_for_stable_members(client, MEMBERSHIP_CHANGE_TIMEOUT_S)
     if is_member:
         raise ConfigError(
             f"this server is a member of that cluster, and its files are gone, with all that it promised. "
@@ -100,69 +105,71 @@ def refuse_lost_member(id: int, contact: tuple[str, int], access: Access) -> Non
         )
 
 
-def refuse_moved_member(
-    config: Config, address: NodeAddress, contact: tuple[str, int], access: Access
+def reject_changed_address(
+    config: Config, address: NodeAddress, contact: tuple[str, int], access: ClientCredentials
 ) -> None:
     """Raise `ConfigError` if the node is registered at another address. It could be elected but not be reached."""
-    _, members = read_newest_members(config.raft_file(address.id))
+    _, members = read_latest_members(config.raft_file(address.id))
     known = members.get(address.id)
-    if known is None or not _is_elsewhere(known, address):
+    if known is None or not _addresses_differ(known, address):
         return  # do not contact the cluster, which may be waiting for this node to start
-    with contextlib.closing(LeaderClient([contact], access=access)) as calls:
-        is_member = address.id in settled_members(calls, CHANGE_TIMEOUT_S)
-        if is_member and (where := _known_elsewhere(calls, address)):
+    with contextlib.closing(LeaderClient([contact], access=access)) as client:
+        is_member = address.id in wait_for_stable_members(client, MEMBERSHIP_CHANGE_TIMEOUT_S)
+        if is_member and (registered := _find_conflicting_address(client, address)):
             raise ConfigError(
-                f"the others call it at {where}, not at {address}. Let it serve there, or remove it first (python "
+                f"the others call it at {registered}, not at {address}. Let it serve there, or remove it first (python "
                 f"cluster.py remove {address.id}), then let it join again"
             )
 
 
-def _known_elsewhere(calls: LeaderClient, address: NodeAddress) -> str:
+def _find_conflicting_address(client: LeaderClient, address: NodeAddress) -> str:
     """Return the member's registered address if it differs from `address`, or else ""."""
     with contextlib.suppress(GlassraftError):
-        _, members = members_of(calls)
-        where, _ = members[address.id]
-        if _is_elsewhere(host_port.from_text(where), address):
-            return where
+        _, members = fetch_members(client)
+        registered, _ = members[address.id]
+        if _addresses_differ(host_port.from_text(registered), address):
+            return registered
     return ""
 
 
-def _is_elsewhere(known: tuple[str, int], address: NodeAddress) -> bool:
+def _addresses_differ(known: tuple[str, int], address: NodeAddress) -> bool:
     """Return True if two addresses resolve to different endpoints, and False if either cannot be resolved."""
     with contextlib.suppress(OSError, UnicodeError):
-        return _places(*known).isdisjoint(_places(address.host, address.port))
+        return _resolve_addresses(*known).isdisjoint(_resolve_addresses(address.host, address.port))
     return False
 
 
-def _places(host: str, port: int) -> set[Any]:
+def _resolve_addresses(host: str, port: int) -> set[Any]:
     """Return the socket addresses to which a host and port resolve, or raise `OSError`."""
     return {found[4] for found in socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)}
 
 
-def ask_to_be_added(address: NodeAddress, cluster_id: str, contact: tuple[str, int], access: Access) -> None:
+def start_join_thread(
+    address: NodeAddress, cluster_id: str, contact: tuple[str, int], access: ClientCredentials
+) -> None:
     """Start a thread that requests membership until this node is a voter. It has no effect on an existing voter.
 
     A removed member can rejoin with its old files, because it has kept its Raft state like a node that was offline.
     """
 
-    def ask() -> None:
-        calls = LeaderClient([contact], access=access)
-        calls.learn_members()  # the contact node may be about to leave
+    def request_membership() -> None:
+        client = LeaderClient([contact], access=access)
+        client.refresh_members()  # the contact node may be about to leave
         try:
-            if cluster_of(contact, JOIN_TIMEOUT_S, access, say) != cluster_id:
+            if fetch_cluster_id(contact, JOIN_TIMEOUT_S, access, log) != cluster_id:
                 raise ConfigError(
                     f"its files are another cluster's than that of {host_port.to_text(*contact)}: "
                     "move them away first"
                 )
-            add_server(calls, address.id, (address.host, address.port), JOIN_TIMEOUT_S, say)
-            say("it is a member of the cluster, and votes")
+            add_server(client, address.id, (address.host, address.port), JOIN_TIMEOUT_S, log)
+            log("it is a member of the cluster, and votes")
         except GlassraftError as error:
             if not (isinstance(error, Fault) and error.name == "already_member"):
-                say(f"it was not added: {error}")
+                log(f"it was not added: {error}")
         finally:
-            calls.close()
+            client.close()
 
-    def say(text: str) -> None:
+    def log(text: str) -> None:
         log_info(f"{address.name}: {text}")
 
-    threading.Thread(target=ask, name="join", daemon=True).start()
+    threading.Thread(target=request_membership, name="join", daemon=True).start()

@@ -11,58 +11,60 @@ import subprocess
 import sys
 from collections.abc import Iterator, Sequence
 
-from glassraft.auth.credentials import own_access
+from glassraft.auth.credentials import load_user_credentials
 from glassraft.config import DEFAULT_PATH, Config, NodeAddress, load
 from glassraft.errors import ConfigError, GlassraftError
 from glassraft.jobqueue import backup_file
 from glassraft.storage.identity import (
     DiskFailed,
     Identity,
-    check_sqlite,
+    check_sqlite_version,
     describe_members,
     read_identity,
-    read_last_position,
-    read_newest_members,
+    read_last_log_position,
+    read_latest_members,
 )
-from glassraft.supervisor.reporter import say
-from glassraft.supervisor.supervisor import jobs_command
-from glassraft.util.console import command_line
+from glassraft.supervisor.reporter import print_status
+from glassraft.supervisor.supervisor import build_jobs_command
+from glassraft.util.console import quote_command
 
 CONNECT_TIMEOUT_S = 0.5
 
 
-def prepare(arguments: argparse.Namespace) -> Config:
+def run_preflight(arguments: argparse.Namespace) -> Config:
     """Run the checks, prepare the directories and return the nodes' configuration, or raise `GlassraftError`."""
-    check_sqlite()
+    check_sqlite_version()
     check_tasks(arguments.tasks)
     config = load(arguments.config)
     if arguments.nodes is not None:
         config = config.with_nodes(arguments.nodes)
     for warning in config.warnings:
-        say(f"Warning: {warning}")
-    own_access(config)  # fail early: cluster.py and the worker need credentials
+        print_status(f"Warning: {warning}")
+    load_user_credentials(config)  # fail early: cluster.py and the worker need credentials
     check_ports(config.nodes)
     if arguments.restore:
         backup_file.read(arguments.restore).check()  # before --fresh deletes anything
     config.make_folders()
     if arguments.fresh and (removed := remove_old_files(config)):
-        say(f"Removed {removed} files of the old cluster.")
+        print_status(f"Removed {removed} files of the old cluster.")
     if arguments.restore and config.raft_files():
         raise ConfigError(
             f"{config.folders.data} holds a cluster already, and a backup makes a new one: name another data folder "
             "in config.json, or remove the old data with --fresh"
         )
-    changed = stored_members(config)
+    changed = load_stored_membership(config)
     if changed is not None:
         if changed.addresses() != config.addresses():
-            say(f"The cluster has other members by now than {config.path} says: {names(changed.members())}.")
+            print_status(
+                f"The cluster has other members by now than {config.path} says: {format_node_names(changed.members())}."
+            )
         check_ports([node for node in changed.nodes if node not in config.nodes])
-        return hand_over(changed)
+        return write_derived_config(changed)
     check_identities(config)
-    return hand_over(config) if arguments.nodes is not None else config
+    return write_derived_config(config) if arguments.nodes is not None else config
 
 
-def names(node_ids: Sequence[int]) -> str:
+def format_node_names(node_ids: Sequence[int]) -> str:
     """Format node IDs as "n1, n2, n3"."""
     return ", ".join(f"n{node_id}" for node_id in node_ids)
 
@@ -71,13 +73,13 @@ def check_tasks(modules: Sequence[str]) -> None:
     """Raise `ConfigError` if the worker could not import the task modules. The import is tried in a subprocess."""
     if not modules:
         return
-    tried = subprocess.run(jobs_command("tasks", modules), capture_output=True, text=True)
-    if tried.returncode:
-        raise ConfigError(tried.stderr.strip().removeprefix("jobs.py: "))
+    result = subprocess.run(build_jobs_command("tasks", modules), capture_output=True, text=True)
+    if result.returncode:
+        raise ConfigError(result.stderr.strip().removeprefix("jobs.py: "))
 
 
 @contextlib.contextmanager
-def leaving_damage_to_its_node() -> Iterator[None]:
+def ignore_node_file_errors() -> Iterator[None]:
     """Suppress errors in one node's files, which that node reports when it starts. `DiskFailed` propagates."""
     try:
         yield
@@ -87,39 +89,39 @@ def leaving_damage_to_its_node() -> Iterator[None]:
         pass
 
 
-def stored_members(config: Config) -> Config | None:
+def load_stored_membership(config: Config) -> Config | None:
     """Return `config` with the newest membership in the nodes' files, or None if the membership never changed."""
     newest: tuple[int, dict[int, tuple[str, int]]] = (0, {})
     for file in config.raft_files():
-        with leaving_damage_to_its_node():
-            newest = max(newest, read_newest_members(file), key=lambda members: members[0])
+        with ignore_node_file_errors():
+            newest = max(newest, read_latest_members(file), key=lambda members: members[0])
     return config.with_members(newest[1]) if newest[0] else None
 
 
 def check_ports(nodes: Sequence[NodeAddress]) -> None:
     """Raise `ConfigError` if a node's port is in use or its address belongs to another host."""
-    used = [node.port for node in nodes if is_used(node)]
+    used = [node.port for node in nodes if is_port_in_use(node)]
     if used:
         ports = ", ".join(str(port) for port in used)
-        which = f"port {ports} is" if len(used) == 1 else f"ports {ports} are"
+        subject = f"port {ports} is" if len(used) == 1 else f"ports {ports} are"
         raise ConfigError(
-            f"{which} in use: is another cluster running here? Stop it, or change the ports in config.json"
+            f"{subject} in use: is another cluster running here? Stop it, or change the ports in config.json"
         )
 
 
-def is_used(node: NodeAddress) -> bool:
+def is_port_in_use(node: NodeAddress) -> bool:
     """Return True if a process listens at a node's address. Raise `ConfigError` if the address cannot be bound."""
     try:
         family, _, _, _, address = socket.getaddrinfo(node.host, node.port, type=socket.SOCK_STREAM)[0]
         # Try both connect and bind: on some systems, a wildcard listener does not make a specific bind fail.
-        with socket.socket(family, socket.SOCK_STREAM) as knocking:
-            knocking.settimeout(CONNECT_TIMEOUT_S)
-            if knocking.connect_ex(address) == 0:
+        with socket.socket(family, socket.SOCK_STREAM) as probe:
+            probe.settimeout(CONNECT_TIMEOUT_S)
+            if probe.connect_ex(address) == 0:
                 return True
-        with socket.socket(family, socket.SOCK_STREAM) as listening:
+        with socket.socket(family, socket.SOCK_STREAM) as listener:
             if sys.platform != "win32":
-                listening.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-            listening.bind(address)
+                listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            listener.bind(address)
     except OSError as error:
         if error.errno == errno.EADDRINUSE:
             return True
@@ -133,7 +135,7 @@ def is_used(node: NodeAddress) -> bool:
 def remove_old_files(config: Config) -> int:
     """Delete only the files that the old cluster's nodes wrote, for `--fresh`, and return their number."""
     for node_id in config.nodes_with_files():
-        with leaving_damage_to_its_node():  # damaged or foreign files are deleted too
+        with ignore_node_file_errors():  # damaged or foreign files are deleted too
             read_identity(config.raft_file(node_id))
     files = config.written_files()
     for file in files:
@@ -150,43 +152,46 @@ def check_identities(config: Config) -> None:
     for node_id in config.nodes_with_files():
         file = config.raft_file(node_id)
         stored = None
-        with leaving_damage_to_its_node():
+        with ignore_node_file_errors():
             stored = read_identity(file)
         if stored is None:
             continue
         members = {node.id: str(node) for node in config.nodes}
         identity = Identity(cluster_id, config.cluster, node_id, members)
-        if not identity.has_members(stored.members) and stored.node_id == node_id:
-            raise ConfigError(other_members(config, stored, members))
-        identity.check(stored, file)
+        if not identity.has_same_members(stored.members) and stored.node_id == node_id:
+            raise ConfigError(describe_member_mismatch(config, stored, members))
+        identity.check_matches(stored, file)
         cluster_id = stored.cluster_id
 
 
-def other_members(config: Config, stored: Identity, members: dict[int, str]) -> str:
+def describe_member_mismatch(config: Config, stored: Identity, members: dict[int, str]) -> str:
     """Return the error message for data created with a different list of nodes, including the possible remedies."""
     count = len(stored.members)
     same_start = all(members.get(node_id) in (address, None) for node_id, address in stored.members.items())
-    back = f"--nodes {count}" if same_start and count != len(members) else "the old list in config.json"
+    remedy = f"--nodes {count}" if same_start and count != len(members) else "the old list in config.json"
     if stored.members.keys() == members.keys() == set(config.nodes_with_files()):
-        back += f"; or, where only the addresses are others now, with `{_go_on_there(config)}`, which keeps all jobs"
+        remedy += (
+            f"; or, where only the addresses are others now, with `{_format_recover_command(config)}`, "
+            "which keeps all jobs"
+        )
     return (
         f"{config.folders.data} holds the data of {describe_members(stored.members)}, and now "
         f"{describe_members(members)} are asked for: a quorum changed by hand loses what was committed. "
-        f"Start with {back}, or with --fresh to begin anew without that data"
+        f"Start with {remedy}, or with --fresh to begin anew without that data"
     )
 
 
-def _go_on_there(config: Config) -> str:
+def _format_recover_command(config: Config) -> str:
     """Return the `--recover` command that makes the node with the most up-to-date log a cluster at its new address."""
     best, *others = sorted(
-        config.members(), key=lambda id: read_last_position(config.raft_file(id)), reverse=True
+        config.members(), key=lambda id: read_last_log_position(config.raft_file(id)), reverse=True
     )
-    where = [] if config.path == DEFAULT_PATH else ["--config", config.path]
+    config_option = [] if config.path == DEFAULT_PATH else ["--config", config.path]
     lost = ",".join(map(str, sorted(others)))
-    return command_line("python", "node.py", *where, "--id", best, "--recover", lost)
+    return quote_command("python", "node.py", *config_option, "--id", best, "--recover", lost)
 
 
-def hand_over(config: Config) -> Config:
+def write_derived_config(config: Config) -> Config:
     """Write a derived configuration to a file for the nodes, and return it as they will load it."""
     file = config.derived_file()
     try:

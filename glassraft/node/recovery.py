@@ -11,27 +11,27 @@ from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Final
 
-from glassraft.auth.credentials import own_access
+from glassraft.auth.credentials import load_user_credentials
 from glassraft.config import Config
 from glassraft.errors import ConfigError, GlassraftError
 from glassraft.jobqueue.machine.initial_state import restored_cluster_id
-from glassraft.node.bootstrap_server import identity_of
+from glassraft.node.bootstrap_server import identity_from_config
 from glassraft.raft.configuration import Address
 from glassraft.raft.messages import LogPosition
 from glassraft.rpc.client import ConnectionFailed, call_once
-from glassraft.rpc.client_credentials import Access
+from glassraft.rpc.client_credentials import ClientCredentials
 from glassraft.rpc.faults import Fault
 from glassraft.storage import node_files, recovery
 from glassraft.storage.identity import Identity, read_identity
 from glassraft.storage.node_files import NodeFiles
-from glassraft.storage.snapshot_file import SnapshotNames
+from glassraft.storage.snapshot_file import SnapshotPaths
 from glassraft.util import host_port
 from glassraft.util.diagnostics import log_info
 
-ASK_TIMEOUT_S: Final = 2.0
+RPC_TIMEOUT_S: Final = 2.0
 
 
-def lost_nodes(text: str) -> set[int]:
+def parse_lost_nodes(text: str) -> set[int]:
     """Parse a list of node IDs such as "1,3", or raise `ConfigError`."""
     try:
         return {int(id.strip().removeprefix("n")) for id in text.split(",")}
@@ -48,52 +48,53 @@ def recover(config: Config, id: int, lost: Collection[int], host: str = "", port
     address. Raise `ConfigError` if the old cluster could still make progress or another survivor's log is more up
     to date.
     """
-    raft_file, access = config.raft_file(id), own_access(config)
+    raft_file, access = config.raft_file(id), load_user_credentials(config)
     stored = read_identity(raft_file)
-    identity = replace(identity_of(config, id, ""), members=stored.members if stored else {})
+    identity = replace(identity_from_config(config, id, ""), members=stored.members if stored else {})
     with contextlib.closing(node_files.open_files(raft_file, identity)) as files:
-        old = files.raft.identity.cluster_id
-        voters = set(files.raft.load_history()[-1][1].voters)
+        old_cluster_id = files.raft.identity.cluster_id
+        voters = set(files.raft.load_configurations()[-1][1].voters)
         addresses = files.raft.load_addresses()
-        given_up = {node.node_id for node in recovery.left_behind(files.raft.connection)}
-        if given_up - voters >= set(lost):
+        abandoned = {node.node_id for node in recovery.read_abandoned_nodes(files.raft.connection)}
+        if abandoned - voters >= set(lost):
             raise ConfigError(f"n{id} has been recovered already: start it without --recover")
-        _check_lost(id, voters, lost)
-        for each in sorted(voters - {id}):
-            if each in lost:
-                _refuse_if_there(each, addresses[each], old, access)
+        _check_majority_lost(id, voters, lost)
+        for voter in sorted(voters - {id}):
+            if voter in lost:
+                _check_node_unreachable(voter, addresses[voter], old_cluster_id, access)
             else:
-                _refuse_if_ahead(each, addresses[each], old, files.log.last, access)
-        _apply_all(files)
-        log_info(_what_may_be_lost(id, lost, files))
+                _check_survivor_not_ahead(voter, addresses[voter], old_cluster_id, files.log.last, access)
+        _apply_entire_log(files)
+        log_info(_describe_possible_data_loss(id, lost, files))
         now_ms = time.time_ns() // 1_000_000
-        served = addresses[id]
+        address = addresses[id]
         if files.raft.identity.members:  # an initial member, whose address comes from config.json
-            served = config.node(id).host, config.node(id).port
-        members = {id: host_port.to_text(host or served[0], port or served[1])}
-        identity = Identity(restored_cluster_id(old), config.cluster, id, members)
-        base, queue_file = recovery.copy_queue(files.queue.path, SnapshotNames(raft_file), identity, now_ms)
-        files.raft.go_on_alone(identity, base, queue_file)
+            address = config.node(id).host, config.node(id).port
+        members = {id: host_port.to_text(host or address[0], port or address[1])}
+        identity = Identity(restored_cluster_id(old_cluster_id), config.cluster, id, members)
+        base, queue_file = recovery.copy_queue(files.queue.path, SnapshotPaths(raft_file), identity, now_ms)
+        files.raft.force_new_cluster(identity, base, queue_file)
 
 
-def _check_lost(id: int, voters: Collection[int], lost: Collection[int]) -> None:
-    strangers = sorted(set(lost) - set(voters))
-    if id not in voters or id in lost or strangers:
-        others = ", ".join(f"n{each}" for each in sorted(voters))
+def _check_majority_lost(id: int, voters: Collection[int], lost: Collection[int]) -> None:
+    non_voters = sorted(set(lost) - set(voters))
+    if id not in voters or id in lost or non_voters:
+        voter_names = ", ".join(f"n{each}" for each in sorted(voters))
         raise ConfigError(
-            f"n{id} goes on without voters of its cluster, which are {others}: name those that are lost"
+            f"n{id} goes on without voters of its cluster, which are {voter_names}: name those that are lost"
         )
-    left = len(voters) - len(lost)
-    if left > len(voters) // 2:
+    survivors = len(voters) - len(lost)
+    if survivors > len(voters) // 2:
         raise ConfigError(
-            f"{left} of {len(voters)} nodes are left, which is a majority: start them, and they go on by themselves"
+            f"{survivors} of {len(voters)} nodes are left, which is a majority: start them, "
+            "and they go on by themselves"
         )
 
 
-def _refuse_if_there(id: int, address: Address, cluster: str, access: Access) -> None:
+def _check_node_unreachable(id: int, address: Address, cluster: str, access: ClientCredentials) -> None:
     """Raise `ConfigError` if a lost node's address accepts connections, unless it reports a different cluster."""
     try:
-        if call_once(address, "Ping", timeout_s=ASK_TIMEOUT_S, access=access)["cluster"] != cluster:
+        if call_once(address, "Ping", timeout_s=RPC_TIMEOUT_S, access=access)["cluster"] != cluster:
             return
     except ConnectionFailed as failure:
         if not failure.sent:
@@ -105,38 +106,41 @@ def _refuse_if_there(id: int, address: Address, cluster: str, access: Access) ->
     )
 
 
-def _refuse_if_ahead(id: int, address: Address, cluster: str, last: LogPosition, access: Access) -> None:
+def _check_survivor_not_ahead(
+    id: int, address: Address, cluster: str, last: LogPosition, access: ClientCredentials
+) -> None:
     """Raise `ConfigError` unless another survivor responds and its log is no more up to date than this node's."""
     name = f"n{id} at {host_port.to_text(*address)}"
     try:
         state: Mapping[str, int | str]
-        state = call_once(address, "State", timeout_s=ASK_TIMEOUT_S, access=access)
+        state = call_once(address, "State", timeout_s=RPC_TIMEOUT_S, access=access)
     except GlassraftError as error:
         raise ConfigError(
             f"{name} is not named as lost, and does not say what it has ({error}): start it, or name it, too"
         ) from error
     if state["cluster"] != cluster:
         raise ConfigError(f"{name} belongs to another cluster: name n{id} as lost")
-    theirs = LogPosition(int(state["last_log_term"]), int(state["last_log_index"]))
-    if theirs > last:
+    peer_last = LogPosition(int(state["last_log_term"]), int(state["last_log_index"]))
+    if peer_last > last:
         raise ConfigError(
-            f"{name} knows more: its log ends with entry {theirs.index} of term {theirs.term}, and this one with "
+            f"{name} knows more: its log ends with entry {peer_last.index} of term {peer_last.term}, and this one with "
             f"{last.index} of {last.term}. Recover there"
         )
 
 
-def _apply_all(files: NodeFiles) -> None:
+def _apply_entire_log(files: NodeFiles) -> None:
     """Apply every log entry, even those not known to be committed, since they may have been acknowledged."""
     last = files.log.last.index
     while files.queue.machine.applied_index < last:
-        files.queue.apply(files.raft.read_some(files.queue.machine.applied_index + 1, last))
+        files.queue.apply(files.raft.read_batch(files.queue.machine.applied_index + 1, last))
         files.queue.commit()
 
 
-def _what_may_be_lost(id: int, lost: Collection[int], files: NodeFiles) -> str:
-    seen = time.strftime("%Y-%m-%d %H:%M:%S %z", time.localtime(files.queue.machine.now_ms / 1_000))
+def _describe_possible_data_loss(id: int, lost: Collection[int], files: NodeFiles) -> str:
+    last_time = time.strftime("%Y-%m-%d %H:%M:%S %z", time.localtime(files.queue.machine.now_ms / 1_000))
     names = " and ".join(f"n{each}" for each in sorted(lost))
     return (
-        f"n{id} goes on without {names}, as a new cluster. Its log ends with entry {files.log.last.index}, of {seen}: "
+        f"n{id} goes on without {names}, as a new cluster. "
+        f"Its log ends with entry {files.log.last.index}, of {last_time}: "
         f"what only {names} had is lost, though it may have been acknowledged"
     )

@@ -8,27 +8,27 @@ import sys
 import threading
 from dataclasses import dataclass
 
-from glassraft.util.hangup import hangup, stop_with_parent
+from glassraft.util.hangup import hangup_signals, stop_with_parent
 
 
 @dataclass
-class Ending:
+class ShutdownRequest:
     """A request to shut the node down, with an exit status and reason. Any thread can set it; the main thread waits."""
 
     status: int = 0
     reason: str = ""
 
     def __post_init__(self) -> None:
-        self.told = threading.Event()
+        self.requested = threading.Event()
 
-    def tell(self, status: int, reason: str) -> None:
+    def request(self, status: int, reason: str) -> None:
         """Request shutdown. Only the first request's status and reason are kept."""
-        if not self.told.is_set():
+        if not self.requested.is_set():
             self.status, self.reason = status, reason
-            self.told.set()
+            self.requested.set()
 
 
-def end_with_parent(ending: Ending) -> None:
+def shut_down_with_parent(shutdown: ShutdownRequest) -> None:
     """Request shutdown when the parent process exits, which closes the pipe on standard input.
 
     This prevents orphans on every platform. A paused process cannot read, so Linux also gets a parent-death signal.
@@ -37,18 +37,18 @@ def end_with_parent(ending: Ending) -> None:
         with contextlib.suppress(OSError, AttributeError):
             set_parent_death_signal = 1
             ctypes.CDLL(None, use_errno=True).prctl(set_parent_death_signal, signal.SIGKILL, 0, 0, 0)
-    stop_with_parent(lambda: ending.tell(0, "the program that started it has ended"))
+    stop_with_parent(lambda: shutdown.request(0, "the program that started it has ended"))
 
 
-def end_on_signals(ending: Ending) -> None:
+def install_signal_handlers(shutdown: ShutdownRequest) -> None:
     """Shut down on SIGTERM, SIGINT or SIGHUP. A repeat forces an exit, except SIGHUP, which terminals send twice."""
 
     def on_signal(number: int, frame: object) -> None:
-        if ending.told.is_set() and number in (signal.SIGTERM, signal.SIGINT):
+        if shutdown.requested.is_set() and number in (signal.SIGTERM, signal.SIGINT):
             os._exit(128 + number)
         # Use a new thread: this handler interrupts the main thread, which may hold the event's lock.
         reason = f"stopped by {signal.Signals(number).name}"
-        threading.Thread(target=ending.tell, args=(0, reason), name="signal", daemon=True).start()
+        threading.Thread(target=shutdown.request, args=(0, reason), name="signal", daemon=True).start()
 
-    for number in (signal.SIGTERM, signal.SIGINT, *hangup()):
+    for number in (signal.SIGTERM, signal.SIGINT, *hangup_signals()):
         signal.signal(number, on_signal)

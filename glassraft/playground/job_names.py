@@ -13,16 +13,16 @@ from glassraft.simulation.scenario import Scenario
 from glassraft.simulation.world.node import Node
 
 
-class NamingScenario(Scenario):
+class JobNamingScenario(Scenario):
     """A recorded scenario that tracks the script's name for each job ID."""
 
-    def __init__(self, record: Path) -> None:
+    def __init__(self, record_dir: Path) -> None:
         """Create a scenario that writes its event files to `record_dir`."""
-        super().__init__(record)
-        self._folder = record
+        super().__init__(record_dir)
+        self._directory = record_dir
         self._names: dict[str, dict[int, str]] = {}
         """Job names by job ID and node ID. With a broken rule, nodes may have different jobs under one ID."""
-        self._alike: dict[str, list[str]] = {}
+        self._ids_by_name: dict[str, list[str]] = {}
         """IDs of the jobs that were submitted under each name."""
 
     def noted(self, node: Node, note: TraceEvent) -> None:
@@ -30,34 +30,34 @@ class NamingScenario(Scenario):
         if note.event == "commit":
             was, index = note.fields["was"], note.fields["index"]
             for entry in node.server.log.slice(was + 1, max_entries=index - was, max_bytes=sys.maxsize):
-                self._learn(node.id, entry)
+                self._record_job_names(node.id, entry)
         super().noted(node, note)
 
-    def _learn(self, node: int, entry: Entry) -> None:
-        if commands.op_of(entry.command) != "Submit":
+    def _record_job_names(self, node: int, entry: Entry) -> None:
+        if commands.parse_operation(entry.command) != "Submit":
             return
         for position, job in enumerate(json.loads(entry.command)["a"]["jobs"]):
-            id = ids.to_text(ids.number(entry.index, position))
-            alike = self._alike.setdefault(job["task"], [])
-            if id not in alike:
-                alike.append(id)
-            again = f" ({alike.index(id) + 1})" if id != alike[0] else ""
-            self._names.setdefault(id, {}).setdefault(node, job["task"] + again)
+            id = ids.to_text(ids.make_id(entry.index, position))
+            same_name_ids = self._ids_by_name.setdefault(job["task"], [])
+            if id not in same_name_ids:
+                same_name_ids.append(id)
+            suffix = f" ({same_name_ids.index(id) + 1})" if id != same_name_ids[0] else ""
+            self._names.setdefault(id, {}).setdefault(node, job["task"] + suffix)
 
-    def by_name(self, event: Event) -> Event:
+    def with_job_names(self, event: Event) -> Event:
         """Return the event with its job IDs replaced by the script's job names."""
         if event["event"] != "apply":
             return event
-        return event | {"jobs": [[self._name(event["node"], id), *move] for id, *move in event["jobs"]]}
+        return event | {"jobs": [[self._job_name(event["node"], id), *move] for id, *move in event["jobs"]]}
 
-    def _name(self, node: int, id: str) -> str:
+    def _job_name(self, node: int, id: str) -> str:
         """Return a node's name for a job, or another node's if this node received the job in a snapshot."""
         names = self._names.get(id, {})
         return names.get(node) or next(iter(names.values()), id)
 
-    def name_recorded(self) -> None:
+    def write_job_names_to_files(self) -> None:
         """Replace the job IDs in the event files with job names. Call this after closing the scenario."""
-        for file in self._folder.glob("node-*.jsonl"):
+        for file in self._directory.glob("node-*.jsonl"):
             events = map(json.loads, file.read_text("utf-8").splitlines())
-            lines = [json.dumps(self.by_name(event), separators=(",", ":")) for event in events]
+            lines = [json.dumps(self.with_job_names(event), separators=(",", ":")) for event in events]
             file.write_text("\n".join([*lines, ""]), "utf-8")

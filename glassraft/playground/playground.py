@@ -14,15 +14,15 @@ from typing import Final
 
 from glassraft.errors import GlassraftError
 from glassraft.events import Event
-from glassraft.playground.history_tree import HOLD_ALL, State, Step, Waiting
-from glassraft.playground.job_names import NamingScenario
-from glassraft.simulation.scenario import ScenarioError, parse, play
+from glassraft.playground.history_tree import HOLD_ALL_COMMAND, HeldMessage, HistoryStep, ProcessState
+from glassraft.playground.job_names import JobNamingScenario
+from glassraft.simulation.scenario import ScenarioError, parse_transcript, regenerate_transcript
 from glassraft.simulation.world.node import Node
 
-BEGINNING: Final = ("goal", "given", "holds", "begin", "sent", "hold")
+SETUP_COMMANDS: Final = ("goal", "given", "holds", "begin", "sent", "hold")
 """Commands that belong to the root step if they directly follow the `cluster` command."""
 
-SIZES: Final = range(3, 8)
+CLUSTER_SIZES: Final = range(3, 8)
 
 
 class Playground:
@@ -30,186 +30,195 @@ class Playground:
 
     def __init__(self, lines: Iterable[str]) -> None:
         """Create the cluster and run the script lines. Raise ScenarioError if `cluster` is missing or invalid."""
-        self._live: _Live | None = None
+        self._simulation: _Simulation | None = None
         script = [line.strip() for line in lines]
-        first = next((at for at, line in enumerate(script) if line.startswith("cluster")), None)
+        first = next((index for index, line in enumerate(script) if line.startswith("cluster")), None)
         if first is None:
             raise ScenarioError("a script begins with a cluster, such as: cluster 5")
-        rest = first + 1
-        while rest < len(script) and script[rest].partition(" ")[0] in BEGINNING:
-            rest += 1
-        self.start = self.here = Step("\n".join(script[:rest]), None, 0)
+        setup_end = first + 1
+        while setup_end < len(script) and script[setup_end].partition(" ")[0] in SETUP_COMMANDS:
+            setup_end += 1
+        self.root = self.current = HistoryStep("\n".join(script[:setup_end]), None, 0)
         """The root step, which creates the cluster and cannot be undone."""
-        self.steps = [self.start]
+        self.steps = [self.root]
         """The steps of all branches, indexed by serial number."""
         try:
-            self._fill(self.start)
+            self._execute_step(self.root)
         except ScenarioError:
             self.close()
             raise
-        for line in script[rest:]:
-            self.do(line, skip_problems=True)
+        for line in script[setup_end:]:
+            self.run_step(line, record_errors=True)
 
     @classmethod
-    def of(cls, size: int) -> "Playground":
+    def with_nodes(cls, size: int) -> "Playground":
         """Create a playground of `size` new nodes that holds all messages and sends at most one entry per message."""
-        if size not in SIZES:
-            raise ScenarioError(f"a playground has {SIZES[0]} to {SIZES[-1]} nodes, not {size}")
-        return cls([f"cluster {size} batch=1", HOLD_ALL])
+        if size not in CLUSTER_SIZES:
+            raise ScenarioError(
+                f"a playground has {CLUSTER_SIZES[0]} to {CLUSTER_SIZES[-1]} nodes, not {size}"
+            )
+        return cls([f"cluster {size} batch=1", HOLD_ALL_COMMAND])
 
     @classmethod
-    def of_script(cls, text: str) -> "Playground":
+    def from_script(cls, text: str) -> "Playground":
         """Create a playground by running a script or transcript. Recorded output is ignored."""
-        return cls(line for block in parse(text) for line in block.lines if line.strip())
+        return cls(line for block in parse_transcript(text) for line in block.lines if line.strip())
 
     def close(self) -> None:
         """Shut down the simulated cluster and delete its event files."""
-        if self._live is not None:
-            self._live.close()
-            self._live = None
+        if self._simulation is not None:
+            self._simulation.close()
+            self._simulation = None
 
     # Actions
 
-    def act(self, *lines: str) -> None:
+    def run_holding_messages(self, *lines: str) -> None:
         """Run commands as one step, holding all messages that they cause. Raise ScenarioError if one fails."""
-        if not any(HOLD_ALL in step.line.splitlines() for step in self.here.path):
-            self.do(HOLD_ALL)
-        self.do("\n".join(lines))
+        if not any(HOLD_ALL_COMMAND in step.line.splitlines() for step in self.current.path):
+            self.run_step(HOLD_ALL_COMMAND)
+        self.run_step("\n".join(lines))
 
-    def do(self, line: str, *, skip_problems: bool = False) -> None:
+    def run_step(self, line: str, *, record_errors: bool = False) -> None:
         """Run `line` as the next step, or move to the existing child step that has the same line.
 
         A failing line raises ScenarioError. With `record_errors`, it becomes a step without effect instead.
         """
-        known = next((step for step in self.here.after if step.line == line), None)
-        if known is None:
-            known = Step(line, self.here, len(self.steps))
+        child = next((step for step in self.current.children if step.line == line), None)
+        if child is None:
+            child = HistoryStep(line, self.current, len(self.steps))
             try:
-                self._fill(known)
+                self._execute_step(child)
             except ScenarioError as error:
-                if not skip_problems:
+                if not record_errors:
                     raise
-                known.problem = str(error)
-                known.waiting, known.states = self.here.waiting, self.here.states
-            self.steps.append(known)
+                child.error = str(error)
+                child.held_messages, child.process_states = (
+                    self.current.held_messages,
+                    self.current.process_states,
+                )
+            self.steps.append(child)
         else:
-            self.here.after.remove(known)
-        self.here.after.append(known)
-        self.here = known
+            self.current.children.remove(child)
+        self.current.children.append(child)
+        self.current = child
 
-    def _fill(self, step: Step) -> None:
+    def _execute_step(self, step: HistoryStep) -> None:
         """Execute a new step and store its results, replaying its ancestors first if necessary."""
-        live = self._live
-        if live is None or live.at is not step.before:
+        simulation = self._simulation
+        if simulation is None or simulation.current_step is not step.parent:
             self.close()
-            live = self._live = _Live()
+            simulation = self._simulation = _Simulation()
             for earlier in step.path[:-1]:
-                live.play(earlier)
-        step.events, step.told = live.play(step)
-        step.waiting, step.states = live.waiting(), live.states()
+                simulation.execute_step(earlier)
+        step.events, step.transcript = simulation.execute_step(step)
+        step.held_messages, step.process_states = simulation.held_messages(), simulation.process_states()
 
     # Navigation
 
     def undo(self) -> bool:
         """Move to the parent step, keeping the current one in the history. Return False at the root."""
-        if self.here.before is None:
+        if self.current.parent is None:
             return False
-        self.here = self.here.before
+        self.current = self.current.parent
         return True
 
     def redo(self) -> bool:
         """Move to the most recently executed child step. Return False if there is none."""
-        if not self.here.after:
+        if not self.current.children:
             return False
-        self.here = self.here.after[-1]
+        self.current = self.current.children[-1]
         return True
 
-    def go_to(self, step: Step) -> None:
+    def go_to(self, step: HistoryStep) -> None:
         """Make `step` the current step."""
-        self.here = step
+        self.current = step
 
     @property
     def events(self) -> list[Event]:
         """All events from the root up to and including the current step."""
-        return [event for step in self.here.path for event in step.events]
+        return [event for step in self.current.path for event in step.events]
 
     # Scripts
 
-    def lines(self) -> list[str]:
+    def script_lines(self) -> list[str]:
         """Return the script lines that lead to the current step, without those that failed."""
-        return [line for step in self.here.path if not step.problem for line in step.line.splitlines()]
+        return [line for step in self.current.path if not step.error for line in step.line.splitlines()]
 
     def save(self, file: Path) -> None:
         """Write the script that leads to the current step, with its output, as a transcript file."""
-        file.write_text(play("\n".join(self.lines())), encoding="utf-8")
+        file.write_text(regenerate_transcript("\n".join(self.script_lines())), encoding="utf-8")
 
 
-def since_last_states(events: Iterable[Event]) -> list[Event]:
+def events_since_last_state(events: Iterable[Event]) -> list[Event]:
     """Return each node's events from its last full `state` event on, dropping those from before an import."""
-    kept: dict[int, list[Event]] = defaultdict(list)
+    by_node: dict[int, list[Event]] = defaultdict(list)
     for event in events:
         if event["event"] == "state":
-            kept[event["node"]].clear()
-        kept[event["node"]].append(event)
-    return [event for of_node in kept.values() for event in of_node]
+            by_node[event["node"]].clear()
+        by_node[event["node"]].append(event)
+    return [event for node_events in by_node.values() for event in node_events]
 
 
-def _state(node: Node) -> State:
+def _process_state(node: Node) -> ProcessState:
     if node.replica is None:
         return "refusing"
     return "silent" if node.paused else "running"
 
 
-class _Live:
+class _Simulation:
     """The running simulation behind a playground, and the step that it has reached."""
 
     def __init__(self) -> None:
-        self._folder = Path(tempfile.mkdtemp(prefix="glassraft-playground-"))
-        self._scenario = NamingScenario(self._folder)
-        self._seen: dict[int, int] = {}
-        self.at: Step | None = None
+        self._directory = Path(tempfile.mkdtemp(prefix="glassraft-playground-"))
+        self._scenario = JobNamingScenario(self._directory)
+        self._read_positions: dict[int, int] = {}
+        self.current_step: HistoryStep | None = None
 
-    def play(self, step: Step) -> tuple[Sequence[Event], Sequence[str]]:
+    def execute_step(self, step: HistoryStep) -> tuple[Sequence[Event], Sequence[str]]:
         """Execute a step and return its events and transcript lines. After a ScenarioError, `current_step` is None."""
-        self.at = None
+        self.current_step = None
         self._scenario.lines = []
         events: list[Event] = []
-        if not step.problem:
+        if not step.error:
             try:
                 for line in step.line.splitlines():
                     self._scenario.run(line)
                     if line == "begin":
-                        events = since_last_states(self._events())
+                        events = events_since_last_state(self._read_new_events())
             except ScenarioError:
                 raise
             except GlassraftError as error:
                 raise ScenarioError(str(error)) from error
-        self.at = step
-        return events + self._events(), self._scenario.lines
+        self.current_step = step
+        return events + self._read_new_events(), self._scenario.lines
 
-    def _events(self) -> list[Event]:
+    def _read_new_events(self) -> list[Event]:
         """Return the events that the nodes have written since the previous call, ordered by timestamp."""
-        found: list[Event] = []
+        events: list[Event] = []
         for id, node in self._scenario.world.nodes.items():
-            node.writer.flush()
-            lines, self._seen[id] = node.writer.since(self._seen.get(id, 0), 1 << 30)
-            found += (self._scenario.by_name(json.loads(line)) for line in lines)
-        return sorted(found, key=lambda event: (event["ts"], event["clock"]))
+            node.event_writer.flush()
+            lines, self._read_positions[id] = node.event_writer.since(
+                self._read_positions.get(id, 0), 1 << 30
+            )
+            events += (self._scenario.with_job_names(json.loads(line)) for line in lines)
+        return sorted(events, key=lambda event: (event["ts"], event["clock"]))
 
-    def waiting(self) -> list[Waiting]:
-        places: Counter[tuple[str, int, int]] = Counter()
-        found = []
-        for carried in self._scenario.world.network.held:
-            message = carried.message
-            alike = (type(message).__name__, message.sender, message.receiver)
-            places[alike] += 1
-            found.append(Waiting(carried.item.origin.id, *alike, places[alike], carried.is_aside))
-        return found
+    def held_messages(self) -> list[HeldMessage]:
+        counts: Counter[tuple[str, int, int]] = Counter()
+        held = []
+        for in_flight in self._scenario.world.network.held:
+            message = in_flight.message
+            key = (type(message).__name__, message.sender, message.receiver)
+            counts[key] += 1
+            held.append(
+                HeldMessage(in_flight.input_event.metadata.id, *key, counts[key], in_flight.is_set_aside)
+            )
+        return held
 
-    def states(self) -> Mapping[int, State]:
-        return {id: _state(node) for id, node in self._scenario.world.nodes.items()}
+    def process_states(self) -> Mapping[int, ProcessState]:
+        return {id: _process_state(node) for id, node in self._scenario.world.nodes.items()}
 
     def close(self) -> None:
         """Shut down the nodes and delete their event files."""
         self._scenario.close()
-        shutil.rmtree(self._folder, ignore_errors=True)
+        shutil.rmtree(self._directory, ignore_errors=True)

@@ -16,136 +16,136 @@ The caller supplies all clock readings: monotonic time in seconds and wall time 
 from collections.abc import Iterable
 from typing import NamedTuple
 
-BEST_COUNTS_FOR = 10
+BEST_SAMPLE_TTL_FACTOR = 10
 """Lifetime of a peer's least delayed clock sample, as a multiple of `sample_ttl_s`.
 
 A clock that is set back is noticed only after this time. A slow clock is overestimated by a few milliseconds.
 """
 
 
-LEAP_MS = 300_000
+MAX_TRUSTED_JUMP_MS = 300_000
 """Largest jump of the median clock, in milliseconds, that is accepted at once. Normal corrections are seconds."""
 
-BELIEVED_AFTER_S = 60.0
+JUMP_CONFIRMATION_S = 60.0
 """Seconds for which a large forward jump of the median must persist before cluster time follows it.
 
 A new leader accepts the jump at once, because the cluster may have had no leader for that long.
 """
 
 
-class Heard(NamedTuple):
+class ClockSample(NamedTuple):
     """A peer's wall clock minus the local monotonic clock, as measured by the least delayed message."""
 
     offset_ms: float
-    said_at: float
+    measured_at: float
     """Monotonic time at which the offset was measured. `last_contact_at` is the time of the latest message."""
-    last_at: float
+    last_contact_at: float
 
 
 class ClusterClock:
     """One node's estimate of cluster time. A peer's clock counts for `sample_ttl_s` after its last message."""
 
-    def __init__(self, node: int, members: Iterable[int], heard_for_s: float) -> None:
+    def __init__(self, node: int, members: Iterable[int], sample_ttl_s: float) -> None:
         self._node = node
         self._members = frozenset(members)
-        self._heard_for_s = heard_for_s
-        self._heard: dict[int, Heard] = {}
-        self._stamp_ms = 0.0
-        self._stamped_at = 0.0
-        self._begins = True
-        self._ahead_since: float | None = None
-        self.leapt_ms = 0
+        self._sample_ttl_s = sample_ttl_s
+        self._samples: dict[int, ClockSample] = {}
+        self._last_timestamp_ms = 0.0
+        self._last_timestamp_at = 0.0
+        self._is_starting = True
+        self._jump_detected_at: float | None = None
+        self.last_jump_ms = 0
         """Milliseconds by which the last timestamp outran the monotonic clock, after a suspend or clock change."""
-        self.doubted_ms = 0.0
+        self.unconfirmed_jump_ms = 0.0
         """Milliseconds by which the median was ahead at the last reading if that jump is unconfirmed, else 0."""
 
-    def counts(self, members: Iterable[int]) -> None:
+    def set_members(self, members: Iterable[int]) -> None:
         """Set the voters, a majority of whose clocks is needed to compute the median."""
         self._members = frozenset(members)
 
-    def heard(self, node: int, wall_ms: int, now: float) -> None:
+    def add_sample(self, node: int, wall_ms: int, now: float) -> None:
         """Record the wall-clock time at which a peer sent a message.
 
         Network delay makes a clock appear to be behind, so an earlier sample with a larger offset is preferred
         until it expires. If the offset is still smaller then, the clock was set back.
         """
-        offset_ms, said_at = wall_ms - now * 1000, now
-        before = self._heard.get(node)
+        offset_ms, measured_at = wall_ms - now * 1000, now
+        previous = self._samples.get(node)
         if (
-            before
-            and before.offset_ms > offset_ms
-            and now - before.said_at <= BEST_COUNTS_FOR * self._heard_for_s
+            previous
+            and previous.offset_ms > offset_ms
+            and now - previous.measured_at <= BEST_SAMPLE_TTL_FACTOR * self._sample_ttl_s
         ):
-            offset_ms, said_at = before.offset_ms, before.said_at
-        self._heard[node] = Heard(offset_ms, said_at, now)
+            offset_ms, measured_at = previous.offset_ms, previous.measured_at
+        self._samples[node] = ClockSample(offset_ms, measured_at, now)
 
-    def goes_on_from(self, stamp_ms: int, now: float) -> None:
+    def resume_from(self, timestamp_ms: int, now: float) -> None:
         """Continue from the last timestamp in the log, as a new leader must."""
-        self._begins = True
-        if stamp_ms > self._stamp_ms:
-            self._stamp_ms, self._stamped_at = float(stamp_ms), now
+        self._is_starting = True
+        if timestamp_ms > self._last_timestamp_ms:
+            self._last_timestamp_ms, self._last_timestamp_at = float(timestamp_ms), now
 
-    def stamp(self, now: float, wall_ms: int) -> int:
+    def next_timestamp(self, now: float, wall_ms: int) -> int:
         """Return the timestamp for a new command, in Unix milliseconds. Timestamps never decrease."""
-        middle = self._middle(now, wall_ms)
-        goes_on = self._stamp_ms + (now - self._stamped_at) * 1000
-        self._stamp_ms, self._stamped_at = self._read(now, wall_ms, middle), now
-        self.leapt_ms = 0 if self._begins else int(self._stamp_ms - goes_on)
-        self._begins = self._begins and middle is None
-        return int(self._stamp_ms)
+        medians = self._median_bounds(now, wall_ms)
+        extrapolated_ms = self._last_timestamp_ms + (now - self._last_timestamp_at) * 1000
+        self._last_timestamp_ms, self._last_timestamp_at = self._estimate_time_ms(now, wall_ms, medians), now
+        self.last_jump_ms = 0 if self._is_starting else int(self._last_timestamp_ms - extrapolated_ms)
+        self._is_starting = self._is_starting and medians is None
+        return int(self._last_timestamp_ms)
 
     def read_ms(self, now: float, wall_ms: int) -> int:
         """Return the current cluster time in Unix milliseconds, without issuing a timestamp."""
-        return int(self._read(now, wall_ms, self._middle(now, wall_ms)))
+        return int(self._estimate_time_ms(now, wall_ms, self._median_bounds(now, wall_ms)))
 
-    def ahead_ms(self, now: float, wall_ms: int) -> dict[int, int]:
+    def clock_skews_ms(self, now: float, wall_ms: int) -> dict[int, int]:
         """Return the milliseconds by which each node's clock is ahead of the median, or {} without a majority.
 
         For an even number of clocks, the median is the mean of the middle two.
         """
-        middle = self._middle(now, wall_ms)
-        if middle is None:
+        medians = self._median_bounds(now, wall_ms)
+        if medians is None:
             return {}
-        median_ms = (middle[0] + middle[1]) / 2
-        shown = {node: heard.offset_ms + now * 1000 for node, heard in self._counted(now)}
-        return {node: round(ms - median_ms) for node, ms in {**shown, self._node: wall_ms}.items()}
+        median_ms = (medians[0] + medians[1]) / 2
+        readings = {node: sample.offset_ms + now * 1000 for node, sample in self._recent_samples(now)}
+        return {node: round(ms - median_ms) for node, ms in {**readings, self._node: wall_ms}.items()}
 
-    def _read(self, now: float, wall_ms: int, middle: tuple[float, float] | None) -> float:
-        since_stamp_ms = (now - self._stamped_at) * 1000
-        if not self._stamp_ms:
-            return middle[0] if middle else float(wall_ms)
-        goes_on = self._stamp_ms + since_stamp_ms
-        if middle is None:
-            return goes_on
-        earliest, latest = middle
-        if self._is_doubted(earliest - goes_on, now):
-            return goes_on
-        return max(min(max(goes_on, earliest), latest), self._stamp_ms + since_stamp_ms / 2)
+    def _estimate_time_ms(self, now: float, wall_ms: int, medians: tuple[float, float] | None) -> float:
+        elapsed_ms = (now - self._last_timestamp_at) * 1000
+        if not self._last_timestamp_ms:
+            return medians[0] if medians else float(wall_ms)
+        extrapolated_ms = self._last_timestamp_ms + elapsed_ms
+        if medians is None:
+            return extrapolated_ms
+        earliest, latest = medians
+        if self._is_unconfirmed_jump(earliest - extrapolated_ms, now):
+            return extrapolated_ms
+        return max(min(max(extrapolated_ms, earliest), latest), self._last_timestamp_ms + elapsed_ms / 2)
 
-    def _is_doubted(self, ahead_ms: float, now: float) -> bool:
+    def _is_unconfirmed_jump(self, ahead_ms: float, now: float) -> bool:
         """Return True if the median, which is `ahead_ms` ahead, has jumped too far and too recently to follow."""
-        if self._begins or ahead_ms <= LEAP_MS:
-            self._ahead_since, self.doubted_ms = None, 0.0
+        if self._is_starting or ahead_ms <= MAX_TRUSTED_JUMP_MS:
+            self._jump_detected_at, self.unconfirmed_jump_ms = None, 0.0
             return False
-        if self._ahead_since is None:
-            self._ahead_since = now
-        is_doubted = now - self._ahead_since < BELIEVED_AFTER_S
-        self.doubted_ms = ahead_ms if is_doubted else 0.0
-        return is_doubted
+        if self._jump_detected_at is None:
+            self._jump_detected_at = now
+        is_unconfirmed = now - self._jump_detected_at < JUMP_CONFIRMATION_S
+        self.unconfirmed_jump_ms = ahead_ms if is_unconfirmed else 0.0
+        return is_unconfirmed
 
-    def _middle(self, now: float, wall_ms: int) -> tuple[float, float] | None:
+    def _median_bounds(self, now: float, wall_ms: int) -> tuple[float, float] | None:
         """Return the low and high median of the clocks in milliseconds, or None without a majority of samples."""
-        offsets = [heard.offset_ms for _, heard in self._counted(now)]
+        offsets = [sample.offset_ms for _, sample in self._recent_samples(now)]
         offsets.append(wall_ms - now * 1000)
         if len(offsets) <= len(self._members) // 2:
             return None
         offsets.sort()
         return offsets[(len(offsets) - 1) // 2] + now * 1000, offsets[len(offsets) // 2] + now * 1000
 
-    def _counted(self, now: float) -> list[tuple[int, Heard]]:
+    def _recent_samples(self, now: float) -> list[tuple[int, ClockSample]]:
         """Return the ID and clock sample of each peer that sent a message recently."""
         return [
-            (node, heard)
-            for node, heard in tuple(self._heard.items())  # copied, since any thread may read the clock
-            if node != self._node and now - heard.last_at <= self._heard_for_s
+            (node, sample)
+            for node, sample in tuple(self._samples.items())  # copied, since any thread may read the clock
+            if node != self._node and now - sample.last_contact_at <= self._sample_ttl_s
         ]

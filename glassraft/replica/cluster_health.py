@@ -6,27 +6,27 @@ The GetCluster and Stats RPCs return the result. The event log records when each
 from collections.abc import Iterator, Mapping
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
-from glassraft.replica.cluster_clock import BELIEVED_AFTER_S
-from glassraft.replica.low_disk import enough_have_room, refused_for, short_nodes
+from glassraft.replica.cluster_clock import JUMP_CONFIRMATION_S
+from glassraft.replica.low_disk import low_disk_nodes, majority_has_space, no_space_message
 from glassraft.replica.peer_status import PeerStatus
 
 if TYPE_CHECKING:
     from glassraft.replica.replica import Replica
 
-LOOK_EVERY_S: Final = 1.0
+CHECK_INTERVAL_S: Final = 1.0
 
-ASTRAY_MS: Final = 5_000
+MAX_CLOCK_SKEW_MS: Final = 5_000
 """Milliseconds by which a node's clock may differ from the median before the leader reports a warning."""
 
 
 class HealthWarning(NamedTuple):
     """A problem that needs an operator but does not stop the cluster: its subject and a message with a remedy."""
 
-    about: str
-    text: str
+    subject: str
+    message: str
 
 
-class Overview:
+class HealthMonitor:
     """The leader's view of cluster health, updated by the Ready loop.
 
     Any thread may read `nodes` and `warnings`, because they are replaced and never modified.
@@ -35,71 +35,73 @@ class Overview:
     def __init__(self) -> None:
         self.nodes: Mapping[str, Mapping[str, Any]] = {}
         """Per node ID: `machine` (supported state machine version, or 0), `shortage` and `clock_ahead_ms`."""
-        self.troubles: tuple[HealthWarning, ...] = ()
-        self._look_at = 0.0
-        self._leads_since: float | None = None
+        self.warnings: tuple[HealthWarning, ...] = ()
+        self._next_check_at = 0.0
+        self._leader_since: float | None = None
 
-    def look(self, replica: "Replica", now: float) -> None:
+    def check(self, replica: "Replica", now: float) -> None:
         """Run the health checks if they are due, and log each warning that has started or ended."""
-        if self._leads_since is None:
-            self._leads_since = now
-        if now < self._look_at:
+        if self._leader_since is None:
+            self._leader_since = now
+        if now < self._next_check_at:
             return
-        self._look_at = now + LOOK_EVERY_S
-        self.nodes = _nodes(replica, now)
-        clocks = (*_of_all_clocks(replica), *_of_clocks(self.nodes))
-        disks = (*_of_disks(replica, self.nodes, now), *_of_snapshots(replica))
-        troubles = (*clocks, *disks, *_of_schedules(replica), *_of_pause(replica))
-        before = {trouble.about for trouble in self.troubles}
-        after = {trouble.about for trouble in troubles}
-        for trouble in troubles:
-            if trouble.about not in before:
-                replica.recorder.trouble(*trouble, is_over=False)
-        for trouble in self.troubles:
-            if trouble.about not in after:
-                replica.recorder.trouble(*trouble, is_over=True)
-        self.troubles = troubles
+        self._next_check_at = now + CHECK_INTERVAL_S
+        self.nodes = _node_statuses(replica, now)
+        clocks = (*_clock_jump_warnings(replica), *_clock_skew_warnings(self.nodes))
+        disks = (*_disk_warnings(replica, self.nodes, now), *_snapshot_warnings(replica))
+        warnings = (*clocks, *disks, *_schedule_warnings(replica), *_cluster_paused_warnings(replica))
+        before = {warning.subject for warning in self.warnings}
+        after = {warning.subject for warning in warnings}
+        for warning in warnings:
+            if warning.subject not in before:
+                replica.recorder.record_health_warning(*warning, is_over=False)
+        for warning in self.warnings:
+            if warning.subject not in after:
+                replica.recorder.record_health_warning(*warning, is_over=True)
+        self.warnings = warnings
 
-    def forget(self) -> None:
+    def reset(self) -> None:
         """Discard all health information, because this node is not the leader."""
-        self.nodes, self.troubles, self._look_at = {}, (), 0.0
-        self._leads_since = None
+        self.nodes, self.warnings, self._next_check_at = {}, (), 0.0
+        self._leader_since = None
 
-    def leads_for_s(self, now: float) -> float:
+    def leadership_duration_s(self, now: float) -> float:
         """Return the seconds for which this node has been the leader, or 0 if it is not the leader."""
-        return 0.0 if self._leads_since is None else now - self._leads_since
+        return 0.0 if self._leader_since is None else now - self._leader_since
 
 
-def _nodes(replica: "Replica", now: float) -> Mapping[str, Mapping[str, Any]]:
-    machine, own = replica.queue.machine, replica.server.id
-    ahead_ms = replica.cluster_clock.ahead_ms(now, replica.clock.wall_ms())
-    shortage = replica.room.excess(now, machine.cluster.max_bytes) or replica.room.shortage(now)
-    standing = PeerStatus(machine.capabilities.version, shortage)
+def _node_statuses(replica: "Replica", now: float) -> Mapping[str, Mapping[str, Any]]:
+    machine, own_id = replica.queue.machine, replica.server.id
+    ahead_ms = replica.cluster_clock.clock_skews_ms(now, replica.clock.wall_ms())
+    low_disk_reason = replica.disk_monitor.size_limit_reason(
+        now, machine.cluster.max_bytes
+    ) or replica.disk_monitor.low_disk_reason(now)
+    own_status = PeerStatus(machine.capabilities.version, low_disk_reason)
     nodes: dict[str, Mapping[str, Any]] = {}
     for node in sorted(replica.server.members):
-        known = standing if node == own else replica.standings.of(node, now)
+        status = own_status if node == own_id else replica.peer_statuses.get(node, now)
         nodes[str(node)] = {
-            "machine": known.version if known else 0,
-            "shortage": known.shortage if known else "",
+            "machine": status.machine_version if status else 0,
+            "shortage": status.low_disk_reason if status else "",
             "clock_ahead_ms": ahead_ms.get(node),
         }
     return nodes
 
 
-def _of_all_clocks(replica: "Replica") -> Iterator[HealthWarning]:
-    ahead_s = replica.cluster_clock.doubted_ms / 1_000
+def _clock_jump_warnings(replica: "Replica") -> Iterator[HealthWarning]:
+    ahead_s = replica.cluster_clock.unconfirmed_jump_ms / 1_000
     if ahead_s:
         yield HealthWarning(
             "the clocks",
             f"a majority of the nodes' clocks has leapt {ahead_s:,.0f} s ahead: if that is wrong, set them back within "
-            f"{BELIEVED_AFTER_S:g} s, because then the cluster's time follows them, and never goes back",
+            f"{JUMP_CONFIRMATION_S:g} s, because then the cluster's time follows them, and never goes back",
         )
 
 
-def _of_clocks(nodes: Mapping[str, Mapping[str, Any]]) -> Iterator[HealthWarning]:
-    for node, seen in nodes.items():
-        ahead_ms = seen["clock_ahead_ms"]
-        if ahead_ms is not None and abs(ahead_ms) > ASTRAY_MS:
+def _clock_skew_warnings(nodes: Mapping[str, Mapping[str, Any]]) -> Iterator[HealthWarning]:
+    for node, status in nodes.items():
+        ahead_ms = status["clock_ahead_ms"]
+        if ahead_ms is not None and abs(ahead_ms) > MAX_CLOCK_SKEW_MS:
             side = "ahead of" if ahead_ms > 0 else "behind"
             yield HealthWarning(
                 f"clock of n{node}",
@@ -108,47 +110,49 @@ def _of_clocks(nodes: Mapping[str, Mapping[str, Any]]) -> Iterator[HealthWarning
             )
 
 
-def _of_disks(
+def _disk_warnings(
     replica: "Replica", nodes: Mapping[str, Mapping[str, Any]], now: float
 ) -> Iterator[HealthWarning]:
-    for node, seen in nodes.items():
-        if seen["shortage"]:
-            is_spared = int(node) != replica.server.id and enough_have_room(
-                replica, short_nodes(replica, now), now
+    for node, status in nodes.items():
+        if status["shortage"]:
+            is_paused = int(node) != replica.server.id and majority_has_space(
+                replica, low_disk_nodes(replica, now), now
             )
-            text = (
-                f"no room on n{node}, so it gets no more entries while the others go on; {seen['shortage']}"
+            message = (
+                f"no room on n{node}, so it gets no more entries while the others go on; {status['shortage']}"
             )
             yield HealthWarning(
-                f"room on n{node}", text if is_spared else refused_for(int(node), seen["shortage"])
+                f"room on n{node}", message if is_paused else no_space_message(int(node), status["shortage"])
             )
 
 
-def _of_snapshots(replica: "Replica") -> Iterator[HealthWarning]:
+def _snapshot_warnings(replica: "Replica") -> Iterator[HealthWarning]:
     snapshots, leader = replica.snapshots, replica.server.id
     waiting = [node for node, progress in replica.server.progress.items() if progress.transfer]
     if not waiting:
-        snapshots.failure = ""  # there may be space by the time another snapshot is needed
-    elif snapshots.failure:
+        snapshots.last_error = ""  # there may be space by the time another snapshot is needed
+    elif snapshots.last_error:
         for node in waiting:
             yield HealthWarning(
                 f"copy for n{node}",
                 f"n{node} needs a copy of the whole queue to catch up, and n{leader}, which leads, cannot make one; "
-                f"{snapshots.failure}, or hand the lead over",
+                f"{snapshots.last_error}, or hand the lead over",
             )
 
 
-def _of_schedules(replica: "Replica") -> Iterator[HealthWarning]:
+def _schedule_warnings(replica: "Replica") -> Iterator[HealthWarning]:
     by_zone: dict[str, list[str]] = {}
-    for name, zone in replica.firings.held(replica.queue.machine, replica.now_ms()):
+    for name, zone in replica.scheduler.blocked_schedules(replica.queue.machine, replica.now_ms()):
         by_zone.setdefault(zone, []).append(name)
     for zone, names in by_zone.items():
         others = f" and {len(names) - 1} more" if len(names) > 1 else ""
-        text = f"schedule {names[0]!r}{others} cannot fire: {no_zone(replica.server.id, zone)}"
-        yield HealthWarning(f"time zone {zone}", text)
+        message = (
+            f"schedule {names[0]!r}{others} cannot fire: {missing_time_zone_message(replica.server.id, zone)}"
+        )
+        yield HealthWarning(f"time zone {zone}", message)
 
 
-def _of_pause(replica: "Replica") -> Iterator[HealthWarning]:
+def _cluster_paused_warnings(replica: "Replica") -> Iterator[HealthWarning]:
     if replica.queue.machine.cluster.paused:
         yield HealthWarning(
             "the pause",
@@ -157,7 +161,7 @@ def _of_pause(replica: "Replica") -> Iterator[HealthWarning]:
         )
 
 
-def no_zone(node: int, zone: str) -> str:
+def missing_time_zone_message(node: int, zone: str) -> str:
     """Return the warning for a leader that lacks a schedule's time zone."""
     return (
         f"the system of n{node}, which leads, knows no time zone {zone!r}: install its time zones there (tzdata), "

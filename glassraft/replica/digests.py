@@ -12,23 +12,23 @@ from typing import Final, NamedTuple
 
 from glassraft.errors import GlassraftError
 
-REMEMBERED: Final = 4_096
+HISTORY_SIZE: Final = 4_096
 """Number of recent digests that a node retains. Up to twice as many accumulate before they are trimmed."""
 
-LENGTH: Final = 64
+DIGEST_LENGTH: Final = 64
 """Length of a digest in characters: a SHA-256 hash in hexadecimal."""
 
-PATIENCE_S: Final = 1.0
+MISMATCH_GRACE_S: Final = 1.0
 """Seconds that a mismatched follower keeps running, so that the leader can collect all mismatch reports."""
 
-WHAT_TO_DO: Final = "keep its files, and replace it by a new server"
+DIVERGENCE_REMEDY: Final = "keep its files, and replace it by a new server"
 
 
-class QueuesDiffer(GlassraftError):
+class StateMachineDiverged(GlassraftError):
     """This node's state machine differs from those of the others, although they applied the same commands."""
 
 
-class Difference(NamedTuple):
+class DigestMismatch(NamedTuple):
     """A follower's digest at an index where the leader's digest differs, and the time of detection."""
 
     leader: int
@@ -37,56 +37,56 @@ class Difference(NamedTuple):
     since: float
 
 
-class Digests:
+class DigestTracker:
     """A node's recent state machine digests by log index, and the mismatches with its peers."""
 
     def __init__(self) -> None:
-        self.difference: Difference | None = None
+        self.mismatch: DigestMismatch | None = None
         """The current mismatch with the leader, if any. It is reported in every AppendEntries reply."""
         # Packed arrays: one object per digest would fragment the heap and slow down each iteration.
         self._indexes = array("q")
         self._digests = bytearray()
-        self._contradicting: set[int] = set()
+        self._mismatched_followers: set[int] = set()
 
-    def remember(self, index: int, digest: str) -> None:
+    def record(self, index: int, digest: str) -> None:
         """Record this node's digest after applying the entry at `index`. Indexes must increase."""
         self._indexes.append(index)
-        self._digests += digest.encode().ljust(LENGTH)
-        if len(self._indexes) >= 2 * REMEMBERED:
-            del self._indexes[:REMEMBERED], self._digests[: REMEMBERED * LENGTH]
+        self._digests += digest.encode().ljust(DIGEST_LENGTH)
+        if len(self._indexes) >= 2 * HISTORY_SIZE:
+            del self._indexes[:HISTORY_SIZE], self._digests[: HISTORY_SIZE * DIGEST_LENGTH]
 
-    def _mine(self, index: int) -> str | None:
+    def _digest_at(self, index: int) -> str | None:
         """Return this node's digest at `index`, or None if none was recorded there or it has been discarded."""
-        place = bisect_right(self._indexes, index) - 1
-        if place < 0 or self._indexes[place] != index:
+        position = bisect_right(self._indexes, index) - 1
+        if position < 0 or self._indexes[position] != index:
             return None
-        return self._digests[place * LENGTH : (place + 1) * LENGTH].decode().rstrip()
+        return self._digests[position * DIGEST_LENGTH : (position + 1) * DIGEST_LENGTH].decode().rstrip()
 
-    def hear_leader(self, leader: int, index: int, digest: str, now: float) -> None:
+    def compare_with_leader(self, leader: int, index: int, digest: str, now: float) -> None:
         """Compare the leader's digest with ours. Raise `StateMachineDiverged` if a mismatch has persisted."""
-        mine = self._mine(index)
-        if mine is None:
+        own_digest = self._digest_at(index)
+        if own_digest is None:
             return
-        if mine == digest:
-            self.difference = None
-        elif self.difference is None or self.difference.leader != leader:
-            self.difference = Difference(leader, index, mine, now)
-        elif now - self.difference.since > PATIENCE_S:
-            raise QueuesDiffer(
-                f"after index {index} this node's queue has the digest {mine[:12]} and n{leader}'s, which leads, "
-                f"has {digest[:12]}: {WHAT_TO_DO}"
+        if own_digest == digest:
+            self.mismatch = None
+        elif self.mismatch is None or self.mismatch.leader != leader:
+            self.mismatch = DigestMismatch(leader, index, own_digest, now)
+        elif now - self.mismatch.since > MISMATCH_GRACE_S:
+            raise StateMachineDiverged(
+                f"after index {index} this node's queue has the digest {own_digest[:12]} and n{leader}'s, which leads, "
+                f"has {digest[:12]}: {DIVERGENCE_REMEDY}"
             )
 
-    def hear_follower(self, follower: int, index: int, digest: str) -> Collection[int]:
+    def compare_with_follower(self, follower: int, index: int, digest: str) -> Collection[int]:
         """Record a follower's mismatch report, and return all followers that disagree with this leader."""
-        if self._mine(index) not in (None, digest):
-            self._contradicting.add(follower)
-        return self._contradicting
+        if self._digest_at(index) not in (None, digest):
+            self._mismatched_followers.add(follower)
+        return self._mismatched_followers
 
-    def agrees(self, follower: int) -> None:
+    def clear_follower_mismatch(self, follower: int) -> None:
         """Clear the mismatch of a follower that replied without a digest. It may have been replaced."""
-        self._contradicting.discard(follower)
+        self._mismatched_followers.discard(follower)
 
-    def lead_no_longer(self) -> None:
+    def clear_all_follower_mismatches(self) -> None:
         """Discard the followers' mismatch reports, because this node is not the leader."""
-        self._contradicting.clear()
+        self._mismatched_followers.clear()

@@ -6,32 +6,32 @@ automatically. An idle node responds without any thread switch. Only one thread 
 the disk and the queue, so they need no locks of their own.
 """
 
+import math
 import threading
 from collections import deque
 from collections.abc import Callable
 
 from glassraft.replica.inputs import (
-    CommandArrived,
+    CommandRequest,
     Completion,
+    DeadlineReached,
     Input,
-    Look,
+    InspectRequest,
     ShutDown,
-    TimePassed,
-    TransferArrived,
+    TransferRequest,
 )
 from glassraft.replica.ready_loop import run_once
 from glassraft.replica.replica import Replica
 
-TURNS_FOR_OTHERS = 8
+MAX_ITERATIONS_PER_CALLER = 8
 """Iterations that a thread runs before it leaves the loop to the timer thread and returns to its caller."""
 
-BATCH_ARRIVALS = 2_000
+MAX_INPUTS_PER_ITERATION = 2_000
 """Maximum number of inputs per iteration, so that heartbeats are never delayed for long."""
 
-LONGEST_SLEEP_S = 3600.0
-NEVER = float("inf")
+MAX_SLEEP_S = 3600.0
 
-LOOK_TIMEOUT_S = 10.0
+INSPECT_TIMEOUT_S = 10.0
 
 
 class Driver:
@@ -41,21 +41,21 @@ class Driver:
         self._replica = replica
         self._on_failure = on_failure
         self._inbox: deque[Input] = deque()
-        self._driving = threading.Lock()
+        self._loop_lock = threading.Lock()
         self._stopped = False
         self._failed = False
-        self._has_more = False
-        self._must_relieve = False
-        self._turn_began = NEVER
+        self._has_more_work = False
+        self._timer_must_run_loop = False
+        self._iteration_started_at = math.inf
         # Cached after each iteration, because the timer thread must not read the replica during one.
-        self._deadline = NEVER
-        self._wakes_at = 0.0
-        self._timer_wakes = threading.Condition()
-        self._timer = threading.Thread(target=self._keep_time, name="timer", daemon=True)
+        self._deadline = math.inf
+        self._timer_wakes_at = 0.0
+        self._timer_condition = threading.Condition()
+        self._timer = threading.Thread(target=self._run_timer, name="timer", daemon=True)
 
     def start(self) -> None:
         """Run the first iteration, which records the initial state, and start the timer thread."""
-        self.enqueue(TimePassed())
+        self.enqueue(DeadlineReached())
         self._timer.start()
 
     def enqueue(self, item: Input) -> None:
@@ -67,49 +67,49 @@ class Driver:
         Safe to call from any thread and from within the loop. After a failure, inputs are discarded.
         """
         self._inbox.append(item)
-        if type(item) is CommandArrived and self._replica.pending:
+        if type(item) is CommandRequest and self._replica.pending_proposals:
             return
-        self._drive_if_nobody_does()
+        self._try_run_loop()
 
-    def look(self, see: Callable[[Replica], None], timeout_s: float = LOOK_TIMEOUT_S) -> None:
+    def inspect(self, callback: Callable[[Replica], None], timeout_s: float = INSPECT_TIMEOUT_S) -> None:
         """Call `callback` with the replica inside the Ready loop and wait for it, or raise `TimeoutError`.
 
         The timer thread runs the loop if it can, so that a stalled disk cannot block the caller past `timeout_s`.
         """
-        seen = threading.Event()
+        done = threading.Event()
         errors: list[Exception] = []
 
-        def see_and_tell(replica: Replica) -> None:
+        def call_and_notify(replica: Replica) -> None:
             try:
-                see(replica)
+                callback(replica)
             except Exception as error:  # re-raised in the caller; it must not stop the node
                 errors.append(error)
             finally:
-                seen.set()
+                done.set()
 
-        self._inbox.append(Look(see_and_tell))
+        self._inbox.append(InspectRequest(call_and_notify))
         if self._timer.is_alive():
-            self._ask_for_relief()
+            self._delegate_to_timer()
         else:
-            self._drive_if_nobody_does()
-        if not seen.wait(timeout_s):
+            self._try_run_loop()
+        if not done.wait(timeout_s):
             raise TimeoutError("the node is too busy to be looked at")
         if errors:
             raise errors[0]
 
-    def stuck_s(self) -> float:
+    def stalled_for_s(self) -> float:
         """Return the seconds for which an iteration has been running or overdue. Never blocks."""
-        since = min(self._turn_began, self._deadline)
+        since = min(self._iteration_started_at, self._deadline)
         return max(0.0, self._replica.clock.monotonic() - since)
 
-    def hand_over(self, timeout_s: float) -> None:
+    def transfer_leadership(self, timeout_s: float) -> None:
         """If this node is the leader, transfer leadership before stopping and wait for the result (diss. §3.10).
 
         The loop keeps running and holds client requests until it can redirect them to the new leader.
         """
         if self._replica.server.role == "leader" and not self._failed:
             completion = Completion()
-            self.enqueue(TransferArrived(completion, None))
+            self.enqueue(TransferRequest(completion, None))
             completion.wait(timeout_s)
 
     def shut_down(self) -> None:
@@ -118,88 +118,88 @@ class Driver:
         The loop keeps running until `stop` is called, so that later requests are rejected instead of ignored.
         """
         self._inbox.append(ShutDown())
-        with self._driving:
+        with self._loop_lock:
             while self._inbox and not self._replica.stopping and not self._failed:
-                self._drive(1)
-        self._drive_if_nobody_does()
+                self._run_iterations(1)
+        self._try_run_loop()
 
     def stop(self) -> None:
         """Shut down, then stop the Ready loop and the timer thread."""
         self.shut_down()
-        with self._driving:
+        with self._loop_lock:
             self._stopped = True
         self._wake_timer()
         if self._timer.is_alive() and self._timer is not threading.current_thread():
             self._timer.join()
 
-    def _drive_if_nobody_does(self) -> None:
-        turns = TURNS_FOR_OTHERS
+    def _try_run_loop(self) -> None:
+        remaining = MAX_ITERATIONS_PER_CALLER
         # Check the inbox again after releasing the lock, so that an input added just before is not missed.
-        while self._has_work() and not self._stopped and self._driving.acquire(blocking=False):
+        while self._has_work() and not self._stopped and self._loop_lock.acquire(blocking=False):
             try:
-                turns -= self._drive(turns)
+                remaining -= self._run_iterations(remaining)
             finally:
-                self._driving.release()
-            if turns <= 0 and self._has_work():
-                self._ask_for_relief()
+                self._loop_lock.release()
+            if remaining <= 0 and self._has_work():
+                self._delegate_to_timer()
                 return
 
     def _has_work(self) -> bool:
-        return bool(self._inbox) or self._has_more
+        return bool(self._inbox) or self._has_more_work
 
-    def _drive(self, turns: int) -> int:
+    def _run_iterations(self, max_iterations: int) -> int:
         """Run up to `max_iterations` iterations, stopping early if no work is left. Return the number run."""
         inbox = self._inbox
         done = 0
-        while self._has_work() and done < turns and not self._failed:
+        while self._has_work() and done < max_iterations and not self._failed:
             inputs: list[Input] = []
-            while inbox and len(inputs) < BATCH_ARRIVALS:
+            while inbox and len(inputs) < MAX_INPUTS_PER_ITERATION:
                 inputs.append(inbox.popleft())
-            self._turn_began = self._replica.clock.monotonic()
+            self._iteration_started_at = self._replica.clock.monotonic()
             try:
-                self._has_more = run_once(self._replica, inputs)
+                self._has_more_work = run_once(self._replica, inputs)
                 self._deadline = self._replica.next_deadline
             except BaseException as error:
                 self._fail(error)
             finally:
-                self._turn_began = NEVER
+                self._iteration_started_at = math.inf
             done += 1
         if self._failed:
             inbox.clear()
-        elif self._deadline < self._wakes_at:
+        elif self._deadline < self._timer_wakes_at:
             self._wake_timer()
         return done
 
     def _fail(self, error: BaseException) -> None:
         self._failed = True
-        self._has_more = False
+        self._has_more_work = False
         self._wake_timer()
         self._on_failure(error)
 
-    def _ask_for_relief(self) -> None:
-        self._must_relieve = True
+    def _delegate_to_timer(self) -> None:
+        self._timer_must_run_loop = True
         self._wake_timer()
 
     def _wake_timer(self) -> None:
-        with self._timer_wakes:
-            self._timer_wakes.notify()
+        with self._timer_condition:
+            self._timer_condition.notify()
 
-    def _keep_time(self) -> None:
+    def _run_timer(self) -> None:
         """Run the timer thread, which reports deadlines and runs the loop when another thread delegates it."""
         monotonic = self._replica.clock.monotonic
         while not self._stopped and not self._failed:
-            if self._must_relieve:
-                self._must_relieve = False
-                self._drive_if_nobody_does()
+            if self._timer_must_run_loop:
+                self._timer_must_run_loop = False
+                self._try_run_loop()
             if self._deadline <= monotonic():
                 # The iteration that handles this input computes the next deadline.
-                self._deadline = NEVER
-                self.enqueue(TimePassed())
-            with self._timer_wakes:
+                self._deadline = math.inf
+                self.enqueue(DeadlineReached())
+            with self._timer_condition:
                 # From this point, any thread that sets an earlier deadline wakes the timer.
-                self._wakes_at = NEVER
-                if not (self._must_relieve or self._stopped or self._failed):
-                    self._wakes_at = self._deadline
-                    sleep_s = self._wakes_at - monotonic()
-                    self._timer_wakes.wait(min(max(0.0, sleep_s), LONGEST_SLEEP_S))
-                self._wakes_at = 0.0
+                self._timer_wakes_at = math.inf
+                if not (self._timer_must_run_loop or self._stopped or self._failed):
+                    self._timer_wakes_at = self._deadline
+                    sleep_s = self._timer_wakes_at - monotonic()
+                    self._timer_condition.wait(min(max(0.0, sleep_s), MAX_SLEEP_S))
+                self._timer_wakes_at = 0.0

@@ -28,33 +28,33 @@ from glassraft.raft.messages import (
     Message,
     SnapshotMeta,
 )
-from glassraft.replica.digests import WHAT_TO_DO, QueuesDiffer
+from glassraft.replica.digests import DIVERGENCE_REMEDY, StateMachineDiverged
 from glassraft.replica.inputs import (
-    ChangeArrived,
-    CommandArrived,
-    Look,
+    BackgroundWorkFailed,
+    CommandRequest,
+    DeadlineReached,
+    InspectRequest,
+    MembershipChangeRequest,
     MessageArrived,
     MessageLost,
     MessageMetadata,
     NotServed,
-    ReadArrived,
+    ReadRequest,
     ShutDown,
     SnapshotTaken,
-    TakeArrived,
-    TimePassed,
-    TransferArrived,
-    WorkFailed,
+    TakeRequest,
+    TransferRequest,
 )
-from glassraft.replica.low_disk import why_no_more
+from glassraft.replica.low_disk import submit_rejection_reason
 from glassraft.replica.proposals import propose
-from glassraft.replica.replica import PENDING_S, Replica
+from glassraft.replica.replica import QUORUM_TIMEOUT_S, Replica
 from glassraft.util import host_port
 
-ADDING = frozenset({"Submit", "RunSchedule"})
+JOB_ADDING_OPS = frozenset({"Submit", "RunSchedule"})
 """Commands that add jobs and therefore need free space. The others finish jobs or free space."""
 
 
-def _command(replica: Replica, item: CommandArrived, now: float) -> None:
+def _handle_command(replica: Replica, item: CommandRequest, now: float) -> None:
     if replica.stopping:
         # A follower has certainly not executed the command, and may be able to redirect the client.
         item.completion.resolve(
@@ -62,70 +62,72 @@ def _command(replica: Replica, item: CommandArrived, now: float) -> None:
         )
         return
     if replica.server.transfer is not None:
-        replica.held.append(item)
+        replica.held_requests.append(item)
         return
     machine = replica.queue.machine
-    if machine.capabilities.needs(item.op) > machine.version:
+    if machine.capabilities.required_version(item.op) > machine.version:
         item.completion.resolve(NotServed("too_new"))
-    elif item.op in ADDING and (why := _no_room_for(replica, item, now)):
-        item.completion.resolve(NotServed("no_room", why))
+    elif item.op in JOB_ADDING_OPS and (reason := _no_space_reason(replica, item, now)):
+        item.completion.resolve(NotServed("no_room", reason))
     else:
         propose(replica, item, now)
         if item.op == "Submit":
-            replica.takes.submitted(item.arguments, replica.server.log.last_index)
+            replica.long_polls.record_submit(item.arguments, replica.server.log.last_index)
 
 
-def _no_room_for(replica: Replica, item: CommandArrived, now: float) -> str:
+def _no_space_reason(replica: Replica, item: CommandRequest, now: float) -> str:
     """Return why a leader lacks the space for a command, or "". A retry still gets its stored response."""
     if replica.server.role != "leader":
         return ""
-    why = why_no_more(replica, now)
-    is_settled = bool(why) and replica.queue.machine.was_answered(item.session, item.number)
-    return "" if is_settled else why
+    reason = submit_rejection_reason(replica, now)
+    is_retry = bool(reason) and replica.queue.machine.has_session_response(item.session, item.number)
+    return "" if is_retry else reason
 
 
-def _take(replica: Replica, item: TakeArrived, now: float) -> None:
+def _handle_take(replica: Replica, item: TakeRequest, now: float) -> None:
     if replica.server.role == "leader":
-        replica.takes.add(item, replica.server.log.last_index)
+        replica.long_polls.add(item, replica.server.log.last_index)
     elif replica.server.transfer is not None:
-        replica.held.append(item)
+        replica.held_requests.append(item)
     else:
         item.command.completion.resolve(NotServed("not_leader"))
 
 
-def _message(replica: Replica, item: MessageArrived, now: float) -> None:
-    message, origin = item.message, item.origin
-    replica.recorder.received(message, origin)
-    replica.cluster_clock.heard(message.sender, origin.wall_ms, now)
-    if origin.standing is not None and replica.server.role == "leader":
-        replica.standings.heard(message.sender, origin.standing, now)
-    if origin.digest:
-        _compare_queues(replica, message, origin, now)
+def _handle_message(replica: Replica, item: MessageArrived, now: float) -> None:
+    message, metadata = item.message, item.metadata
+    replica.recorder.record_received(message, metadata)
+    replica.cluster_clock.add_sample(message.sender, metadata.wall_ms, now)
+    if metadata.status is not None and replica.server.role == "leader":
+        replica.peer_statuses.record(message.sender, metadata.status, now)
+    if metadata.digest:
+        _compare_digests(replica, message, metadata, now)
     elif isinstance(message, AppendEntriesReply):
-        replica.digests.agrees(message.sender)
+        replica.digests.clear_follower_mismatch(message.sender)
     if item.respond is not None:
         replica.network.expect_reply(item)
     replica.server.step(message, now)
     if message.sender == replica.server.leader_id:
-        replica.leader_heard_at = now
+        replica.leader_contact_at = now
         if isinstance(message, AppendEntries) and message.leader_commit <= replica.server.commit_index:
-            replica.had_all_at = now
+            replica.caught_up_at = now
 
 
-def _compare_queues(replica: Replica, message: Message, origin: MessageMetadata, now: float) -> None:
+def _compare_digests(replica: Replica, message: Message, metadata: MessageMetadata, now: float) -> None:
     digests, server = replica.digests, replica.server
     if isinstance(message, AppendEntries):
-        digests.hear_leader(message.sender, origin.applied, origin.digest, now)
+        digests.compare_with_leader(message.sender, metadata.applied, metadata.digest, now)
     elif server.role == "leader":
-        others = digests.hear_follower(message.sender, origin.applied, origin.digest)
-        if server.rules.is_majority(others, server.configuration.voters):
-            names = ", ".join(f"n{other}" for other in sorted(others))
-            raise QueuesDiffer(f"this leader's queue is not that of {names}, a majority: {WHAT_TO_DO}")
+        mismatched = digests.compare_with_follower(message.sender, metadata.applied, metadata.digest)
+        if server.rules.is_majority(mismatched, server.configuration.voters):
+            names = ", ".join(f"n{other}" for other in sorted(mismatched))
+            raise StateMachineDiverged(
+                f"this leader's queue is not that of {names}, a majority: {DIVERGENCE_REMEDY}"
+            )
 
 
-def _lost(replica: Replica, item: MessageLost, now: float) -> None:
+def _handle_message_lost(replica: Replica, item: MessageLost, now: float) -> None:
     message = item.message
-    replica.recorder.lost(message, item.id, item.why)
+    replica.recorder.record_lost(message, item.id, item.reason)
     if isinstance(message, AppendEntries | InstallSnapshot):
         replica.server.step(Undelivered(message.receiver, message.round), now)
     elif isinstance(message, AppendEntriesReply | InstallSnapshotReply):
@@ -133,14 +135,14 @@ def _lost(replica: Replica, item: MessageLost, now: float) -> None:
         replica.server.step(Undelivered(message.sender, message.round), now)
 
 
-def _read(replica: Replica, item: ReadArrived, now: float) -> None:
+def _handle_read(replica: Replica, item: ReadRequest, now: float) -> None:
     if replica.server.role != "leader" and replica.server.transfer is not None:
-        replica.held.append(item)
+        replica.held_requests.append(item)
     else:
-        replica.server.step(Read(item.completion, now + PENDING_S), now)
+        replica.server.step(Read(item.completion, now + QUORUM_TIMEOUT_S), now)
 
 
-def _snapshot_taken(replica: Replica, item: SnapshotTaken, now: float) -> None:
+def _handle_snapshot_taken(replica: Replica, item: SnapshotTaken, now: float) -> None:
     server, last = replica.server, item.last
     configuration_index, configuration = server.configurations.at(last.index)
     id = f"n{server.id}-{last.term}-{last.index}-{item.sha256[:12]}"
@@ -148,74 +150,74 @@ def _snapshot_taken(replica: Replica, item: SnapshotTaken, now: float) -> None:
     server.step(SnapshotMade(snapshot), now)
 
 
-def _step(replica: Replica, event: RaftInput, now: float) -> None:
+def _forward_to_raft(replica: Replica, event: RaftInput, now: float) -> None:
     """Pass an input that is already a `RaftInput` to the Raft server unchanged."""
     replica.server.step(event, now)
 
 
-def _work_failed(replica: Replica, item: WorkFailed, now: float) -> None:
+def _handle_background_failure(replica: Replica, item: BackgroundWorkFailed, now: float) -> None:
     raise item.error
 
 
-def _change(replica: Replica, item: ChangeArrived, now: float) -> None:
+def _handle_membership_change(replica: Replica, item: MembershipChangeRequest, now: float) -> None:
     if replica.stopping:
         return item.completion.resolve(NotServed("shutting_down"))
     # only the leader is sure to know the current members
     if item.address is not None and replica.server.role == "leader":
-        refusal = _why_not_there(replica, item.server, item.address)
-        if refusal is not None:
-            return item.completion.resolve(refusal)
+        rejection = _check_address_conflict(replica, item.server, item.address)
+        if rejection is not None:
+            return item.completion.resolve(rejection)
         replica.addresses[item.server] = item.address
     replica.server.step(ChangeMembership(item.completion, item.change, item.server), now)
 
 
-def _why_not_there(replica: Replica, server: int, address: Address) -> NotServed | None:
+def _check_address_conflict(replica: Replica, server: int, address: Address) -> NotServed | None:
     """Return a rejection if the node is a member at another address or the address is taken, otherwise None."""
-    places = {member: replica.addresses.get(member) for member in replica.server.members}
-    if server in places:
-        return None if places[server] == address else NotServed("already_member")
-    for member, place in places.items():
-        if place == address:
+    addresses = {member: replica.addresses.get(member) for member in replica.server.members}
+    if server in addresses:
+        return None if addresses[server] == address else NotServed("already_member")
+    for member, member_address in addresses.items():
+        if member_address == address:
             return NotServed("address_taken", f"{host_port.to_text(*address)} is the address of n{member}")
     return None
 
 
-def _transfer(replica: Replica, item: TransferArrived, now: float) -> None:
+def _handle_transfer(replica: Replica, item: TransferRequest, now: float) -> None:
     if replica.stopping:
         return item.completion.resolve(NotServed("shutting_down"))
     replica.server.step(TransferLeadership(item.completion, item.target), now)
 
 
-def _look(replica: Replica, item: Look, now: float) -> None:
-    item.see(replica)
+def _handle_inspect(replica: Replica, item: InspectRequest, now: float) -> None:
+    item.callback(replica)
 
 
-def _time_passed(replica: Replica, item: TimePassed, now: float) -> None:
-    overdue = [index for index, pending in replica.pending.items() if pending.until <= now]
+def _expire_proposals(replica: Replica, item: DeadlineReached, now: float) -> None:
+    overdue = [index for index, pending in replica.pending_proposals.items() if pending.deadline <= now]
     for index in overdue:
-        replica.pending.pop(index).completion.resolve(NotServed("no_quorum"))
+        replica.pending_proposals.pop(index).completion.resolve(NotServed("no_quorum"))
 
 
-def _shut_down(replica: Replica, item: ShutDown, now: float) -> None:
+def _handle_shutdown(replica: Replica, item: ShutDown, now: float) -> None:
     replica.stopping = True
 
 
-STEPS: dict[type, Callable[[Replica, Any, float], None]] = {
-    MessageArrived: _message,
-    MessageLost: _lost,
-    CommandArrived: _command,
-    TakeArrived: _take,
-    ReadArrived: _read,
-    ChangeArrived: _change,
-    TransferArrived: _transfer,
-    Look: _look,
-    LeaderGone: _step,
-    StateMachineSynced: _step,
-    SnapshotTaken: _snapshot_taken,
-    SnapshotFailed: _step,
-    SnapshotVerified: _step,
-    SnapshotDamaged: _step,
-    WorkFailed: _work_failed,
-    TimePassed: _time_passed,
-    ShutDown: _shut_down,
+HANDLERS: dict[type, Callable[[Replica, Any, float], None]] = {
+    MessageArrived: _handle_message,
+    MessageLost: _handle_message_lost,
+    CommandRequest: _handle_command,
+    TakeRequest: _handle_take,
+    ReadRequest: _handle_read,
+    MembershipChangeRequest: _handle_membership_change,
+    TransferRequest: _handle_transfer,
+    InspectRequest: _handle_inspect,
+    LeaderGone: _forward_to_raft,
+    StateMachineSynced: _forward_to_raft,
+    SnapshotTaken: _handle_snapshot_taken,
+    SnapshotFailed: _forward_to_raft,
+    SnapshotVerified: _forward_to_raft,
+    SnapshotDamaged: _forward_to_raft,
+    BackgroundWorkFailed: _handle_background_failure,
+    DeadlineReached: _expire_proposals,
+    ShutDown: _handle_shutdown,
 }

@@ -9,7 +9,7 @@ from dataclasses import dataclass, field
 from threading import Lock
 from typing import TYPE_CHECKING, Any, Literal, NamedTuple, Protocol
 
-from glassraft.jobqueue.machine.dispatch.matching import Knows
+from glassraft.jobqueue.machine.dispatch.matching import SupportedTasks
 from glassraft.jobqueue.machine.machine import Outcome
 from glassraft.raft.configuration import Address
 from glassraft.raft.inputs import (
@@ -55,19 +55,19 @@ class NotServed:
     `raft.ready.Rejected` lists the reasons for failed membership changes and leadership transfers.
     """
 
-    why: str
+    reason: str
     detail: str = ""
 
 
 @dataclass(frozen=True, slots=True)
-class Confirmed:
+class ReadConfirmed:
     """The result that allows a linearizable read to be served from the state applied up to `index`."""
 
     index: int
 
 
 @dataclass(frozen=True, slots=True)
-class NothingReady:
+class NoJobsReady:
     """The result of a Take request whose wait ended without a job becoming available."""
 
 
@@ -79,7 +79,7 @@ class TransferCompleted:
     term: int
 
 
-Result = Applied | NotServed | Confirmed | NothingReady | TransferCompleted
+Result = Applied | NotServed | ReadConfirmed | NoJobsReady | TransferCompleted
 
 
 class Resolvable(Protocol):
@@ -111,13 +111,13 @@ class Completion:
         return self.result
 
 
-class _Nobody:
+class _NullCompletion:
     """A completion that discards its result, for requests that the node makes itself."""
 
     def resolve(self, result: object) -> None: ...
 
 
-NOBODY = _Nobody()
+NULL_COMPLETION = _NullCompletion()
 
 
 class MessageMetadata(NamedTuple):
@@ -132,14 +132,14 @@ class MessageMetadata(NamedTuple):
     wall_ms: int
     applied: int = 0
     digest: str = ""
-    standing: PeerStatus | None = None
+    status: PeerStatus | None = None
 
 
 class MessageArrived(NamedTuple):
     """A Raft message from a peer. For a request, the network passes the single reply to `respond`."""
 
     message: Message
-    origin: MessageMetadata
+    metadata: MessageMetadata
     respond: Callable[[Message, MessageMetadata], None] | None = None
 
 
@@ -148,10 +148,10 @@ class MessageLost(NamedTuple):
 
     message: Message
     id: str
-    why: str
+    reason: str
 
 
-class CommandArrived(NamedTuple):
+class CommandRequest(NamedTuple):
     """A validated client command, which the Ready loop timestamps and proposes.
 
     `session` and the sequence `number` identify retries. `low` is the lowest number that still awaits a response.
@@ -166,19 +166,19 @@ class CommandArrived(NamedTuple):
 
 
 @dataclass(slots=True)
-class TakeArrived:
+class TakeRequest:
     """A worker's request to claim up to `count` jobs, waiting until the monotonic time `deadline` at most."""
 
-    command: CommandArrived
+    command: CommandRequest
     queues: tuple[str, ...]
     count: int
-    until: float
+    deadline: float
     is_alive: Callable[[], bool] = field(default=lambda: True)
-    knows: Callable[[], Knows | None] = field(default=lambda: None)
+    known_tasks: Callable[[], SupportedTasks | None] = field(default=lambda: None)
     """A function that returns the tasks that the worker can run, or None if it accepts any task."""
 
 
-class ReadArrived(NamedTuple):
+class ReadRequest(NamedTuple):
     """A client's request to perform a linearizable read (diss. §6.4)."""
 
     completion: Resolvable
@@ -194,14 +194,14 @@ class SnapshotTaken:
 
 
 @dataclass(frozen=True, slots=True)
-class WorkFailed:
+class BackgroundWorkFailed:
     """A notification that work on the background thread raised an error, which stops the node."""
 
     error: BaseException
 
 
 @dataclass(frozen=True, slots=True)
-class ChangeArrived:
+class MembershipChangeRequest:
     """An operator's request to add a node, which listens at `address`, or to remove one."""
 
     change: Literal["add", "remove"]
@@ -211,7 +211,7 @@ class ChangeArrived:
 
 
 @dataclass(frozen=True, slots=True)
-class TransferArrived:
+class TransferRequest:
     """A request to transfer leadership to `target`, or to any suitable node if `target` is None."""
 
     completion: Resolvable
@@ -219,14 +219,14 @@ class TransferArrived:
 
 
 @dataclass(frozen=True, slots=True)
-class Look:
+class InspectRequest:
     """A request to call `callback` with the replica, inside the Ready loop. It must be fast and read-only."""
 
-    see: Callable[["Replica"], Any]
+    callback: Callable[["Replica"], Any]
 
 
 @dataclass(frozen=True, slots=True)
-class TimePassed:
+class DeadlineReached:
     """A notification that the replica's `next_deadline` has been reached."""
 
 
@@ -238,19 +238,19 @@ class ShutDown:
 Input = (
     MessageArrived
     | MessageLost
-    | CommandArrived
-    | TakeArrived
-    | ReadArrived
+    | CommandRequest
+    | TakeRequest
+    | ReadRequest
     | LeaderGone
     | StateMachineSynced
     | SnapshotTaken
     | SnapshotFailed
     | SnapshotVerified
     | SnapshotDamaged
-    | WorkFailed
-    | ChangeArrived
-    | TransferArrived
-    | Look
-    | TimePassed
+    | BackgroundWorkFailed
+    | MembershipChangeRequest
+    | TransferRequest
+    | InspectRequest
+    | DeadlineReached
     | ShutDown
 )

@@ -20,7 +20,7 @@ class Disk(Protocol):
     def save(self, hard_state: HardState | None, truncate_from: int | None, entries: Sequence[Entry]) -> None:
         """Write the hard state, truncate the log and append the entries. All are durable on return."""
 
-    def persisted(self, last_log: LogPosition) -> Persisted:
+    def persisted_input(self, last_log: LogPosition) -> Persisted:
         """Return the input that notifies the Raft server that a write has become durable."""
 
     def install(
@@ -49,7 +49,7 @@ class Queue(Protocol):
     def commit(self) -> None:
         """Make the applied changes visible to readers. Responses rely on the log for durability, not on this."""
 
-    def go_on_from(self, file: str) -> None:
+    def switch_to_file(self, file: str) -> None:
         """Switch to the queue file of an installed snapshot. This replaces the `machine` object."""
 
 
@@ -60,13 +60,13 @@ class Snapshots(Protocol):
     reaches the Ready loop as an input.
     """
 
-    failure: str
+    last_error: str
     """The reason why the latest snapshot could not be created, with a remedy, or "" if it succeeded."""
 
     def sync(self, index: int) -> None:
         """Start syncing the queue file, which is committed up to `index`. The result is `StateMachineSynced`."""
 
-    def make(self) -> None:
+    def create(self) -> None:
         """Start creating a snapshot of the committed queue. The result is `SnapshotTaken` or `SnapshotFailed`."""
 
     def drop(self) -> None:
@@ -75,13 +75,13 @@ class Snapshots(Protocol):
     def write(self, chunk: SnapshotChunk) -> None:
         """Store a chunk of an incoming snapshot."""
 
-    def check(self, snapshot: SnapshotMeta) -> None:
+    def verify(self, snapshot: SnapshotMeta) -> None:
         """Start verifying a fully received snapshot. The result is `SnapshotVerified` or `SnapshotDamaged`."""
 
-    def put_in_place(self, snapshot: SnapshotMeta) -> tuple[str, str]:
+    def install_file(self, snapshot: SnapshotMeta) -> tuple[str, str]:
         """Durably rename a verified snapshot to a queue file. Return its name and encoded configuration."""
 
-    def remove_left(self) -> None:
+    def remove_old_files(self) -> None:
         """Start deleting the queue files that an installed snapshot has replaced."""
 
 
@@ -91,7 +91,7 @@ class Network(Protocol):
     def expect_reply(self, arrived: MessageArrived) -> None:
         """Register an incoming request before it is stepped, so that `send` can route the reply to it."""
 
-    def send(self, message: Message, origin: MessageMetadata) -> None:
+    def send(self, message: Message, metadata: MessageMetadata) -> None:
         """Send a message without blocking. A failed delivery is reported as a `MessageLost` input."""
 
 
@@ -105,11 +105,11 @@ class Clock(Protocol):
         """Return the milliseconds since the Unix epoch, according to this host's clock."""
 
 
-class Watchers(Protocol):
+class JobNotifier(Protocol):
     """The interface for waking clients that wait for jobs to finish, implemented by `JobWaiters`."""
 
-    def waiting_for(self, outcomes: Sequence[Outcome]) -> Sequence[Event]:
+    def events_to_set(self, outcomes: Sequence[Outcome]) -> Sequence[Event]:
         """Return the events of clients whose jobs finished in `outcomes`. Set them after the queue commits."""
 
-    def look_again(self) -> None:
+    def wake_all(self) -> None:
         """Wake every waiting client, because installing a snapshot does not report which jobs finished."""

@@ -8,60 +8,63 @@ import random
 import threading
 from collections.abc import Callable, Collection, Mapping
 
-from glassraft.events.link_faults import CUT, WHOLE, LinkFault
+from glassraft.events.link_faults import CUT, NO_FAULT, LinkFault
 
 DIRECTIONS = ("to", "from", "both")
 
 
-class Links:
+class LinkFaults:
     """The faults injected on the links between one node and its peers."""
 
-    def __init__(self, *, may_be_cut: bool = False) -> None:
+    def __init__(self, *, allow_faults: bool = False) -> None:
         """`allow_faults` is the setting in config.json that permits fault injection."""
-        self.may_be_cut = may_be_cut
-        self.there: Mapping[int, LinkFault] = {}
+        self.allow_faults = allow_faults
+        self.outbound: Mapping[int, LinkFault] = {}
         """The fault on messages to each peer. Peers with a healthy link are omitted."""
-        self.back: Mapping[int, LinkFault] = {}
+        self.inbound: Mapping[int, LinkFault] = {}
         """The fault on messages from each peer. Peers with a healthy link are omitted."""
         self._lock = threading.Lock()
 
     @property
-    def cut(self) -> frozenset[int]:
+    def cut_peers(self) -> frozenset[int]:
         """The peers from which this node is cut off in both directions."""
-        there, back = ({peer for peer, way in ways.items() if way.is_cut} for ways in (self.there, self.back))
-        return frozenset(there & back)
+        outbound, inbound = (
+            {peer for peer, fault in faults.items() if fault.is_cut}
+            for faults in (self.outbound, self.inbound)
+        )
+        return frozenset(outbound & inbound)
 
-    def rows(self, id: int) -> list[list[int]]:
+    def as_event_rows(self, id: int) -> list[list[int]]:
         """Return the faults of node `id` in the event log's format: `[from, to, delay in ms, percent lost]`."""
-        there = [[id, peer, *way] for peer, way in sorted(self.there.items())]
-        return there + [[peer, id, *way] for peer, way in sorted(self.back.items())]
+        outbound = [[id, peer, *fault] for peer, fault in sorted(self.outbound.items())]
+        return outbound + [[peer, id, *fault] for peer, fault in sorted(self.inbound.items())]
 
     def set(
         self, peers: Collection[int], *, cut: bool, direction: str = "both", delay_ms: int = 0, loss: int = 0
     ) -> None:
         """Replace the fault on the links to these peers. `direction` is "to", "from" or "both"."""
-        way = CUT if cut else LinkFault(delay_ms, loss)
+        fault = CUT if cut else LinkFault(delay_ms, loss)
         with self._lock:
             if direction != "from":
-                self.there = _changed(self.there, peers, way)
+                self.outbound = _with_fault(self.outbound, peers, fault)
             if direction != "to":
-                self.back = _changed(self.back, peers, way)
+                self.inbound = _with_fault(self.inbound, peers, fault)
 
 
-def _changed(
-    ways: Mapping[int, LinkFault], peers: Collection[int], way: LinkFault
+def _with_fault(
+    faults: Mapping[int, LinkFault], peers: Collection[int], fault: LinkFault
 ) -> Mapping[int, LinkFault]:
-    changed = {**ways, **dict.fromkeys(peers, way)}
-    return {peer: way for peer, way in changed.items() if way != WHOLE}
+    changed = {**faults, **dict.fromkeys(peers, fault)}
+    return {peer: fault for peer, fault in changed.items() if fault != NO_FAULT}
 
 
-def carry(way: LinkFault, arrive: Callable[[], None], lose: Callable[[str], None]) -> None:
+def deliver_with_fault(fault: LinkFault, deliver: Callable[[], None], drop: Callable[[str], None]) -> None:
     """Call `deliver`, after the fault's delay if any, or call `drop` with a reason. Never blocks."""
-    if random.random() * 100 < way.loss:
-        lose("cut off" if way.is_cut else "lost on purpose")
-    elif way.delay_ms:
-        late = threading.Timer(way.delay_ms / 1000, arrive)
-        late.daemon = True
-        late.start()
+    if random.random() * 100 < fault.loss:
+        drop("cut off" if fault.is_cut else "lost on purpose")
+    elif fault.delay_ms:
+        timer = threading.Timer(fault.delay_ms / 1000, deliver)
+        timer.daemon = True
+        timer.start()
     else:
-        arrive()
+        deliver()

@@ -6,32 +6,31 @@ request gets an empty response only after every entry that preceded it is applie
 caller supplies the time.
 """
 
+import math
 from collections import deque
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 
-from glassraft.jobqueue.commands.commands import with_chosen
-from glassraft.jobqueue.machine.dispatch.matching import Knows
+from glassraft.jobqueue.commands.commands import add_chosen_jobs
+from glassraft.jobqueue.machine.dispatch.matching import SupportedTasks
 from glassraft.jobqueue.machine.machine import StateMachine
 from glassraft.jobqueue.machine.versions import V3
-from glassraft.replica.inputs import Applied, CommandArrived, NothingReady, NotServed, Result, TakeArrived
+from glassraft.replica.inputs import Applied, CommandRequest, NoJobsReady, NotServed, Result, TakeRequest
 from glassraft.replica.pending_jobs import PendingJobs
 
-NEVER = float("inf")
-
-LOOK_AGAIN_S = 1.0
+FAILED_SEARCH_TTL_S = 1.0
 """Seconds to cache a failed search for jobs. It can go stale without a log entry, as when a worker exits."""
-MOST_REMEMBERED = 1_000
+MAX_FAILED_SEARCHES = 1_000
 
 
 @dataclass(slots=True)
-class _Waiting:
+class _WaitingTake:
     """A Take request that is waiting for jobs."""
 
-    take: TakeArrived
-    known_from: int
+    take: TakeRequest
+    arrival_index: int
     """The last log index when the request arrived. Once it is applied, earlier jobs and responses are visible."""
-    may_be_answered: bool
+    may_be_retry: bool
     """True if the request has not yet been checked for a stored response to an earlier attempt."""
 
 
@@ -42,189 +41,209 @@ class LongPolls:
         """`now_ms` returns the cluster time."""
         self._machine = machine
         self._now_ms = now_ms
-        self._waiting: deque[_Waiting] = deque()
-        self.has_news = False
+        self._waiting: deque[_WaitingTake] = deque()
+        self.has_new_requests = False
         """True if a Take or Submit arrived after the last `wake`. Waking at once puts both in one batch."""
-        self._promised: dict[tuple[tuple[str, ...], bool], int] = {}
+        self._reserved_counts: dict[tuple[tuple[str, ...], bool], int] = {}
         """Number of reserved jobs, keyed by the queues and by whether specific jobs were chosen."""
-        self._chosen: set[int] = set()
-        self._looks_on = False
+        self._reserved_jobs: set[int] = set()
+        self._search_incomplete = False
         """True if a search on behalf of a waiting request stopped before it had examined all ready jobs."""
-        self._foreseen = PendingJobs(machine)
-        self._unmatched: dict[tuple[tuple[str, ...], frozenset[str]], tuple[int, float]] = {}
+        self._pending_jobs = PendingJobs(machine)
+        self._failed_searches: dict[tuple[tuple[str, ...], frozenset[str]], tuple[int, float]] = {}
         """Failed searches, keyed by queues and tasks: the applied index at the time, and the expiry time."""
 
     @property
     def next_deadline(self) -> float:
         """The monotonic time at which `wake` must next be called, unless an entry is applied earlier."""
         if not self._waiting:  # fast path: this runs after every iteration
-            return NEVER
-        if self._looks_on:
+            return math.inf
+        if self._search_incomplete:
             return 0.0
         applied = self._machine.applied_index
-        return min([each.take.until for each in self._waiting if each.known_from <= applied], default=NEVER)
+        return min(
+            [each.take.deadline for each in self._waiting if each.arrival_index <= applied], default=math.inf
+        )
 
-    def add(self, take: TakeArrived, last_index: int) -> None:
+    def add(self, take: TakeRequest, last_index: int) -> None:
         """Add a Take request for the next `wake` to consider.
 
         `last_index` is the end of the log. If the request is a retry, its first attempt is at or before that index.
         """
-        self._waiting.append(_Waiting(take, last_index, bool(take.command.session)))
-        self.has_news = True
+        self._waiting.append(_WaitingTake(take, last_index, bool(take.command.session)))
+        self.has_new_requests = True
 
-    def submitted(self, arguments: str, index: int) -> None:
+    def record_submit(self, arguments: str, index: int) -> None:
         """Record a Submit appended at `index`, whose jobs may satisfy a waiting request."""
-        self._foreseen.submitted(arguments, index)
-        self.has_news = True
+        self._pending_jobs.record_submit(arguments, index)
+        self.has_new_requests = True
 
-    def wake(self, now: float) -> list[CommandArrived]:
+    def wake(self, now: float) -> list[CommandRequest]:
         """Return the Take commands to propose, oldest first, and resolve expired requests with `NoJobsReady`."""
-        self.has_news = False
+        self.has_new_requests = False
         if not self._waiting:
             return []
-        self._looks_on = False
+        self._search_incomplete = False
         woken = []
-        still_waiting: deque[_Waiting] = deque()
+        still_waiting: deque[_WaitingTake] = deque()
         for waiting in self._waiting:
             take = waiting.take
-            is_known = waiting.known_from <= self._machine.applied_index
-            if is_known and self._has_answer(waiting):
+            is_caught_up = waiting.arrival_index <= self._machine.applied_index
+            if is_caught_up and self._has_stored_response(waiting):
                 woken.append(take.command)
                 continue
-            ready = self._machine.ready_count(take.queues) - self._promised_of(take.queues)
-            available = ready + self._foreseen.count(take.queues)
+            ready = self._machine.ready_count(take.queues) - self._count_reserved(take.queues)
+            available = ready + self._pending_jobs.count(take.queues)
             chosen: Sequence[int] = ()
-            goes_on = False
-            knows = take.knows() if available > 0 and self._machine.version >= V3 else None
-            if knows is not None:  # task matching considers only jobs that are already applied
+            is_incomplete = False
+            known_tasks = take.known_tasks() if available > 0 and self._machine.version >= V3 else None
+            if known_tasks is not None:  # task matching considers only jobs that are already applied
                 if ready > 0:
-                    chosen, goes_on = self._choose(take, knows, min(take.count, ready), now)
+                    chosen, is_incomplete = self._find_matching_jobs(
+                        take, known_tasks, min(take.count, ready), now
+                    )
                 available = len(chosen)
-            if available <= 0 and (now < take.until or not is_known or goes_on):
+            if available <= 0 and (now < take.deadline or not is_caught_up or is_incomplete):
                 still_waiting.append(waiting)
             elif available > 0 and take.is_alive():
-                woken.append(self._promise(take, min(take.count, available), chosen, is_sure=ready > 0))
+                woken.append(
+                    self._reserve_jobs(take, min(take.count, available), chosen, jobs_were_ready=ready > 0)
+                )
             else:
-                take.command.completion.resolve(NothingReady())
+                take.command.completion.resolve(NoJobsReady())
         self._waiting = still_waiting
         return woken
 
-    def _choose(self, take: TakeArrived, knows: Knows, count: int, now: float) -> tuple[Sequence[int], bool]:
+    def _find_matching_jobs(
+        self, take: TakeRequest, known_tasks: SupportedTasks, count: int, now: float
+    ) -> tuple[Sequence[int], bool]:
         """Return ready jobs that match a worker's tasks, and whether the search must be continued later.
 
         A failed search is cached until the next entry is applied, since many workers may have the same tasks.
         """
-        asked = take.queues, knows.tasks
-        index, until = self._unmatched.get(asked, (0, 0.0))
-        if index == self._machine.applied_index and now < until:
+        key = take.queues, known_tasks.tasks
+        index, expires_at = self._failed_searches.get(key, (0, 0.0))
+        if index == self._machine.applied_index and now < expires_at:
             return (), False
         matching = self._machine.matching
-        others = self._promised_of(take.queues, kinds=(False,))
-        found = matching.find(take.queues, count, knows, self._chosen, others, self._now_ms())
-        if not found and not matching.goes_on:
-            if len(self._unmatched) >= MOST_REMEMBERED:
-                self._unmatched.clear()
-            self._unmatched[asked] = self._machine.applied_index, now + LOOK_AGAIN_S
-        goes_on = matching.goes_on and not found
-        self._looks_on |= goes_on
-        return found, goes_on
+        reserved = self._count_reserved(take.queues, kinds=(False,))
+        found = matching.find_jobs(
+            take.queues, count, known_tasks, self._reserved_jobs, reserved, self._now_ms()
+        )
+        if not found and not matching.is_search_incomplete:
+            if len(self._failed_searches) >= MAX_FAILED_SEARCHES:
+                self._failed_searches.clear()
+            self._failed_searches[key] = self._machine.applied_index, now + FAILED_SEARCH_TTL_S
+        is_incomplete = matching.is_search_incomplete and not found
+        self._search_incomplete |= is_incomplete
+        return found, is_incomplete
 
-    def _has_answer(self, waiting: _Waiting) -> bool:
+    def _has_stored_response(self, waiting: _WaitingTake) -> bool:
         """Return True if the request is a retry with a stored response.
 
         One check is enough, because only an entry that preceded the request can have stored the response.
         """
-        if not waiting.may_be_answered:
+        if not waiting.may_be_retry:
             return False
-        waiting.may_be_answered = False
+        waiting.may_be_retry = False
         command = waiting.take.command
-        return self._machine.was_answered(command.session, command.number)
+        return self._machine.has_session_response(command.session, command.number)
 
-    def is_awaited(self, queue: str, task: str) -> bool:
+    def has_waiting_worker(self, queue: str, task: str) -> bool:
         """Return True if a waiting worker would accept a job with this queue and task."""
         return any(
             queue in each.take.queues
-            and ((knows := each.take.knows()) is None or task in knows.tasks)
+            and ((known_tasks := each.take.known_tasks()) is None or task in known_tasks.tasks)
             and each.take.is_alive()
             for each in self._waiting
         )
 
-    def refuse_all(self, why: str) -> None:
+    def reject_all(self, reason: str) -> None:
         """Reject all waiting requests and drop all reservations, after a loss of leadership or at shutdown."""
-        refused, self._waiting = self._waiting, deque()
-        self._promised.clear()
-        self._chosen.clear()
-        self._foreseen.forget()
-        for waiting in refused:
-            waiting.take.command.completion.resolve(NotServed(why))
+        rejected, self._waiting = self._waiting, deque()
+        self._reserved_counts.clear()
+        self._reserved_jobs.clear()
+        self._pending_jobs.clear()
+        for waiting in rejected:
+            waiting.take.command.completion.resolve(NotServed(reason))
 
-    def _promised_of(self, queues: Sequence[str], kinds: Sequence[bool] = (False, True)) -> int:
+    def _count_reserved(self, queues: Sequence[str], kinds: Sequence[bool] = (False, True)) -> int:
         """Return an upper bound on the number of jobs in these queues that proposed Takes have reserved."""
         wanted = set(queues)
         return sum(
             count
-            for (others, kind), count in self._promised.items()
-            if kind in kinds and wanted.intersection(others)
+            for (reserved_queues, kind), count in self._reserved_counts.items()
+            if kind in kinds and wanted.intersection(reserved_queues)
         )
 
-    def _promise(
-        self, take: TakeArrived, count: int, chosen: Sequence[int], *, is_sure: bool
-    ) -> CommandArrived:
-        where = take.queues, bool(chosen)
-        self._promised[where] = self._promised.get(where, 0) + count
-        self._chosen.update(chosen)
+    def _reserve_jobs(
+        self, take: TakeRequest, count: int, chosen: Sequence[int], *, jobs_were_ready: bool
+    ) -> CommandRequest:
+        key = take.queues, bool(chosen)
+        self._reserved_counts[key] = self._reserved_counts.get(key, 0) + count
+        self._reserved_jobs.update(chosen)
         command = take.command
-        return CommandArrived(
+        return CommandRequest(
             command.op,
-            with_chosen(command.arguments, chosen) if chosen else command.arguments,
-            _Promised(self, take, count, chosen, is_sure=is_sure),
+            add_chosen_jobs(command.arguments, chosen) if chosen else command.arguments,
+            _ReservationCompletion(self, take, count, chosen, jobs_were_ready=jobs_were_ready),
             command.session,
             command.number,
             command.low,
         )
 
-    def _kept(self, take: TakeArrived, count: int, chosen: Sequence[int]) -> None:
-        self._chosen.difference_update(chosen)
-        where = take.queues, bool(chosen)
-        left = self._promised.get(where, 0) - count
+    def _release_reservation(self, take: TakeRequest, count: int, chosen: Sequence[int]) -> None:
+        self._reserved_jobs.difference_update(chosen)
+        key = take.queues, bool(chosen)
+        left = self._reserved_counts.get(key, 0) - count
         if left > 0:
-            self._promised[where] = left
+            self._reserved_counts[key] = left
         else:
-            self._promised.pop(where, None)
+            self._reserved_counts.pop(key, None)
         if take.command.session:
-            self._look_again(take.command)
+            self._recheck_retries(take.command)
 
-    def _wait_on(self, take: TakeArrived) -> None:
+    def _resume_waiting(self, take: TakeRequest) -> None:
         """Put a request back at the front of the line, because the pending jobs that it expected did not appear."""
-        self._waiting.appendleft(_Waiting(take, known_from=0, may_be_answered=False))
+        self._waiting.appendleft(_WaitingTake(take, arrival_index=0, may_be_retry=False))
 
-    def _look_again(self, answered: CommandArrived) -> None:
+    def _recheck_retries(self, finished: CommandRequest) -> None:
         """Make any waiting retry of a finished Take check again for the stored response.
 
         A retry can wait next to its original if the leader did not notice that the original's connection closed.
         """
         for waiting in self._waiting:
             command = waiting.take.command
-            if (command.session, command.number) == (answered.session, answered.number):
-                waiting.known_from, waiting.may_be_answered = 0, True
+            if (command.session, command.number) == (finished.session, finished.number):
+                waiting.arrival_index, waiting.may_be_retry = 0, True
 
 
-class _Promised:
+class _ReservationCompletion:
     """The completion of a proposed Take, which releases the Take's job reservation when it is resolved."""
 
     def __init__(
-        self, takes: LongPolls, take: TakeArrived, count: int, chosen: Sequence[int], *, is_sure: bool
+        self,
+        long_polls: LongPolls,
+        take: TakeRequest,
+        count: int,
+        chosen: Sequence[int],
+        *,
+        jobs_were_ready: bool,
     ) -> None:
         """`jobs_were_ready` is False if the reservation relies only on Submits that are not yet applied."""
-        self._takes = takes
+        self._long_polls = long_polls
         self._take = take
         self._count = count
         self._chosen = chosen
-        self._is_sure = is_sure
+        self._jobs_were_ready = jobs_were_ready
 
     def resolve(self, result: Result) -> None:
-        self._takes._kept(self._take, self._count, self._chosen)
-        if not self._is_sure and isinstance(result, Applied) and result.outcome.answer == {"jobs": []}:
-            self._takes._wait_on(self._take)
+        self._long_polls._release_reservation(self._take, self._count, self._chosen)
+        if (
+            not self._jobs_were_ready
+            and isinstance(result, Applied)
+            and result.outcome.response == {"jobs": []}
+        ):
+            self._long_polls._resume_waiting(self._take)
         else:
             self._take.command.completion.resolve(result)

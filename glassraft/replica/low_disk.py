@@ -9,81 +9,81 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final
 
 from glassraft.raft.inputs import PauseReplication, TransferLeadership
-from glassraft.replica.inputs import NOBODY
-from glassraft.replica.peer_status import COUNTS_FOR_S
+from glassraft.replica.inputs import NULL_COMPLETION
+from glassraft.replica.peer_status import STATUS_TTL_S
 
 if TYPE_CHECKING:
     from glassraft.replica.replica import Replica
 
-AGAIN_S: Final = 10.0
+TRANSFER_RETRY_S: Final = 10.0
 """Minimum seconds between two leadership transfers that a leader starts automatically."""
 
 
-def short_nodes(replica: "Replica", now: float) -> Mapping[int, str]:
+def low_disk_nodes(replica: "Replica", now: float) -> Mapping[int, str]:
     """Return the reason for each node that is low on disk space, from the local check and recent reports."""
-    own = replica.room.shortage(now)
-    others = replica.standings.shortages(now)
+    own = replica.disk_monitor.low_disk_reason(now)
+    others = replica.peer_statuses.low_disk_reasons(now)
     return {replica.server.id: own, **others} if own else others
 
 
-def enough_have_room(
-    replica: "Replica", short: Mapping[int, str], now: float, *, for_sure: bool = False
+def majority_has_space(
+    replica: "Replica", low_nodes: Mapping[int, str], now: float, *, strict: bool = False
 ) -> bool:
     """Return True if the voters that are responsive and have free disk space form a majority.
 
     A new leader assumes that a voter that has not yet reported its status has space, unless `strict` is set.
     """
     server = replica.server
-    heard_since = now - server.settings.election_longest_s
-    is_new = not for_sure and replica.overview.leads_for_s(now) < COUNTS_FOR_S
+    contact_cutoff = now - server.settings.election_longest_s
+    is_new_leader = not strict and replica.health.leadership_duration_s(now) < STATUS_TTL_S
 
-    def is_fit(voter: int) -> bool:
-        if voter in short or voter == server.id:
-            return voter not in short
-        is_known = is_new or replica.standings.of(voter, now) is not None
-        return is_known and server.progress[voter].last_reply_at > heard_since
+    def is_healthy(voter: int) -> bool:
+        if voter in low_nodes or voter == server.id:
+            return voter not in low_nodes
+        is_known = is_new_leader or replica.peer_statuses.get(voter, now) is not None
+        return is_known and server.progress[voter].last_reply_at > contact_cutoff
 
     voters = server.configuration.voters
-    return server.rules.is_majority(list(filter(is_fit, voters)), voters)
+    return server.rules.is_majority(list(filter(is_healthy, voters)), voters)
 
 
-def look_after(replica: "Replica", now: float) -> None:
+def handle_low_disk(replica: "Replica", now: float) -> None:
     """If a majority has space, pause replication to low-disk followers and move leadership off a low disk."""
     server = replica.server
-    short = short_nodes(replica, now)
-    if not short and not server.flow_control.paused_followers:
+    low_nodes = low_disk_nodes(replica, now)
+    if not low_nodes and not server.flow_control.paused_followers:
         return
-    can_do_without = enough_have_room(replica, short, now, for_sure=True)
-    spared = frozenset(short) - {server.id} if can_do_without else frozenset[int]()
-    if spared != server.flow_control.paused_followers:
-        server.step(PauseReplication(spared), now)
-    if server.id in short and can_do_without:
-        hand_over(replica, now)
+    has_majority = majority_has_space(replica, low_nodes, now, strict=True)
+    paused = frozenset(low_nodes) - {server.id} if has_majority else frozenset[int]()
+    if paused != server.flow_control.paused_followers:
+        server.step(PauseReplication(paused), now)
+    if server.id in low_nodes and has_majority:
+        try_transfer_leadership(replica, now)
 
 
-def hand_over(replica: "Replica", now: float) -> None:
+def try_transfer_leadership(replica: "Replica", now: float) -> None:
     """Start a leadership transfer to any suitable node, unless one is in progress or was tried recently."""
-    if replica.server.transfer is None and now >= replica.hands_over_at:
-        replica.hands_over_at = now + AGAIN_S
-        replica.server.step(TransferLeadership(NOBODY), now)
+    if replica.server.transfer is None and now >= replica.next_transfer_at:
+        replica.next_transfer_at = now + TRANSFER_RETRY_S
+        replica.server.step(TransferLeadership(NULL_COMPLETION), now)
 
 
-def why_no_more(replica: "Replica", now: float) -> str:
+def submit_rejection_reason(replica: "Replica", now: float) -> str:
     """Return why the leader must reject new jobs for lack of space, or an empty string if it accepts them.
 
     A leader that is about to transfer leadership to a node with free space still accepts them.
     """
     id, max_bytes = replica.server.id, replica.queue.machine.cluster.max_bytes
-    excess = replica.room.excess(now, max_bytes)
-    if excess:
-        return refused_for(id, excess)
-    short = short_nodes(replica, now)
-    stays = id in short and now < replica.hands_over_at
-    if not short or (not stays and enough_have_room(replica, short, now)):
+    size_limit_reason = replica.disk_monitor.size_limit_reason(now, max_bytes)
+    if size_limit_reason:
+        return no_space_message(id, size_limit_reason)
+    low_nodes = low_disk_nodes(replica, now)
+    remains_leader = id in low_nodes and now < replica.next_transfer_at
+    if not low_nodes or (not remains_leader and majority_has_space(replica, low_nodes, now)):
         return ""
-    node = id if id in short else min(short)
-    return refused_for(node, short[node])
+    node = id if id in low_nodes else min(low_nodes)
+    return no_space_message(node, low_nodes[node])
 
 
-def refused_for(node: int, shortage: str) -> str:
-    return f"no room on n{node}, so nothing more is submitted; {shortage}"
+def no_space_message(node: int, reason: str) -> str:
+    return f"no room on n{node}, so nothing more is submitted; {reason}"

@@ -29,36 +29,36 @@ from glassraft.raft.messages import (
     TimeoutNowReply,
 )
 from glassraft.replica.inputs import Input, MessageArrived, MessageLost, MessageMetadata
-from glassraft.replica.link_faults import Links, carry
+from glassraft.replica.link_faults import LinkFaults, deliver_with_fault
 from glassraft.replica.peer_status import PeerStatus
 from glassraft.rpc.client import Connection, ConnectionFailed
-from glassraft.rpc.client_credentials import OPEN, Access
+from glassraft.rpc.client_credentials import NO_CREDENTIALS, ClientCredentials
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.raft_codec import Context, Request, from_reply, to_call
+from glassraft.rpc.raft_codec import MessageContext, Request, encode_request, reply_from_struct
 from glassraft.util.diagnostics import RateLimitedWarning
 
-SMALL_BYTES = 32 * 1024
+MAX_CONTROL_MESSAGE_BYTES = 32 * 1024
 """Maximum total size of the commands in an AppendEntries request that is sent on the control connection."""
 
-UNANSWERED_BYTES = 80 * 1024
+MAX_IN_FLIGHT_BYTES = 80 * 1024
 """Maximum bytes that may await a reply on the control connection when another message is written.
 
 This amount plus the largest control message, which XML escaping can make five times as long, still fits in the
 socket's send buffer (`rpc.sockets.SEND_BUFFER_BYTES`).
 """
 
-SILENCE_S = 10.0
+REPLY_TIMEOUT_S = 10.0
 """Seconds without a reply after which the control connection is closed, since the host may be gone."""
 
 BULK_TIMEOUT_S = 30.0
-RECONNECT_AFTER_S = (0.02, 0.05, 0.1, 0.2)
+RECONNECT_DELAYS_S = (0.02, 0.05, 0.1, 0.2)
 CONNECT_TIMEOUT_S = 1.0
 
-ASK_AGAIN_S = 5.0
+AUTH_PROBE_INTERVAL_S = 5.0
 """Seconds between probes of a peer that rejected this node's secret. A follower makes no other calls."""
 
-Bring = Callable[[Input], None]
-REPLY_TO: dict[type, type] = {
+EnqueueInput = Callable[[Input], None]
+REPLY_TYPES: dict[type, type] = {
     RequestVote: RequestVoteReply,
     AppendEntries: AppendEntriesReply,
     InstallSnapshot: InstallSnapshotReply,
@@ -77,37 +77,37 @@ class Peer:
         *,
         node: int,
         cluster_id: str,
-        bring: Bring,
-        links: Links | None = None,
-        access: Access = OPEN,
+        enqueue: EnqueueInput,
+        links: LinkFaults | None = None,
+        access: ClientCredentials = NO_CREDENTIALS,
     ) -> None:
         self.id = id
-        self._links = links or Links()
+        self._links = links or LinkFaults()
         self.address = (host, port)
-        self._node = node
+        self._own_id = node
         self._cluster_id = cluster_id
-        self._bring = bring
+        self._enqueue = enqueue
         self._stopping = threading.Event()
-        self._small = Connection(host, port, connect_timeout_s=CONNECT_TIMEOUT_S, access=access)
-        self._small_lock = threading.Lock()
+        self._control = Connection(host, port, connect_timeout_s=CONNECT_TIMEOUT_S, access=access)
+        self._control_lock = threading.Lock()
         """The lock that keeps the in-flight messages consistent with the state of the control connection."""
-        self._small_is_up = False
-        self._reads_lengths = False
+        self._control_is_up = False
+        self._supports_length_prefix = False
         """True if the peer has reported a version that accepts length-prefixed commands in AppendEntries."""
-        self._on_small: deque[tuple[Request, str, float]] = deque()
+        self._in_flight: deque[tuple[Request, str, float]] = deque()
         self._bulk = Connection(host, port, connect_timeout_s=CONNECT_TIMEOUT_S, access=access)
-        self._for_bulk: queue.SimpleQueue[tuple[Request, MessageMetadata] | None] = queue.SimpleQueue()
+        self._bulk_queue: queue.SimpleQueue[tuple[Request, MessageMetadata] | None] = queue.SimpleQueue()
         self._bulk_is_busy = False
-        self._no_tls = RateLimitedWarning(f"n{id} can be called again")
-        self._refusals = {
+        self._tls_warning = RateLimitedWarning(f"n{id} can be called again")
+        self._rejection_warnings = {
             fault: RateLimitedWarning(f"n{id} takes this node's calls again")
             for fault in ("unauthorised", "wrong_cluster")
         }
         """Warnings for the rejections that only an operator can fix, by fault name."""
-        self._refuses = False
+        self._is_rejected = False
         self._threads = [
-            threading.Thread(target=self._read_small, name=f"n{id}-small", daemon=True),
-            threading.Thread(target=self._carry_bulk, name=f"n{id}-bulk", daemon=True),
+            threading.Thread(target=self._run_control_thread, name=f"n{id}-small", daemon=True),
+            threading.Thread(target=self._run_bulk_thread, name=f"n{id}-bulk", daemon=True),
         ]
 
     def start(self) -> None:
@@ -117,150 +117,152 @@ class Peer:
     def stop(self) -> None:
         """Close both connections and wait for their threads to exit."""
         self._stopping.set()
-        self._for_bulk.put(None)
-        self._small.close()
+        self._bulk_queue.put(None)
+        self._control.close()
         self._bulk.close()
         for thread in self._threads:
             if thread.is_alive():
                 thread.join(CONNECT_TIMEOUT_S + 0.5)
 
-    def send(self, message: Request, origin: MessageMetadata) -> None:
+    def send(self, message: Request, metadata: MessageMetadata) -> None:
         """Send a request without blocking. A failure is reported as a `MessageLost` input."""
-        why = self._send_bulk(message, origin) if is_bulk(message) else self._send_small(message, origin)
-        if why:
-            self.lose(message, origin, why)
+        reason = (
+            self._send_bulk(message, metadata) if is_bulk(message) else self._send_control(message, metadata)
+        )
+        if reason:
+            self.drop_message(message, metadata, reason)
 
-    def lose(self, message: Request, origin: MessageMetadata, why: str) -> None:
+    def drop_message(self, message: Request, metadata: MessageMetadata, reason: str) -> None:
         """Discard a request and report it to the Ready loop as lost."""
-        self._lost(message, origin.id, why)
+        self._report_lost(message, metadata.id, reason)
 
-    def _send_bulk(self, message: Request, origin: MessageMetadata) -> str:
+    def _send_bulk(self, message: Request, metadata: MessageMetadata) -> str:
         """Pass a request to the bulk thread. Return the reason for a failure, or an empty string."""
         if self._bulk_is_busy:
             return "an earlier large message is under way"
         self._bulk_is_busy = True
-        self._for_bulk.put((message, origin))
+        self._bulk_queue.put((message, metadata))
         return ""
 
-    def _send_small(self, message: Request, origin: MessageMetadata) -> str:
+    def _send_control(self, message: Request, metadata: MessageMetadata) -> str:
         """Write a request to the control connection. Return the reason for a failure, or an empty string."""
         now = time.monotonic()
-        with self._small_lock:
-            if not self._small_is_up:
+        with self._control_lock:
+            if not self._control_is_up:
                 return "not connected"
-            if now - self._unanswered_since(now) > SILENCE_S:
-                self._small.close()
+            if now - self._oldest_send_time(now) > REPLY_TIMEOUT_S:
+                self._control.close()
                 return "no answer"
-            if self._small.unanswered_bytes > UNANSWERED_BYTES:
+            if self._control.pending_bytes > MAX_IN_FLIGHT_BYTES:
                 return "buffer full"
-            self._on_small.append((message, origin.id, now))
+            self._in_flight.append((message, metadata.id, now))
             with contextlib.suppress(ConnectionFailed):  # the reader thread reports all in-flight losses
-                self._small.send(*self._to_call(message, origin))
+                self._control.send(*self._encode_call(message, metadata))
         return ""
 
-    def _unanswered_since(self, now: float) -> float:
+    def _oldest_send_time(self, now: float) -> float:
         """Return when the oldest in-flight message was sent, or `now`. The reader may remove it concurrently."""
         try:
-            return self._on_small[0][2]
+            return self._in_flight[0][2]
         except IndexError:
             return now
 
-    def _to_call(self, message: Request, origin: MessageMetadata) -> tuple[str, tuple[object, ...]]:
-        context = Context(
-            origin.id,
-            origin.clock,
-            origin.wall_ms,
-            self._node,
+    def _encode_call(self, message: Request, metadata: MessageMetadata) -> tuple[str, tuple[object, ...]]:
+        context = MessageContext(
+            metadata.id,
+            metadata.clock,
+            metadata.wall_ms,
+            self._own_id,
             self._cluster_id,
-            origin.applied,
-            origin.digest,
+            metadata.applied,
+            metadata.digest,
         )
-        return to_call(message, context, as_they_are=self._reads_lengths)
+        return encode_request(message, context, raw_commands=self._supports_length_prefix)
 
-    def _lost(self, message: Message, id: str, why: str) -> None:
-        self._bring(MessageLost(message, id, why))
+    def _report_lost(self, message: Message, id: str, reason: str) -> None:
+        self._enqueue(MessageLost(message, id, reason))
 
     # Control connection thread
 
-    def _read_small(self) -> None:
+    def _run_control_thread(self) -> None:
         failures = 0
         while not self._stopping.is_set():
             try:
-                self._small.connect()
+                self._control.connect()
             except ConnectionFailed as error:
-                if error.is_of_tls:
-                    self._no_tls.tell(f"n{self.id} cannot be called: {error}")
-                self._pause(failures)
+                if error.is_tls_failure:
+                    self._tls_warning.warn(f"n{self.id} cannot be called: {error}")
+                self._wait_before_reconnect(failures)
                 failures += 1
                 continue
-            self._no_tls.end()
-            self._small_is_up = True
-            answers = self._read_replies()
-            self._give_up_on_small()
-            if answers:
+            self._tls_warning.clear()
+            self._control_is_up = True
+            replies = self._read_replies()
+            self._close_control()
+            if replies:
                 failures = 0
             else:  # accepted but closed without a reply, for example by an overloaded server
-                self._pause(failures)
+                self._wait_before_reconnect(failures)
                 failures += 1
 
-    def _pause(self, failures: int) -> None:
-        self._stopping.wait(RECONNECT_AFTER_S[min(failures, len(RECONNECT_AFTER_S) - 1)])
+    def _wait_before_reconnect(self, failures: int) -> None:
+        self._stopping.wait(RECONNECT_DELAYS_S[min(failures, len(RECONNECT_DELAYS_S) - 1)])
 
     def _read_replies(self) -> int:
         """Read replies from the control connection until it breaks, and return how many were read."""
-        answers = 0
+        replies = 0
         while not self._stopping.is_set():
-            why = ""
+            reason = ""
             try:
-                struct = self._small.receive()
+                struct = self._control.receive()
             except Fault as fault:
-                why = self._refused(fault)
+                reason = self._handle_fault(fault)
                 struct = None
             except ConnectionFailed:
                 break
-            if not self._on_small:
+            if not self._in_flight:
                 break  # a reply without a request: the peer is misbehaving
-            message, id, _ = self._on_small.popleft()
-            answers += 1
+            message, id, _ = self._in_flight.popleft()
+            replies += 1
             if struct is None:
-                self._lost(message, id, why)
+                self._report_lost(message, id, reason)
             else:
-                self._arrived(message, id, struct)
-        return answers
+                self._handle_reply(message, id, struct)
+        return replies
 
-    def _give_up_on_small(self) -> None:
-        with self._small_lock:
-            self._small_is_up = self._reads_lengths = False
-            self._small.close()
-            under_way = list(self._on_small)
-            self._on_small.clear()
-        for message, id, _ in under_way:
-            self._lost(message, id, "connection broke")
+    def _close_control(self) -> None:
+        with self._control_lock:
+            self._control_is_up = self._supports_length_prefix = False
+            self._control.close()
+            in_flight = list(self._in_flight)
+            self._in_flight.clear()
+        for message, id, _ in in_flight:
+            self._report_lost(message, id, "connection broke")
 
     # Bulk connection thread
 
-    def _carry_bulk(self) -> None:
+    def _run_bulk_thread(self) -> None:
         while not self._stopping.is_set():
             try:
-                work = self._for_bulk.get(timeout=ASK_AGAIN_S)
+                work = self._bulk_queue.get(timeout=AUTH_PROBE_INTERVAL_S)
             except queue.Empty:
-                self._ask_again()
+                self._probe_authentication()
                 continue
             if work is None:
                 return
-            message, origin = work
-            struct, why = self._call_bulk(*self._to_call(message, origin), timeout_s=BULK_TIMEOUT_S)
+            message, metadata = work
+            struct, reason = self._call_bulk(*self._encode_call(message, metadata), timeout_s=BULK_TIMEOUT_S)
             self._bulk_is_busy = False  # clear first, since the reply may trigger the next large message
             if struct is None:
-                self._lost(message, origin.id, why)
+                self._report_lost(message, metadata.id, reason)
             else:
-                self._arrived(message, origin.id, struct)
+                self._handle_reply(message, metadata.id, struct)
 
-    def _ask_again(self) -> None:
+    def _probe_authentication(self) -> None:
         """If the peer has rejected this node's secret, check whether it still does."""
-        refusal = self._refusals["unauthorised"]
-        if refusal.stands and self._call_bulk("Founders", (), timeout_s=CONNECT_TIMEOUT_S)[0] is not None:
-            refusal.end()
+        warning = self._rejection_warnings["unauthorised"]
+        if warning.is_active and self._call_bulk("Founders", (), timeout_s=CONNECT_TIMEOUT_S)[0] is not None:
+            warning.clear()
 
     def _call_bulk(
         self, method: str, params: tuple[object, ...], *, timeout_s: float
@@ -275,67 +277,75 @@ class Peer:
         except ConnectionFailed as error:
             return None, "connection broke" if error.sent else "connection refused"
         except Fault as fault:
-            return None, self._refused(fault)
+            return None, self._handle_fault(fault)
 
     # Shared by both threads
 
-    def _refused(self, fault: Fault) -> str:
+    def _handle_fault(self, fault: Fault) -> str:
         """Log a warning if the fault needs an operator's attention, and return the fault's name."""
-        if fault.name in self._refusals:
-            text = f"n{self.id} at {self._small.address} refuses this node: {fault.message}"
-            self._refusals[fault.name].tell(text)
-            self._refuses = True
+        if fault.name in self._rejection_warnings:
+            message = f"n{self.id} at {self._control.address} refuses this node: {fault.message}"
+            self._rejection_warnings[fault.name].warn(message)
+            self._is_rejected = True
         return fault.name
 
-    def _arrived(self, request: Request, id: str, struct: Mapping[str, object]) -> None:
+    def _handle_reply(self, request: Request, id: str, struct: Mapping[str, object]) -> None:
         try:
-            reply, context = from_reply(type(request).__name__, struct, self._node)
+            reply, context = reply_from_struct(type(request).__name__, struct, self._own_id)
         except BadArgument as error:
-            self._lost(request, id, f"unreadable reply: {error}")
+            self._report_lost(request, id, f"unreadable reply: {error}")
             return
         if reply.sender != self.id:  # the configured address belongs to a different node
-            self._lost(request, id, f"answered by n{reply.sender}")
+            self._report_lost(request, id, f"answered by n{reply.sender}")
             return
-        if self._refuses:
-            self._refuses = False
-            for refusal in self._refusals.values():
-                refusal.end()
-        self._reads_lengths = self._reads_lengths or context.machine >= V3
-        arrived, back = MessageArrived(reply, origin_of(context)), self._links.back
-        if self.id in back:
-            carry(back[self.id], partial(self._bring, arrived), partial(self._lost, reply, context.id))
+        if self._is_rejected:
+            self._is_rejected = False
+            for warning in self._rejection_warnings.values():
+                warning.clear()
+        self._supports_length_prefix = self._supports_length_prefix or context.machine_version >= V3
+        arrived, inbound = MessageArrived(reply, metadata_from_context(context)), self._links.inbound
+        if self.id in inbound:
+            deliver_with_fault(
+                inbound[self.id],
+                partial(self._enqueue, arrived),
+                partial(self._report_lost, reply, context.id),
+            )
         else:
-            self._bring(arrived)
+            self._enqueue(arrived)
 
 
 def is_bulk(message: Request) -> bool:
     """Return True if a request is too large to share a connection with votes and heartbeats."""
     if isinstance(message, AppendEntries):
-        return sum(len(entry.command) for entry in message.entries) > SMALL_BYTES
+        return sum(len(entry.command) for entry in message.entries) > MAX_CONTROL_MESSAGE_BYTES
     return isinstance(message, InstallSnapshot)
 
 
-def origin_of(context: Context) -> MessageMetadata:
+def metadata_from_context(context: MessageContext) -> MessageMetadata:
     """Convert the context struct of a Raft RPC or reply to the metadata that the Ready loop uses."""
-    standing = PeerStatus(context.machine, context.shortage, context.cannot_call) if context.machine else None
+    status = (
+        PeerStatus(context.machine_version, context.low_disk_reason, context.cannot_reach_leader)
+        if context.machine_version
+        else None
+    )
     return MessageMetadata(
-        context.id, context.clock, context.wall_ms, context.applied, context.digest, standing
+        context.id, context.clock, context.wall_ms, context.applied, context.digest, status
     )
 
 
-MakePeer = Callable[[int, Address], Peer]
+PeerFactory = Callable[[int, Address], Peer]
 
 
 class PeerNetwork:
     """The connections to all peers of a real node. This class implements the `Network` interface."""
 
-    def __init__(self, make_peer: MakePeer, links: Links) -> None:
+    def __init__(self, make_peer: PeerFactory, links: LinkFaults) -> None:
         self._make_peer = make_peer
         self._links = links
         self._peers: dict[int, Peer] = {}
-        self._waiting: dict[tuple[type, int], deque[MessageArrived]] = {}
+        self._awaiting_reply: dict[tuple[type, int], deque[MessageArrived]] = {}
 
-    def meet(self, addresses: Mapping[int, Address]) -> None:
+    def set_peers(self, addresses: Mapping[int, Address]) -> None:
         """Connect to exactly these peers and disconnect from all others. Called by the Ready loop; never blocks."""
         known = {id: peer.address for id, peer in self._peers.items()}
         for id in [id for id, address in known.items() if addresses.get(id) != address]:
@@ -351,23 +361,25 @@ class PeerNetwork:
 
     def expect_reply(self, arrived: MessageArrived) -> None:
         """Queue a request until its reply is sent. The Raft server replies once to each request, in order."""
-        kind = REPLY_TO[type(arrived.message)]
-        self._waiting.setdefault((kind, arrived.message.sender), deque()).append(arrived)
+        kind = REPLY_TYPES[type(arrived.message)]
+        self._awaiting_reply.setdefault((kind, arrived.message.sender), deque()).append(arrived)
 
-    def send(self, message: Message, origin: MessageMetadata) -> None:
+    def send(self, message: Message, metadata: MessageMetadata) -> None:
         """Send a request on the connections to its peer, or a reply as the response to the peer's call."""
         if isinstance(message, Request):
             peer = self._peers.get(message.receiver)
             if peer is None:  # a member without an address is unreachable, which is not fatal
                 return
-            there = self._links.there
-            if peer.id in there:
-                carry(
-                    there[peer.id], partial(peer.send, message, origin), partial(peer.lose, message, origin)
+            outbound = self._links.outbound
+            if peer.id in outbound:
+                deliver_with_fault(
+                    outbound[peer.id],
+                    partial(peer.send, message, metadata),
+                    partial(peer.drop_message, message, metadata),
                 )
             else:
-                peer.send(message, origin)
+                peer.send(message, metadata)
         else:
-            arrived = self._waiting[type(message), message.receiver].popleft()
+            arrived = self._awaiting_reply[type(message), message.receiver].popleft()
             if arrived.respond is not None:
-                arrived.respond(message, origin)
+                arrived.respond(message, metadata)

@@ -10,17 +10,17 @@ from collections.abc import Iterable
 from functools import cached_property
 from typing import Final
 
-from glassraft.jobqueue.machine.jobs.submit import DEFAULT_QUEUE, PLAIN
+from glassraft.jobqueue.machine.jobs.submit import DEFAULT_QUEUE, PLAIN_JOB_OPTIONS
 from glassraft.jobqueue.machine.machine import StateMachine
 from glassraft.jobqueue.machine.versions import V3
 
-READY_AT_ONCE: Final = PLAIN - {"at_ms"}
+IMMEDIATE_JOB_OPTIONS: Final = PLAIN_JOB_OPTIONS - {"at_ms"}
 """The job options that never prevent a job from being ready as soon as it is submitted."""
-MOST_BYTES: Final = 64 * 1024
+MAX_PARSED_SUBMIT_BYTES: Final = 64 * 1024
 """Maximum size of a Submit that is parsed to predict its jobs. A larger one is slow in any case."""
 
 
-class _Submit:
+class _PendingSubmit:
     """A Submit command that is in the log but not yet applied."""
 
     def __init__(self, index: int, arguments: str) -> None:
@@ -28,10 +28,12 @@ class _Submit:
         self._arguments = arguments
 
     @cached_property
-    def jobs(self) -> Counter[str]:
+    def ready_counts(self) -> Counter[str]:
         """The number of immediately ready jobs per queue. It is computed only if a Take is waiting."""
         items = json.loads(self._arguments)["jobs"]
-        return Counter(item.get("queue", DEFAULT_QUEUE) for item in items if item.keys() <= READY_AT_ONCE)
+        return Counter(
+            item.get("queue", DEFAULT_QUEUE) for item in items if item.keys() <= IMMEDIATE_JOB_OPTIONS
+        )
 
 
 class PendingJobs:
@@ -39,26 +41,26 @@ class PendingJobs:
 
     def __init__(self, machine: StateMachine) -> None:
         self._machine = machine
-        self._submits: deque[_Submit] = deque()
+        self._submits: deque[_PendingSubmit] = deque()
 
-    def submitted(self, arguments: str, index: int) -> None:
+    def record_submit(self, arguments: str, index: int) -> None:
         """Record a Submit command that was appended to the log at `index`."""
-        self._forget_applied()
+        self._discard_applied()
         # Before version 3, a Take that found no job still used up its sequence number.
-        if len(arguments) <= MOST_BYTES and self._machine.version >= V3:
-            self._submits.append(_Submit(index, arguments))
+        if len(arguments) <= MAX_PARSED_SUBMIT_BYTES and self._machine.version >= V3:
+            self._submits.append(_PendingSubmit(index, arguments))
 
     def count(self, queues: Iterable[str]) -> int:
         """Return the number of pending jobs in these queues, ignoring queues that may be paused or limited."""
-        self._forget_applied()
+        self._discard_applied()
         if not self._submits:
             return 0
-        free = [queue for queue in queues if self._machine.is_free(queue)]
-        return sum([submit.jobs[queue] for submit in self._submits for queue in free])
+        unrestricted = [queue for queue in queues if self._machine.is_queue_unrestricted(queue)]
+        return sum([submit.ready_counts[queue] for submit in self._submits for queue in unrestricted])
 
-    def _forget_applied(self) -> None:
+    def _discard_applied(self) -> None:
         while self._submits and self._submits[0].index <= self._machine.applied_index:
             self._submits.popleft()
 
-    def forget(self) -> None:
+    def clear(self) -> None:
         self._submits.clear()

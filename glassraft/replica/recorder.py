@@ -12,7 +12,7 @@ from typing import Any
 
 from glassraft.events.writer import EventWriter
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.commands.commands import op_of
+from glassraft.jobqueue.commands.commands import parse_operation
 from glassraft.jobqueue.machine.machine import Outcome
 from glassraft.jobqueue.states import FINISHED
 from glassraft.raft.messages import (
@@ -31,7 +31,7 @@ from glassraft.raft.ready import TraceEvent
 from glassraft.replica.inputs import MessageMetadata
 
 
-def _request_vote(message: RequestVote) -> dict[str, Any]:
+def _request_vote_fields(message: RequestVote) -> dict[str, Any]:
     fields: dict[str, Any] = {"last": [message.last_log.term, message.last_log.index]}
     if message.pre_vote:
         fields["pre_vote"] = True
@@ -40,14 +40,14 @@ def _request_vote(message: RequestVote) -> dict[str, Any]:
     return fields
 
 
-def _request_vote_reply(message: RequestVoteReply) -> dict[str, Any]:
+def _request_vote_reply_fields(message: RequestVoteReply) -> dict[str, Any]:
     fields: dict[str, Any] = {"granted": message.vote_granted}
     if message.pre_vote:
         fields["pre_vote"] = True
     return fields
 
 
-def _append_entries(message: AppendEntries) -> dict[str, Any]:
+def _append_entries_fields(message: AppendEntries) -> dict[str, Any]:
     return {
         "prev": [message.prev_log.term, message.prev_log.index],
         "count": len(message.entries),
@@ -57,7 +57,7 @@ def _append_entries(message: AppendEntries) -> dict[str, Any]:
     }
 
 
-def _append_entries_reply(message: AppendEntriesReply) -> dict[str, Any]:
+def _append_entries_reply_fields(message: AppendEntriesReply) -> dict[str, Any]:
     return {
         "success": message.success,
         "round": message.round,
@@ -66,7 +66,7 @@ def _append_entries_reply(message: AppendEntriesReply) -> dict[str, Any]:
     }
 
 
-def _install_snapshot(message: InstallSnapshot) -> dict[str, Any]:
+def _install_snapshot_fields(message: InstallSnapshot) -> dict[str, Any]:
     last = message.snapshot.last
     return {
         "last": [last.term, last.index],
@@ -79,26 +79,26 @@ def _install_snapshot(message: InstallSnapshot) -> dict[str, Any]:
     }
 
 
-def _install_snapshot_reply(message: InstallSnapshotReply) -> dict[str, Any]:
+def _install_snapshot_reply_fields(message: InstallSnapshotReply) -> dict[str, Any]:
     return {"offset": message.offset, "installed": message.installed, "round": message.round}
 
 
-def _nothing_more(message: TimeoutNow | TimeoutNowReply) -> dict[str, Any]:
+def _no_extra_fields(message: TimeoutNow | TimeoutNowReply) -> dict[str, Any]:
     return {}
 
 
-FIELDS: dict[type, Callable[[Any], dict[str, Any]]] = {
-    RequestVote: _request_vote,
-    RequestVoteReply: _request_vote_reply,
-    AppendEntries: _append_entries,
-    AppendEntriesReply: _append_entries_reply,
-    InstallSnapshot: _install_snapshot,
-    InstallSnapshotReply: _install_snapshot_reply,
-    TimeoutNow: _nothing_more,
-    TimeoutNowReply: _nothing_more,
+EVENT_FIELD_EXTRACTORS: dict[type, Callable[[Any], dict[str, Any]]] = {
+    RequestVote: _request_vote_fields,
+    RequestVoteReply: _request_vote_reply_fields,
+    AppendEntries: _append_entries_fields,
+    AppendEntriesReply: _append_entries_reply_fields,
+    InstallSnapshot: _install_snapshot_fields,
+    InstallSnapshotReply: _install_snapshot_reply_fields,
+    TimeoutNow: _no_extra_fields,
+    TimeoutNowReply: _no_extra_fields,
 }
 
-KINDS = tuple(kind.__name__ for kind in FIELDS)
+MESSAGE_KINDS = tuple(kind.__name__ for kind in EVENT_FIELD_EXTRACTORS)
 """The names of the Raft message types, as they appear in events and metrics."""
 
 
@@ -109,23 +109,25 @@ class Recorder:
     that message IDs are never reused, even if a crash lost the end of the event log.
     """
 
-    def __init__(self, node: int, writer: EventWriter, term: Callable[[], int], life: str = "0") -> None:
+    def __init__(
+        self, node: int, writer: EventWriter, term: Callable[[], int], incarnation: str = "0"
+    ) -> None:
         self.writer = writer
         self._term = term
-        self._prefix = f"n{node}-{life}-"
-        self._sent = 0
+        self._id_prefix = f"n{node}-{incarnation}-"
+        self._message_count = 0
         self.counters = Counters()
 
     def next_message_id(self) -> str:
         """Return a message ID that is unique across all runs of this node."""
-        self._sent += 1
-        return f"{self._prefix}{self._sent}"
+        self._message_count += 1
+        return f"{self._id_prefix}{self._message_count}"
 
-    def sent(self, message: Message, id: str) -> None:
+    def record_sent(self, message: Message, id: str) -> None:
         kind = type(message)
         self.counters.sent[kind.__name__] += 1
-        fields = FIELDS[kind](message)
-        why = (
+        fields = EVENT_FIELD_EXTRACTORS[kind](message)
+        reason = (
             message.why
             if isinstance(message, RequestVoteReply | AppendEntriesReply | InstallSnapshotReply)
             else ""
@@ -133,7 +135,7 @@ class Recorder:
         self.writer.write(
             "send",
             self._term(),
-            why,
+            reason,
             to=message.receiver,
             kind=kind.__name__,
             id=id,
@@ -141,82 +143,84 @@ class Recorder:
             **fields,
         )
 
-    def received(self, message: Message, origin: MessageMetadata) -> None:
+    def record_received(self, message: Message, metadata: MessageMetadata) -> None:
         """Record an incoming message, and advance the Lamport clock past that of its send event."""
-        self.writer.heard(origin.clock)
+        self.writer.heard(metadata.clock)
         kind = type(message)
         self.counters.received[kind.__name__] += 1
-        fields = FIELDS[kind](message)
+        fields = EVENT_FIELD_EXTRACTORS[kind](message)
         fields["from"] = message.sender
         self.writer.write(
             "receive",
             self._term(),
             kind=kind.__name__,
-            id=origin.id,
-            sent=origin.clock,
-            sent_ts=origin.wall_ms / 1000,
+            id=metadata.id,
+            sent=metadata.clock,
+            sent_ts=metadata.wall_ms / 1000,
             msg_term=message.term,
             **fields,
         )
 
-    def lost(self, message: Message, id: str, why: str) -> None:
+    def record_lost(self, message: Message, id: str, reason: str) -> None:
         self.counters.lost[type(message).__name__] += 1
-        self.writer.write("lost", self._term(), why, to=message.receiver, kind=type(message).__name__, id=id)
+        self.writer.write(
+            "lost", self._term(), reason, to=message.receiver, kind=type(message).__name__, id=id
+        )
 
-    def notes(self, notes: Iterable[TraceEvent]) -> None:
-        for note in notes:
-            fields = note.fields
-            if note.event == "append":
-                fields = {"entries": _summaries(fields["entries"])}
-            elif note.event == "truncate":
+    def record_trace_events(self, events: Iterable[TraceEvent]) -> None:
+        for event in events:
+            fields = event.fields
+            if event.event == "append":
+                fields = {"entries": _summarise_entries(fields["entries"])}
+            elif event.event == "truncate":
                 fields = {"from": fields["first"], "last": fields["last"]}
-            self.writer.write(note.event, note.term, note.why, **fields)
+            self.writer.write(event.event, event.term, event.why, **fields)
 
-    def applied(self, entries: Sequence[Entry], outcomes: Sequence[Outcome]) -> None:
+    def record_applied(self, entries: Sequence[Entry], outcomes: Sequence[Outcome]) -> None:
         """Record applied entries and their job state changes. All jobs share one event, which is cheaper."""
-        self.counters.ended.update(
+        self.counters.finished_jobs.update(
             state for outcome in outcomes for _, _, state in outcome.transitions if state in FINISHED
         )
-        jobs = ",".join(_encoded_moves(outcomes))
+        jobs = ",".join(_encode_job_transitions(outcomes))
         encoded = f'{{"first":{entries[0].index},"last":{entries[-1].index},"jobs":[{jobs}]}}'
         self.writer.write_encoded("apply", self._term(), encoded)
         for outcome in outcomes:
-            for name, due_ms, what, job, reason in outcome.schedule_events:
-                more: dict[str, Any] = {"due_ms": due_ms, "job": job or None, "reason": reason or None}
-                given = {key: value for key, value in more.items() if value is not None}
-                self.writer.write("schedule", self._term(), schedule=name, what=what, **given)
+            for name, due_ms, action, job, reason in outcome.schedule_events:
+                optional: dict[str, Any] = {"due_ms": due_ms, "job": job or None, "reason": reason or None}
+                given = {key: value for key, value in optional.items() if value is not None}
+                self.writer.write("schedule", self._term(), schedule=name, what=action, **given)
             for event, fields in outcome.events:
                 self.writer.write(event, self._term(), **fields)
 
-    def trouble(self, about: str, text: str, is_over: bool) -> None:
+    def record_health_warning(self, subject: str, message: str, is_over: bool) -> None:
         """Record that a health warning has started or ended."""
-        self.writer.write("trouble", self._term(), about=about, text=text, over=is_over)
+        self.writer.write("trouble", self._term(), about=subject, text=message, over=is_over)
 
 
-def _encoded_moves(outcomes: Sequence[Outcome]) -> list[str]:
+def _encode_job_transitions(outcomes: Sequence[Outcome]) -> list[str]:
     """Return the job state changes as JSON fragments.
 
     They are formatted directly because nothing needs escaping and the encoder would allocate four objects per job.
     """
-    moves = []
+    fragments = []
     for outcome in outcomes:
-        for number, was, state in outcome.transitions:
-            moves.append(f'["{ids.to_text(number)}","{was}","{state}"]')
-        for was, numbers in outcome.removed:
-            end = f'","{was}",""]'
-            moves.append('["' + ids.joined(numbers, f'{end},["') + end)
-    return moves
+        for number, old_state, state in outcome.transitions:
+            fragments.append(f'["{ids.to_text(number)}","{old_state}","{state}"]')
+        for old_state, numbers in outcome.removed:
+            end = f'","{old_state}",""]'
+            fragments.append('["' + ids.join_ids(numbers, f'{end},["') + end)
+    return fragments
 
 
-def _summaries(entries: Sequence[Entry]) -> list[list[Any]]:
-    return [[entry.index, entry.term, entry.kind, _what(entry)] for entry in entries]
+def _summarise_entries(entries: Sequence[Entry]) -> list[list[Any]]:
+    return [[entry.index, entry.term, entry.kind, _operation_name(entry)] for entry in entries]
 
 
-def _what(entry: Entry) -> str:
-    return "Configuration" if entry.kind == "configuration" else op_of(entry.command)
+def _operation_name(entry: Entry) -> str:
+    return "Configuration" if entry.kind == "configuration" else parse_operation(entry.command)
 
 
-SAVE_BOUNDS_S = (0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0)
+SAVE_DURATION_BUCKETS_S = (0.0005, 0.001, 0.0025, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 1.0)
 """Bucket bounds for disk write times in seconds, from a fast sync to one slow enough to cause elections."""
 
 
@@ -238,10 +242,10 @@ class Histogram:
 class Counters:
     """Totals since the process started: loop iterations, messages by type, finished jobs and disk write times."""
 
-    turns: int = 0
+    iterations: int = 0
     sent: Counter[str] = field(default_factory=Counter)
     received: Counter[str] = field(default_factory=Counter)
     lost: Counter[str] = field(default_factory=Counter)
-    ended: Counter[str] = field(default_factory=Counter)
+    finished_jobs: Counter[str] = field(default_factory=Counter)
     """The number of jobs that reached each final state, as applied on this node."""
-    saves: Histogram = field(default_factory=lambda: Histogram(SAVE_BOUNDS_S))
+    save_durations: Histogram = field(default_factory=lambda: Histogram(SAVE_DURATION_BUCKETS_S))

@@ -1,5 +1,6 @@
 """The state of one node. ready_loop.py, handlers.py and proposals.py contain the logic that changes it."""
 
+import math
 from collections.abc import Callable, Mapping, Sequence
 from types import MappingProxyType
 from typing import NamedTuple
@@ -9,23 +10,21 @@ from glassraft.raft.configuration import Address, Configuration, encode_configur
 from glassraft.raft.messages import Entry
 from glassraft.raft.server import Server
 from glassraft.replica.cluster_clock import ClusterClock
-from glassraft.replica.cluster_health import Overview
-from glassraft.replica.digests import Digests
-from glassraft.replica.disk_space import Room
-from glassraft.replica.inputs import CommandArrived, ReadArrived, Resolvable, TakeArrived
-from glassraft.replica.interfaces import Clock, Disk, Network, Queue, Snapshots, Watchers
+from glassraft.replica.cluster_health import HealthMonitor
+from glassraft.replica.digests import DigestTracker
+from glassraft.replica.disk_space import DiskSpaceMonitor
+from glassraft.replica.inputs import CommandRequest, ReadRequest, Resolvable, TakeRequest
+from glassraft.replica.interfaces import Clock, Disk, JobNotifier, Network, Queue, Snapshots
 from glassraft.replica.long_polls import LongPolls
-from glassraft.replica.peer_status import PeerStatus, PeerStatusTable, Telling
+from glassraft.replica.peer_status import PeerStatus, PeerStatusTable, StatusReportTimer
 from glassraft.replica.recorder import Recorder
-from glassraft.replica.schedules import Firings
+from glassraft.replica.schedules import Scheduler
 
-NEVER = float("inf")
-
-PENDING_S = 5.0
+QUORUM_TIMEOUT_S = 5.0
 """Seconds that a command or read may wait for a majority before its client gets an error."""
 
 
-class Pending(NamedTuple):
+class PendingProposal(NamedTuple):
     """A proposal that is not yet applied: its client's completion and its deadline in monotonic seconds.
 
     A deposed leader fails all of its proposals, at the latest in the iteration that overwrites its log. Entries
@@ -33,7 +32,7 @@ class Pending(NamedTuple):
     """
 
     completion: Resolvable
-    until: float
+    deadline: float
 
 
 class Replica:
@@ -49,11 +48,11 @@ class Replica:
         clock: Clock,
         cluster_clock: ClusterClock,
         make_recorder: Callable[["Replica"], Recorder],
-        watchers: Watchers,
+        job_notifier: JobNotifier,
         snapshots: Snapshots,
         addresses: Mapping[int, Address] = MappingProxyType({}),
-        meet: Callable[[Mapping[int, Address]], None] = lambda addresses: None,
-        room: Room | None = None,
+        set_peers: Callable[[Mapping[int, Address]], None] = lambda addresses: None,
+        disk_monitor: DiskSpaceMonitor | None = None,
     ) -> None:
         self.disk = disk
         self.queue = queue
@@ -61,32 +60,34 @@ class Replica:
         self.network = network
         self.clock = clock
         self.cluster_clock = cluster_clock
-        self.watchers = watchers
-        self.server = make_server(noop_command=self._opening, write_configuration=self._configuration_text)
+        self.job_notifier = job_notifier
+        self.server = make_server(
+            noop_command=self._make_noop_command, write_configuration=self._encode_configuration
+        )
         self.addresses = dict(addresses)
-        self._meet = meet
+        self._set_peers = set_peers
         self.recorder = make_recorder(self)
-        self.digests = Digests()
-        self.digests.remember(queue.machine.applied_index, queue.machine.digest)
-        self.takes = LongPolls(queue.machine, self.now_ms)
-        self.pending: dict[int, Pending] = {}
-        self.held: list[CommandArrived | TakeArrived | ReadArrived] = []
+        self.digests = DigestTracker()
+        self.digests.record(queue.machine.applied_index, queue.machine.digest)
+        self.long_polls = LongPolls(queue.machine, self.now_ms)
+        self.pending_proposals: dict[int, PendingProposal] = {}
+        self.held_requests: list[CommandRequest | TakeRequest | ReadRequest] = []
         """Requests held during a leadership transfer, so that clients can be redirected to the new leader."""
-        self.tick_index = 0
-        self.raise_index = 0
-        self.firings = Firings()
-        self.room = room or Room()
-        self.telling = Telling()
-        self.standings = PeerStatusTable()
-        self.overview = Overview()
-        self.not_called = 0
+        self.last_tick_index = 0
+        self.version_upgrade_index = 0
+        self.scheduler = Scheduler()
+        self.disk_monitor = disk_monitor or DiskSpaceMonitor()
+        self.status_timer = StatusReportTimer()
+        self.peer_statuses = PeerStatusTable()
+        self.health = HealthMonitor()
+        self.unreachable_leader_id = 0
         """ID of the leader that this node receives messages from but cannot connect to, or 0."""
-        self.hands_over_at = 0.0
+        self.next_transfer_at = 0.0
         """Earliest monotonic time at which this node may start another automatic leadership transfer."""
         self.stopping = False
-        self.commit_due = NEVER
-        self.leader_heard_at = clock.monotonic()
-        self.had_all_at = -NEVER
+        self.queue_commit_due = math.inf
+        self.leader_contact_at = clock.monotonic()
+        self.caught_up_at = -math.inf
         """Monotonic time at which this node last had all of its leader's committed entries; initially -inf.
 
         This differs from `leader_contact_at`: a node that is low on disk space gets heartbeats but no entries.
@@ -99,57 +100,63 @@ class Replica:
     @property
     def next_deadline(self) -> float:
         """The monotonic time by which the Ready loop must next run with a `DeadlineReached` input."""
-        deadline = min(self.server.next_deadline, self.commit_due)
-        if self.pending:
-            deadline = min(deadline, next(iter(self.pending.values())).until)
+        deadline = min(self.server.next_deadline, self.queue_commit_due)
+        if self.pending_proposals:
+            deadline = min(deadline, next(iter(self.pending_proposals.values())).deadline)
         if not self.server.accepts_proposals:
             return deadline
-        deadline = min(deadline, self.takes.next_deadline)
+        deadline = min(deadline, self.long_polls.next_deadline)
         machine, now = self.queue.machine, self.clock.monotonic()
         tick_ms = self.next_tick_ms()
         if tick_ms is not None:
-            deadline = min(deadline, now + self._until_s(tick_ms, now))
-        firing_ms = self.firings.next_at_ms(machine)
+            deadline = min(deadline, now + self._seconds_until(tick_ms, now))
+        firing_ms = self.scheduler.next_firing_ms(machine)
         if firing_ms is not None:
-            deadline = min(deadline, now + self.firings.wait_s(now, self._until_s(firing_ms, now)))
+            deadline = min(
+                deadline, now + self.scheduler.next_check_delay_s(now, self._seconds_until(firing_ms, now))
+            )
         return deadline
 
-    def _until_s(self, at_ms: int, now: float) -> float:
+    def _seconds_until(self, at_ms: int, now: float) -> float:
         """Return the seconds until the cluster time reaches `at_ms`, but at least one millisecond."""
         return max(at_ms - self.cluster_clock.read_ms(now, self.clock.wall_ms()), 1) / 1000
 
     def next_tick_ms(self) -> int | None:
         """Return the cluster time at which to propose a Tick, or None if none is needed or one is pending."""
         machine = self.queue.machine
-        return machine.next_tick_ms() if self.tick_index <= machine.applied_index else None
+        return machine.next_tick_ms() if self.last_tick_index <= machine.applied_index else None
 
-    def _opening(self, now: float) -> str:
+    def _make_noop_command(self, now: float) -> str:
         """Return a new leader's no-op command. Its timestamp continues from the last one in the log."""
         last = self.server.log.last_index
         if last >= self.server.log.first_index:
             [newest] = self.server.log.slice(last, max_entries=1, max_bytes=1)
-            self.cluster_clock.goes_on_from(commands.stamp_of(newest.command), now)
-        self.cluster_clock.goes_on_from(self.queue.machine.now_ms, now)
-        return commands.opening(self.cluster_clock.stamp(now, self.clock.wall_ms()))
+            self.cluster_clock.resume_from(commands.parse_timestamp_ms(newest.command), now)
+        self.cluster_clock.resume_from(self.queue.machine.now_ms, now)
+        return commands.encode_noop(self.cluster_clock.next_timestamp(now, self.clock.wall_ms()))
 
-    def _configuration_text(self, configuration: Configuration, now: float) -> str:
-        stamp_ms = self.cluster_clock.stamp(now, self.clock.wall_ms())
-        return encode_configuration(configuration, self.addresses, stamp_ms)
+    def _encode_configuration(self, configuration: Configuration, now: float) -> str:
+        timestamp_ms = self.cluster_clock.next_timestamp(now, self.clock.wall_ms())
+        return encode_configuration(configuration, self.addresses, timestamp_ms)
 
-    def standing(self, leader: int, now: float) -> PeerStatus | None:
+    def status_for_leader(self, leader: int, now: float) -> PeerStatus | None:
         """Return the status to attach to a reply to `leader`, or None if one was sent recently."""
-        if not self.telling.is_due(leader, now):
+        if not self.status_timer.is_due(leader, now):
             return None
-        self.telling.told(leader, now)
+        self.status_timer.mark_sent(leader, now)
         machine = self.queue.machine
-        return PeerStatus(machine.capabilities.version, self.room.shortage(now), leader == self.not_called)
+        return PeerStatus(
+            machine.capabilities.version,
+            self.disk_monitor.low_disk_reason(now),
+            leader == self.unreachable_leader_id,
+        )
 
-    def meet_members(self, entries: Sequence[Entry] = ()) -> None:
+    def update_peers(self, entries: Sequence[Entry] = ()) -> None:
         """Learn addresses from any configurations in `entries`, then update the peers of the network and clock."""
         for entry in entries:
             if entry.kind == "configuration":
                 self.addresses.update(parse_addresses(entry.command))
         server = self.server
-        self.cluster_clock.counts(server.configuration.voters)
-        wanted = (*server.peers, *server.membership.removed_peers)
-        self._meet({id: self.addresses[id] for id in wanted if id in self.addresses})
+        self.cluster_clock.set_members(server.configuration.voters)
+        peer_ids = (*server.peers, *server.membership.removed_peers)
+        self._set_peers({id: self.addresses[id] for id in peer_ids if id in self.addresses})

@@ -20,109 +20,117 @@ from glassraft.jobqueue.commands.cron import parse_cron
 from glassraft.jobqueue.machine.machine import StateMachine
 from glassraft.jobqueue.machine.schedules import MAX_SCHEDULES, Schedule
 
-FIRED_AT_ONCE: Final = 100
+FIRING_BATCH_SIZE: Final = 100
 """Maximum number of schedule firings that a leader proposes before it waits for them to be applied."""
 
-CAUGHT_UP: Final = 100
+MAX_CATCH_UP_FIRINGS: Final = 100
 """Maximum number of missed due times that fire with `catch_up="all"`: the latest ones, one command each."""
 
-ON_TIME_MS: Final = 10_000
+MISFIRE_GRACE_MS: Final = 10_000
 """Milliseconds by which a firing may be late without counting as missed. A leader change takes 1 to 2 s."""
 
-LOOK_AGAIN_S: Final = 5.0
+MISSING_ZONE_RETRY_S: Final = 5.0
 """Seconds before the leader checks again when every due schedule needs a time zone that its host lacks."""
 
-NextAfter = Callable[[int], int | None]
+NextDueTime = Callable[[int], int | None]
 """A function that returns the first due time after a given time (Unix milliseconds), or None if none follows."""
 
 
-class Firings:
+class Scheduler:
     """The leader's selection of due schedules, which waits for each batch of firings to be applied."""
 
     def __init__(self) -> None:
-        self._proposed_up_to = 0
-        self._look_again_at = 0.0
-        self._held: tuple[tuple[str, str], ...] = ()
+        self._last_proposed_index = 0
+        self._retry_at = 0.0
+        self._blocked: tuple[tuple[str, str], ...] = ()
 
-    def next_at_ms(self, machine: StateMachine) -> int | None:
+    def next_firing_ms(self, machine: StateMachine) -> int | None:
         """Return the cluster time of the next firing, or None if there is none or a batch is not yet applied."""
-        return None if self._proposed_up_to > machine.applied_index else machine.next_firing_ms()
+        return None if self._last_proposed_index > machine.applied_index else machine.next_firing_ms()
 
-    def due(self, machine: StateMachine, now: float, now_ms: int, refused: str = "") -> list[str]:
+    def due_firings(self, machine: StateMachine, now: float, now_ms: int, rejection: str = "") -> list[str]:
         """Return the arguments of one FireSchedule command per due schedule, earliest first.
 
         A non-empty `rejection` states why no job may be submitted, and is recorded in each schedule's history.
         """
-        first_ms = self.next_at_ms(machine)
-        if first_ms is None or first_ms > now_ms or now < self._look_again_at:
+        first_ms = self.next_firing_ms(machine)
+        if first_ms is None or first_ms > now_ms or now < self._retry_at:
             return []
         is_paused = bool(machine.cluster.paused)
-        for limit in (FIRED_AT_ONCE, MAX_SCHEDULES):
+        for limit in (FIRING_BATCH_SIZE, MAX_SCHEDULES):
             found = machine.due_schedules(now_ms, limit)
-            firings = [(each, firing(each, now_ms, refused, is_paused=is_paused)) for each in found]
+            firings = [
+                (each, firing_arguments(each, now_ms, rejection, is_paused=is_paused)) for each in found
+            ]
             fired = [arguments for _, arguments in firings if arguments is not None]
             if fired or len(found) < limit:
                 break
-        self._held = tuple((each.name, each.zone or "") for each, arguments in firings if arguments is None)
+        self._blocked = tuple(
+            (each.name, each.zone or "") for each, arguments in firings if arguments is None
+        )
         if not fired:
-            self._look_again_at = now + LOOK_AGAIN_S
-        return fired[:FIRED_AT_ONCE]
+            self._retry_at = now + MISSING_ZONE_RETRY_S
+        return fired[:FIRING_BATCH_SIZE]
 
-    def held(self, machine: StateMachine, now_ms: int) -> Sequence[tuple[str, str]]:
+    def blocked_schedules(self, machine: StateMachine, now_ms: int) -> Sequence[tuple[str, str]]:
         """Return the name and time zone of each due schedule whose time zone this host lacks."""
         first_ms = machine.next_firing_ms()
-        return self._held if first_ms is not None and first_ms <= now_ms else ()
+        return self._blocked if first_ms is not None and first_ms <= now_ms else ()
 
-    def wait_s(self, now: float, wait_s: float) -> float:
+    def next_check_delay_s(self, now: float, wait_s: float) -> float:
         """Return the seconds until the next check: `wait_s`, or longer while backing off for a missing time zone."""
-        return max(wait_s, self._look_again_at - now)
+        return max(wait_s, self._retry_at - now)
 
-    def proposed(self, last_index: int) -> None:
+    def mark_proposed(self, last_index: int) -> None:
         """Record that firings were proposed up to `last_index`. No more are proposed until that is applied."""
-        self._proposed_up_to = last_index
+        self._last_proposed_index = last_index
 
-    def forget(self) -> None:
+    def reset(self) -> None:
         """Forget the proposed firings, which may be overwritten because this node is not the leader."""
-        self._proposed_up_to = 0
-        self._held = ()
+        self._last_proposed_index = 0
+        self._blocked = ()
 
 
-def firing(schedule: Schedule, now_ms: int, refused: str = "", *, is_paused: bool = False) -> str | None:
+def firing_arguments(
+    schedule: Schedule, now_ms: int, rejection: str = "", *, is_paused: bool = False
+) -> str | None:
     """Return the FireSchedule arguments for a due schedule, or None if this host lacks its time zone.
 
     Due times are skipped while the whole cluster is paused, as it is after a restore from a backup.
     """
     assert schedule.due_ms is not None
     try:
-        next_after = _times_of(schedule.every_ms, schedule.cron, schedule.zone, schedule.due_ms)
+        next_after = _due_time_function(schedule.every_ms, schedule.cron, schedule.zone, schedule.due_ms)
     except BadArgument:
         return None
-    times = last_times(next_after, schedule.due_ms, now_ms, CAUGHT_UP if schedule.catch_up == "all" else 1)
+    times = latest_due_times(
+        next_after, schedule.due_ms, now_ms, MAX_CATCH_UP_FIRINGS if schedule.catch_up == "all" else 1
+    )
     for_ms: int | None = times[0]
     after_ms = times[0] if schedule.catch_up == "all" and not is_paused else now_ms
-    if is_paused or (schedule.catch_up == "none" and now_ms - times[0] > ON_TIME_MS):
+    if is_paused or (schedule.catch_up == "none" and now_ms - times[0] > MISFIRE_GRACE_MS):
         for_ms = None
-    return schedule_options.fire(
-        schedule.name, schedule.version, schedule.due_ms, next_after(after_ms), for_ms, refused
+    return schedule_options.encode_fire_schedule(
+        schedule.name, schedule.version, schedule.due_ms, next_after(after_ms), for_ms, rejection
     )
 
 
-def last_times(next_after: NextAfter, due_ms: int, now_ms: int, most: int) -> Sequence[int]:
+def latest_due_times(next_after: NextDueTime, due_ms: int, now_ms: int, limit: int) -> Sequence[int]:
     """Return the last `limit` due times from `due_ms` to `now_ms`, searching backwards in a doubling window."""
     span_ms = 60_000
     while True:
         start_ms = max(due_ms - 1, now_ms - span_ms)
-        times = list(takewhile(lambda ms: ms <= now_ms, _times_after(next_after, start_ms)))
-        if len(times) >= most or start_ms < due_ms:
-            return times[-most:] or [due_ms]
+        times = list(takewhile(lambda ms: ms <= now_ms, _due_times_after(next_after, start_ms)))
+        if len(times) >= limit or start_ms < due_ms:
+            return times[-limit:] or [due_ms]
         span_ms *= 2
 
 
-def with_first_due(arguments: str, now_ms: int) -> str:
+def with_first_due_time(arguments: str, now_ms: int) -> str:
     """Return the arguments of a SetSchedule command with the schedule's first due time added."""
     schedule: dict[str, Any] = json.loads(arguments)
     get = schedule.get
-    due_ms = _times_of(get("every_ms"), get("cron"), get("zone"), now_ms)(now_ms)
+    due_ms = _due_time_function(get("every_ms"), get("cron"), get("zone"), now_ms)(now_ms)
     return canonical({**schedule, "due_ms": due_ms})
 
 
@@ -134,12 +142,12 @@ def time_zone(name: str) -> tzinfo:
     try:
         return ZoneInfo(name)
     except (KeyError, ValueError, OSError):
-        why = (
+        hint = (
             "one looks like 'Europe/Berlin'"
             if _has_time_zones()
             else "it has none at all: install tzdata there"
         )
-        raise BadArgument(f"this node's system knows no time zone {name[:60]!r}; {why}") from None
+        raise BadArgument(f"this node's system knows no time zone {name[:60]!r}; {hint}") from None
 
 
 def _has_time_zones() -> bool:
@@ -149,7 +157,7 @@ def _has_time_zones() -> bool:
         return False
 
 
-def is_known(zone: str) -> bool:
+def is_known_time_zone(zone: str) -> bool:
     try:
         time_zone(zone)
     except BadArgument:
@@ -157,7 +165,7 @@ def is_known(zone: str) -> bool:
     return True
 
 
-def _times_of(every_ms: int | None, cron: str | None, zone: str | None, from_ms: int) -> NextAfter:
+def _due_time_function(every_ms: int | None, cron: str | None, zone: str | None, from_ms: int) -> NextDueTime:
     """Return the function that computes due times from a cron expression, or from an interval and `from_ms`.
 
     Raise `BadArgument` if this host lacks the time zone.
@@ -169,7 +177,7 @@ def _times_of(every_ms: int | None, cron: str | None, zone: str | None, from_ms:
     return partial(parse_cron(cron).next_after, zone=time_zone(zone))
 
 
-def _times_after(next_after: NextAfter, ms: int) -> Iterator[int]:
+def _due_times_after(next_after: NextDueTime, ms: int) -> Iterator[int]:
     at_ms = next_after(ms)
     while at_ms is not None:
         yield at_ms

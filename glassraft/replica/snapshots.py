@@ -15,17 +15,17 @@ from typing import Protocol
 from glassraft.raft.inputs import SnapshotDamaged, SnapshotFailed, SnapshotVerified, StateMachineSynced
 from glassraft.raft.messages import SnapshotMeta
 from glassraft.raft.ready import SnapshotChunk
-from glassraft.replica.inputs import Input, SnapshotTaken, WorkFailed
+from glassraft.replica.inputs import BackgroundWorkFailed, Input, SnapshotTaken
 from glassraft.storage import snapshot_file
 from glassraft.storage.identity import DamagedFile, DiskFailed, Identity
-from glassraft.storage.snapshot_file import SnapshotNames
+from glassraft.storage.snapshot_file import SnapshotPaths
 
-STOP_S = 5.0
+STOP_TIMEOUT_S = 5.0
 """Seconds that a stopping node waits for background work. Unfinished work is safe to abandon."""
 
 
 @dataclass(slots=True)
-class _Incoming:
+class _IncomingSnapshot:
     """A snapshot that is being received into the file at `path`. `configuration` is set once it is verified."""
 
     snapshot: SnapshotMeta
@@ -33,19 +33,19 @@ class _Incoming:
     configuration: str = ""
 
 
-Work = Callable[[], Input | None]
+BackgroundWork = Callable[[], Input | None]
 """A function to run on the background thread. Its result, unless None, becomes an input of the Ready loop."""
 
 
-class OwnThread:
+class BackgroundThread:
     """A thread that runs slow file operations in order and passes each result to `enqueue`."""
 
-    def __init__(self, bring: Callable[[Input], None]) -> None:
-        self._bring = bring
-        self._work: SimpleQueue[Work | None] = SimpleQueue()
-        self._thread = threading.Thread(target=self._go_through, name="snapshots", daemon=True)
+    def __init__(self, enqueue: Callable[[Input], None]) -> None:
+        self._enqueue = enqueue
+        self._work: SimpleQueue[BackgroundWork | None] = SimpleQueue()
+        self._thread = threading.Thread(target=self._run, name="snapshots", daemon=True)
 
-    def later(self, work: Work) -> None:
+    def submit(self, work: BackgroundWork) -> None:
         """Schedule `work` to run after all work that was submitted earlier. Never blocks."""
         self._work.put(work)
 
@@ -56,19 +56,19 @@ class OwnThread:
         """Finish the submitted work and stop the thread. Call this after the Ready loop has stopped."""
         self._work.put(None)
         if self._thread.is_alive():
-            self._thread.join(STOP_S)
+            self._thread.join(STOP_TIMEOUT_S)
 
-    def _go_through(self) -> None:
+    def _run(self) -> None:
         while (work := self._work.get()) is not None:
             try:
                 item = work()
             except BaseException as error:
-                item = WorkFailed(error)
+                item = BackgroundWorkFailed(error)
             if item is not None:
-                self._bring(item)
+                self._enqueue(item)
 
 
-class KeptQueue(Protocol):
+class SnapshotSource(Protocol):
     """The queue file from which snapshots are created: a `QueueStore` or a simulated one."""
 
     @property
@@ -77,23 +77,27 @@ class KeptQueue(Protocol):
     def sync(self) -> None:
         """Make the committed changes to the queue file durable."""
 
-    def remove_left(self) -> None:
+    def remove_old_files(self) -> None:
         """Delete the queue files that an installed snapshot has replaced."""
 
 
-class SnapshotKeeper:
+class SnapshotManager:
     """The file-based implementation of `Snapshots`. It passes slow operations to `run_in_background`."""
 
     def __init__(
-        self, names: SnapshotNames, identity: Identity, queue: KeptQueue, later: Callable[[Work], None]
+        self,
+        names: SnapshotPaths,
+        identity: Identity,
+        queue: SnapshotSource,
+        run_in_background: Callable[[BackgroundWork], None],
     ) -> None:
         self._names = names
         self._identity = identity
         self._queue = queue
-        self._later = later
-        self._incoming: _Incoming | None = None
-        self._received = 0
-        self.failure = ""
+        self._run_in_background = run_in_background
+        self._incoming: _IncomingSnapshot | None = None
+        self._download_count = 0
+        self.last_error = ""
 
     # Run on the background thread
 
@@ -103,72 +107,72 @@ class SnapshotKeeper:
             self._queue.sync()
             return StateMachineSynced(index)
 
-        self._later(sync)
+        self._run_in_background(sync)
 
-    def make(self) -> None:
+    def create(self) -> None:
 
-        def make() -> Input:
+        def create() -> Input:
             try:
-                made = snapshot_file.make(self._queue.path, self._names.made)
+                made = snapshot_file.create(self._queue.path, self._names.outgoing)
             except DiskFailed as error:  # a lack of space for the copy must not stop the node
-                self.failure = str(error)
+                self.last_error = str(error)
                 return SnapshotFailed()
-            self.failure = ""
+            self.last_error = ""
             return SnapshotTaken(made.last, made.size, made.sha256)
 
-        self._later(make)
+        self._run_in_background(create)
 
     def drop(self) -> None:
-        self._later(lambda: snapshot_file.remove(self._names.made))
+        self._run_in_background(lambda: snapshot_file.remove_database(self._names.outgoing))
 
-    def check(self, snapshot: SnapshotMeta) -> None:
-        incoming = self._the_incoming(snapshot)
+    def verify(self, snapshot: SnapshotMeta) -> None:
+        incoming = self._require_incoming(snapshot)
 
-        def check() -> Input | None:
+        def verify() -> Input | None:
             try:
-                incoming.configuration = snapshot_file.check(incoming.path, snapshot, self._identity)
+                incoming.configuration = snapshot_file.verify(incoming.path, snapshot, self._identity)
             except DamagedFile:
                 return SnapshotDamaged(snapshot)
             # Discard the result if another snapshot started to arrive during verification.
             return SnapshotVerified(snapshot) if self._incoming is incoming else None
 
-        self._later(check)
+        self._run_in_background(verify)
 
-    def remove_left(self) -> None:
-        self._later(self._queue.remove_left)
+    def remove_old_files(self) -> None:
+        self._run_in_background(self._queue.remove_old_files)
 
     # Run inside the Ready loop
 
     def read(self, snapshot: SnapshotMeta, offset: int, size: int) -> bytes:
         """Return up to `size` bytes, starting at `offset`, of the snapshot that this node created."""
-        return snapshot_file.read_chunk(self._names.made, offset, size)
+        return snapshot_file.read_chunk(self._names.outgoing, offset, size)
 
     def write(self, chunk: SnapshotChunk) -> None:
         """Write a chunk of an incoming snapshot. The first chunk of a snapshot discards any earlier download."""
         if self._incoming is None or self._incoming.snapshot != chunk.snapshot or chunk.offset == 0:
-            self._forget_incoming()
-            self._received += 1
-            self._incoming = _Incoming(chunk.snapshot, self._names.incoming(self._received))
+            self._discard_incoming()
+            self._download_count += 1
+            self._incoming = _IncomingSnapshot(chunk.snapshot, self._names.incoming(self._download_count))
         snapshot_file.write_chunk(self._incoming.path, chunk.offset, chunk.data)
 
-    def put_in_place(self, snapshot: SnapshotMeta) -> tuple[str, str]:
-        incoming = self._the_incoming(snapshot)
+    def install_file(self, snapshot: SnapshotMeta) -> tuple[str, str]:
+        incoming = self._require_incoming(snapshot)
         assert incoming.configuration, "only what was checked is installed"
         target = self._names.installed(snapshot.last.index)
         assert target != self._queue.path, "never rename over a file that is open"
-        snapshot_file.remove(target)
-        snapshot_file.put_in_place(incoming.path, target)
+        snapshot_file.remove_database(target)
+        snapshot_file.rename_durably(incoming.path, target)
         self._incoming = None
         return target.name, incoming.configuration
 
-    def _the_incoming(self, snapshot: SnapshotMeta) -> _Incoming:
+    def _require_incoming(self, snapshot: SnapshotMeta) -> _IncomingSnapshot:
         incoming = self._incoming
         assert incoming is not None, "only what was received is installed"
         assert incoming.snapshot == snapshot, "chunks of two snapshots never mix"
         return incoming
 
-    def _forget_incoming(self) -> None:
+    def _discard_incoming(self) -> None:
         if self._incoming is not None:
             path = self._incoming.path
-            self._later(lambda: snapshot_file.remove(path))
+            self._run_in_background(lambda: snapshot_file.remove_database(path))
             self._incoming = None

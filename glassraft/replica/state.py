@@ -11,7 +11,7 @@ from glassraft.replica.replica import Replica
 from glassraft.util import host_port
 
 
-def wire_state(replica: Replica) -> dict[str, Any]:
+def state_response(replica: Replica) -> dict[str, Any]:
     """Return the response to the State RPC. XML-RPC has no null value, so 0 stands for "no node"."""
     server = replica.server
     machine = replica.queue.machine
@@ -44,11 +44,11 @@ def wire_state(replica: Replica) -> dict[str, Any]:
         "digest": machine.digest,
         "cluster_time_ms": replica.now_ms(),
         "jobs": machine.counts(),
-        "troubles": dict(replica.overview.troubles),
+        "troubles": dict(replica.health.warnings),
     }
 
 
-def event_state(replica: Replica) -> dict[str, object]:
+def state_event_fields(replica: Replica) -> dict[str, object]:
     """Return the fields of a `state` event: the node's full state, from which a replay can start."""
     server = replica.server
     return {

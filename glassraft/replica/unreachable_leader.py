@@ -6,15 +6,15 @@ Followers detect this in service/leader_watch.py and report it in their `PeerSta
 
 from typing import TYPE_CHECKING
 
-from glassraft.replica.low_disk import hand_over
+from glassraft.replica.low_disk import try_transfer_leadership
 
 if TYPE_CHECKING:
     from glassraft.replica.replica import Replica
 
 
-def look_after(replica: "Replica", now: float) -> None:
+def transfer_if_unreachable(replica: "Replica", now: float) -> None:
     """Transfer leadership unless a majority of the voters, including this leader, can still connect to it."""
-    cannot = replica.standings.cannot_call(now)
+    blocked = replica.peer_statuses.nodes_unable_to_connect(now)
     voters = replica.server.configuration.voters
-    if cannot and not replica.server.rules.is_majority([id for id in voters if id not in cannot], voters):
-        hand_over(replica, now)
+    if blocked and not replica.server.rules.is_majority([id for id in voters if id not in blocked], voters):
+        try_transfer_leadership(replica, now)

@@ -8,16 +8,16 @@ from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final, Literal, get_args
 
-from glassraft.rpc.client_credentials import NOT_KNOWN, basic
+from glassraft.rpc.client_credentials import BAD_CREDENTIALS_MESSAGE, encode_basic_token
 from glassraft.util.diagnostics import log_warning
 
 Right = Literal["peer", "client", "worker", "watch", "admin", "faults"]
 RIGHTS: Final[tuple[Right, ...]] = get_args(Right)
 
-MOST_NAMED: Final = 100
+MAX_WARNED_CALLERS: Final = 100
 """Maximum number of distinct callers to log a warning about while access control is not enforced."""
 
-HOW_TO: Final = "://NAME:SECRET@HOST:PORT, or GLASSRAFT_SECRET=NAME:SECRET"
+CREDENTIALS_HINT: Final = "://NAME:SECRET@HOST:PORT, or GLASSRAFT_SECRET=NAME:SECRET"
 
 
 @dataclass(frozen=True, slots=True)
@@ -26,11 +26,11 @@ class Account:
 
     name: str
     secrets: tuple[str, ...] = field(repr=False)
-    may: frozenset[Right]
+    rights: frozenset[Right]
 
-    def tokens(self) -> Sequence[bytes]:
+    def basic_tokens(self) -> Sequence[bytes]:
         """Return the HTTP Basic token for each of the account's secrets."""
-        return [basic(self.name, secret) for secret in self.secrets]
+        return [encode_basic_token(self.name, secret) for secret in self.secrets]
 
 
 class Accounts:
@@ -38,32 +38,32 @@ class Accounts:
 
     def __init__(self, accounts: Iterable[Account] = ()) -> None:
         self.by_name = {account.name: account for account in accounts}
-        self._proven: dict[bytes, Account] = {}
-        self._nobody = Account("", (secrets.token_hex(16),), frozenset())
+        self._verified_tokens: dict[bytes, Account] = {}
+        self._dummy_account = Account("", (secrets.token_hex(16),), frozenset())
 
-    def whose(self, token: bytes) -> Account | None:
+    def authenticate(self, token: bytes) -> Account | None:
         """Return the account for an HTTP Basic token, or None if the name or the secret is wrong.
 
         The comparison takes the same time for every wrong name or secret.
         """
-        known = self._proven.get(token)
-        if known is not None:
-            return known
+        cached = self._verified_tokens.get(token)
+        if cached is not None:
+            return cached
         try:
             name, _, secret = base64.b64decode(token, validate=True).decode().partition(":")
         except (binascii.Error, UnicodeDecodeError):
             return None
-        account = self.by_name.get(name, self._nobody)
-        same = [hmac.compare_digest(secret.encode(), each.encode()) for each in account.secrets]
-        if account is self._nobody or not any(same):
+        account = self.by_name.get(name, self._dummy_account)
+        matches = [hmac.compare_digest(secret.encode(), each.encode()) for each in account.secrets]
+        if account is self._dummy_account or not any(matches):
             return None
         # Cache only the canonical encoding: a valid secret can be encoded in many ways.
-        if token == basic(name, secret):
-            self._proven[token] = account
+        if token == encode_basic_token(name, secret):
+            self._verified_tokens[token] = account
         return account
 
 
-class Guard:
+class AccessPolicy:
     """The access policy that a server checks before it runs a method or serves a page."""
 
     def __init__(
@@ -85,37 +85,37 @@ class Guard:
         """
         self._accounts, self._rights, self._open_pages = accounts, rights, open_pages
         self._is_strict, self._needs_tls = is_strict, needs_tls
-        self.let_in = 0
+        self.tolerated_violations = 0
         """Number of requests that were allowed only because the policy is not strict."""
-        self._named: set[tuple[str, frozenset[str]]] = set()
+        self._warned_callers: set[tuple[str, frozenset[str]]] = set()
 
-    def objection_to(self, what: str, token: bytes | None, *, by_tls: bool, host: str) -> str:
+    def denial_reason(self, resource: str, token: bytes | None, *, uses_tls: bool, host: str) -> str:
         """Return the reason to deny `host` access to a method or page, or "" if access is allowed."""
-        why = self._missing(what, token, by_tls)
-        if self._is_strict or not why:
-            return why
-        self.let_in += 1
+        reason = self._find_violation(resource, token, uses_tls)
+        if self._is_strict or not reason:
+            return reason
+        self.tolerated_violations += 1
         # Warn separately about a node and a worker on the same host.
-        kind = host, frozenset(self._rights.get(what, ()))
-        if kind not in self._named and len(self._named) < MOST_NAMED:
-            self._named.add(kind)
-            log_warning(f'{host} calls {what}, which will be refused once access is "required": {why}')
+        caller = host, frozenset(self._rights.get(resource, ()))
+        if caller not in self._warned_callers and len(self._warned_callers) < MAX_WARNED_CALLERS:
+            self._warned_callers.add(caller)
+            log_warning(f'{host} calls {resource}, which will be refused once access is "required": {reason}')
         return ""
 
-    def _missing(self, what: str, token: bytes | None, by_tls: bool) -> str:
-        if what in self._open_pages:
+    def _find_violation(self, resource: str, token: bytes | None, uses_tls: bool) -> str:
+        if resource in self._open_pages:
             return ""
-        if self._needs_tls and not by_tls:
+        if self._needs_tls and not uses_tls:
             return "this cluster speaks TLS: call https:// in place of http://"
         accounts = self._accounts()
         if accounts is None:
             return ""
         if token is None:
-            return f"this cluster wants to know who calls: {'https' if self._needs_tls else 'http'}{HOW_TO}"
-        account = accounts.whose(token)
+            return f"this cluster wants to know who calls: {'https' if self._needs_tls else 'http'}{CREDENTIALS_HINT}"
+        account = accounts.authenticate(token)
         if account is None:
-            return NOT_KNOWN
-        wanted = self._rights.get(what)
-        if wanted is None or account.may & set(wanted):
+            return BAD_CREDENTIALS_MESSAGE
+        required = self._rights.get(resource)
+        if required is None or account.rights & set(required):
             return ""
-        return f"{account.name} may not call {what}: that takes the right {' or '.join(wanted)}"
+        return f"{account.name} may not call {resource}: that takes the right {' or '.join(required)}"

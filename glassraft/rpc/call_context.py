@@ -1,6 +1,6 @@
 """The caller of the RPC that the current thread is serving.
 
-A method that only enqueues work returns a `Future`. The thread that completes the future also sends the response,
+A method that only enqueues work returns a `StateSpace`. The thread that completes the future also sends the response,
 because waking the connection's own thread would add a tenth to a command's latency.
 """
 
@@ -12,14 +12,14 @@ from typing import Any, Final
 class Caller:
     """The client of an RPC. By default it stays connected and the thread that runs the method responds."""
 
-    def is_there(self) -> bool:
+    def is_connected(self) -> bool:
         """Return True if the caller is still waiting for the response. Thread-safe."""
         return True
 
-    def send_when_done(self, answer: Future[Any]) -> None:
+    def send_when_done(self, future: Future[Any]) -> None:
         """Register the future that the RPC method will return. Call this before the future can complete."""
 
 
 # the default is stateless
-CALLER: Final[ContextVar[Caller]] = ContextVar("caller", default=Caller())  # noqa: B039
+CURRENT_CALLER: Final[ContextVar[Caller]] = ContextVar("caller", default=Caller())  # noqa: B039
 """The caller of the RPC that the current thread is serving."""

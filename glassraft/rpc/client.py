@@ -19,36 +19,36 @@ from typing import Any, NamedTuple
 
 from glassraft.errors import GlassraftError
 from glassraft.rpc import sockets
-from glassraft.rpc.client_credentials import NOT_KNOWN, OPEN, Access
-from glassraft.rpc.codec import Malformed, decode_reply, encode_call
-from glassraft.rpc.fast_http import OUR_ANSWER, request_bytes
+from glassraft.rpc.client_credentials import BAD_CREDENTIALS_MESSAGE, NO_CREDENTIALS, ClientCredentials
+from glassraft.rpc.codec import MalformedMessage, decode_reply, encode_call
+from glassraft.rpc.fast_http import RESPONSE_HEADER_PATTERN, build_request
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.tls import TlsFailed
 from glassraft.util import host_port
 
 MAX_REPLY_BYTES = 64 * 1024 * 1024
 
-_FRESH_S = 0.05
+_IDLE_CHECK_AFTER_S = 0.05
 """Seconds of idleness after which a connection is checked for closure before it is reused."""
 
-_NEVER_BLOCKS_BYTES = 64 * 1024
+_MAX_NONBLOCKING_BYTES = 64 * 1024
 """Bytes that an empty send buffer accepts without blocking, even if the server does not read."""
 
-_PIECE_BYTES = 32 * 1024
+_SEND_CHUNK_BYTES = 32 * 1024
 """Chunk size for large requests. Each chunk that is sent shows progress and extends the deadline."""
 
-_STATUS_FAULTS = {413: "too_large", 503: "busy"}
+_FAULT_BY_HTTP_STATUS = {413: "too_large", 503: "busy"}
 
 
-class Silence(NamedTuple):
+class SilenceCheck(NamedTuple):
     """A callback that decides whether to keep waiting for a server that has not responded.
 
     `keep_waiting` is first called after `delay_s` seconds of silence, then every `interval_s` seconds.
     """
 
-    seconds: float
-    again_s: float
-    waits_on: Callable[[], bool]
+    delay_s: float
+    interval_s: float
+    keep_waiting: Callable[[], bool]
 
 
 class ConnectionFailed(GlassraftError):
@@ -69,12 +69,12 @@ class ConnectionFailed(GlassraftError):
         return isinstance(self.__cause__, ConnectionRefusedError)
 
     @property
-    def is_of_tls(self) -> bool:
+    def is_tls_failure(self) -> bool:
         """Whether the server was reached but the TLS handshake failed."""
         return isinstance(self.__cause__, TlsFailed)
 
 
-class SecretRefused(ConnectionFailed):
+class SecretRejected(ConnectionFailed):
     """The server rejected one of the client's secrets. The next call uses another secret."""
 
 
@@ -86,7 +86,12 @@ class Connection(xmlrpc.client.Transport):
     """
 
     def __init__(
-        self, host: str, port: int, *, connect_timeout_s: float = 2.0, access: Access = OPEN
+        self,
+        host: str,
+        port: int,
+        *,
+        connect_timeout_s: float = 2.0,
+        access: ClientCredentials = NO_CREDENTIALS,
     ) -> None:
         super().__init__()
         self._access = access
@@ -95,20 +100,20 @@ class Connection(xmlrpc.client.Transport):
         self.address = host_port.to_text(host, port)
         self._connect_timeout_s = connect_timeout_s
         self._socket: socket.socket | None = None
-        self._process = 0
-        self._secret = self._refused_in_a_row = 0
-        self._incoming: io.BufferedReader | None = None
+        self._owner_pid = 0
+        self._secret_index = self._rejected_secrets = 0
+        self._reader: io.BufferedReader | None = None
         self._deadline: float | None = None
-        self._going_on: tuple[float, float] | None = None
+        self._deadline_extension: tuple[float, float] | None = None
         """The current call's inactivity timeout in seconds, and its latest possible deadline."""
-        self._on_its_way = 0
+        self._undelivered_bytes = 0
         """Bytes of a large request that had not reached the server at the last check."""
-        self._silence: Silence | None = None
+        self._silence_check: SilenceCheck | None = None
         self._receiving = False
         self._used_at = 0.0
-        self._lengths: deque[int] = deque()
+        self._pending_sizes: deque[int] = deque()
         self._sent_bytes = 0
-        self._answered_bytes = 0
+        self._completed_bytes = 0
 
     @property
     def is_open(self) -> bool:
@@ -116,14 +121,14 @@ class Connection(xmlrpc.client.Transport):
         return self._socket is not None
 
     @property
-    def unanswered(self) -> int:
+    def pending_calls(self) -> int:
         """Number of calls that were sent and await a response."""
-        return len(self._lengths)
+        return len(self._pending_sizes)
 
     @property
-    def unanswered_bytes(self) -> int:
+    def pending_bytes(self) -> int:
         """Total size of the calls that await a response, which may still occupy the socket buffers."""
-        return self._sent_bytes - self._answered_bytes
+        return self._sent_bytes - self._completed_bytes
 
     def connect(self, timeout_s: float | None = None) -> None:
         """Open the connection unless it is open already, or raise `ConnectionFailed` with `sent=False`.
@@ -132,23 +137,25 @@ class Connection(xmlrpc.client.Transport):
         """
         if self._socket is not None:
             return
-        patience_s = self._connect_timeout_s if timeout_s is None else min(timeout_s, self._connect_timeout_s)
+        limit_s = self._connect_timeout_s if timeout_s is None else min(timeout_s, self._connect_timeout_s)
         try:
-            opened = self._access.connect(self.host, self.port, max(patience_s, 0.001))
+            sock = self._access.connect(self.host, self.port, max(limit_s, 0.001))
         except OSError as error:
-            raise self._failed("cannot connect", error, sent=False) from error
-        self._lengths.clear()
-        self._sent_bytes = self._answered_bytes = 0
-        self._incoming = _Incoming(_Received(opened, self._set_patience, self._waits_on, self._goes_on))
-        self._socket, self._process = opened, os.getpid()
+            raise self._make_error("cannot connect", error, sent=False) from error
+        self._pending_sizes.clear()
+        self._sent_bytes = self._completed_bytes = 0
+        self._reader = _UnclosableReader(
+            _SocketReader(sock, self._set_read_timeout, self._should_keep_waiting, self._extend_deadline)
+        )
+        self._socket, self._owner_pid = sock, os.getpid()
 
     def call(
         self,
         method: str,
         *params: Any,
         timeout_s: float | None = None,
-        longest_s: float = 0.0,
-        silence: Silence | None = None,
+        max_duration_s: float = 0.0,
+        silence: SilenceCheck | None = None,
     ) -> Any:
         """Call a method on the server and return its result.
 
@@ -158,30 +165,32 @@ class Connection(xmlrpc.client.Transport):
         Raises the server's `Fault`, `BadArgument` if a parameter cannot be encoded, or `ConnectionFailed`, after
         which the next call reconnects.
         """
-        self._silence = silence
+        self._silence_check = silence
         body = encode_call(method, params)
         try:
             while True:
-                with contextlib.suppress(SecretRefused):
-                    return self._call(self._request(body), timeout_s, longest_s)
+                with contextlib.suppress(SecretRejected):
+                    return self._call(self._build_request(body), timeout_s, max_duration_s)
         finally:
-            self._silence = self._going_on = None
+            self._silence_check = self._deadline_extension = None
 
     def request(self, host: Any, handler: str, request_body: Any, verbose: bool = False) -> tuple[Any]:
         """Send an encoded call and return its result in a tuple, as `xmlrpc.client.ServerProxy` expects."""
-        return (self._call(self._request(request_body, handler), None),)
+        return (self._call(self._build_request(request_body, handler), None),)
 
-    def _request(self, body: bytes, path: str = "/RPC2") -> bytes:
-        return request_bytes(self.address, body, path, self._access.header(self._secret))
+    def _build_request(self, body: bytes, path: str = "/RPC2") -> bytes:
+        return build_request(self.address, body, path, self._access.authorization_header(self._secret_index))
 
-    def _call(self, message: bytes, timeout_s: float | None, longest_s: float = 0.0) -> Any:
+    def _call(self, message: bytes, timeout_s: float | None, max_duration_s: float = 0.0) -> Any:
         now = time.monotonic()
-        if self._socket is not None and self._is_spent(self._socket, now):
+        if self._socket is not None and self._is_unusable(self._socket, now):
             self.close()
         self.connect(timeout_s)
         self._deadline = None if timeout_s is None else now + timeout_s
-        self._going_on = None if timeout_s is None else (timeout_s, now + max(timeout_s, longest_s))
-        self._write(message, self._pieces(message))
+        self._deadline_extension = (
+            None if timeout_s is None else (timeout_s, now + max(timeout_s, max_duration_s))
+        )
+        self._write(message, self._iter_chunks(message))
         return self._receive()
 
     def send(self, method: str, params: Sequence[Any]) -> int:
@@ -190,7 +199,7 @@ class Connection(xmlrpc.client.Transport):
         The connection must be open already. This blocks only if the socket buffers are full, which cannot happen
         while `pending_bytes` stays well below `sockets.SEND_BUFFER_BYTES`.
         """
-        return self._write(self._request(encode_call(method, params)))
+        return self._write(self._build_request(encode_call(method, params)))
 
     def receive(self, timeout_s: float | None = None) -> Any:
         """Return the result of the oldest pending call. Raises the same exceptions as `call`.
@@ -202,87 +211,87 @@ class Connection(xmlrpc.client.Transport):
 
     def close(self) -> None:
         """Close the connection from any thread. A thread blocked in `receive` gets `ConnectionFailed`."""
-        opened, self._socket = self._socket, None
-        if opened is None:
+        sock, self._socket = self._socket, None
+        if sock is None:
             return
-        if self._process != os.getpid():  # the parent process still uses the socket
-            return opened.close()
-        sockets.shut(opened)
+        if self._owner_pid != os.getpid():  # the parent process still uses the socket
+            return sock.close()
+        sockets.shut_down(sock)
         if not self._receiving:
-            opened.close()
+            sock.close()
 
-    def ends_within(self, seconds: float) -> bool:
+    def wait_for_close(self, seconds: float) -> bool:
         """Wait up to `seconds` for the connection to close and return True if it has. No call may be pending."""
         return self._socket is None or sockets.is_readable(self._socket, seconds)
 
-    def _is_spent(self, opened: socket.socket, now: float) -> bool:
+    def _is_unusable(self, sock: socket.socket, now: float) -> bool:
         """Return True if the socket cannot be reused for another call.
 
         That is the case if another process opened it, if an interrupted call left its response unread, or if it
         is readable with no call pending, which means that the server closed it.
         """
-        if self._process != os.getpid() or self._lengths:
+        if self._owner_pid != os.getpid() or self._pending_sizes:
             return True
-        return now - self._used_at > _FRESH_S and sockets.is_readable(opened)
+        return now - self._used_at > _IDLE_CHECK_AFTER_S and sockets.is_readable(sock)
 
-    def _pieces(self, message: bytes) -> Iterator[bytes | memoryview]:
+    def _iter_chunks(self, message: bytes) -> Iterator[bytes | memoryview]:
         """Yield a request in chunks, and apply the timeout to each chunk separately."""
-        self._on_its_way = 0
-        if len(message) <= _NEVER_BLOCKS_BYTES:
+        self._undelivered_bytes = 0
+        if len(message) <= _MAX_NONBLOCKING_BYTES:
             yield message
             return
-        for start in range(0, len(message), _PIECE_BYTES):
+        for start in range(0, len(message), _SEND_CHUNK_BYTES):
             self._set_timeout()
-            yield memoryview(message)[start : start + _PIECE_BYTES]
-            self._goes_on()
+            yield memoryview(message)[start : start + _SEND_CHUNK_BYTES]
+            self._extend_deadline()
         if self._socket is not None:
-            self._on_its_way = sockets.on_its_way(self._socket)
+            self._undelivered_bytes = sockets.count_undelivered_bytes(self._socket)
 
-    def _goes_on(self) -> None:
+    def _extend_deadline(self) -> None:
         """Extend the current call's deadline because bytes were sent or received."""
-        if self._going_on is not None:
-            patience_s, latest = self._going_on
-            self._deadline = min(time.monotonic() + patience_s, latest)
+        if self._deadline_extension is not None:
+            timeout_s, latest = self._deadline_extension
+            self._deadline = min(time.monotonic() + timeout_s, latest)
 
-    def _write(self, message: bytes, pieces: Iterable[bytes | memoryview] = ()) -> int:
-        opened = self._socket
-        if opened is None:
-            raise self._failed("connection broke", _closed_here(), sent=False)
-        self._lengths.append(len(message))
+    def _write(self, message: bytes, chunks: Iterable[bytes | memoryview] = ()) -> int:
+        sock = self._socket
+        if sock is None:
+            raise self._make_error("connection broke", _closed_locally_error(), sent=False)
+        self._pending_sizes.append(len(message))
         self._sent_bytes += len(message)
         try:
-            for piece in pieces or (message,):
-                opened.sendall(piece)
+            for chunk in chunks or (message,):
+                sock.sendall(chunk)
         except OSError as error:
             self.close()
-            raise self._failed("connection broke", error, sent=True) from error
+            raise self._make_error("connection broke", error, sent=True) from error
         return len(message)
 
     def _receive(self) -> Any:
         self._receiving = True
-        opened, incoming = self._socket, self._incoming
+        sock, reader = self._socket, self._reader
         try:
-            if opened is None or incoming is None:
-                raise self._failed("connection broke", _closed_here(), sent=True)
+            if sock is None or reader is None:
+                raise self._make_error("connection broke", _closed_locally_error(), sent=True)
             try:
-                body = self._read_answer(incoming)
+                body = self._read_response(reader)
             except (OSError, http.client.HTTPException) as error:
                 self.close()
-                raise self._failed("connection broke", error, sent=True) from error
+                raise self._make_error("connection broke", error, sent=True) from error
         finally:
             self._receiving = False
-            if opened is not None and self._socket is not opened:  # `close` left the socket to this thread
-                opened.close()
+            if sock is not None and self._socket is not sock:  # `close` left the socket to this thread
+                sock.close()
         self._used_at = time.monotonic()
         try:
             value = decode_reply(body)
-            self._refused_in_a_row = 0
+            self._rejected_secrets = 0
             return value
         except Fault as fault:
-            if fault.name == "unauthorised" and fault.message == NOT_KNOWN:
+            if fault.name == "unauthorised" and fault.message == BAD_CREDENTIALS_MESSAGE:
                 self._try_another_secret(fault)
             raise
-        except Malformed as error:
+        except MalformedMessage as error:
             self.close()
             raise ConnectionFailed(f"{self.address}: what came is no answer: {error}", sent=True) from error
 
@@ -291,83 +300,90 @@ class Connection(xmlrpc.client.Transport):
 
         The connection is closed because all pipelined calls carry the rejected secret.
         """
-        self._refused_in_a_row += 1
-        if self._refused_in_a_row < self._access.secrets:
-            self._secret += 1
+        self._rejected_secrets += 1
+        if self._rejected_secrets < self._access.secret_count:
+            self._secret_index += 1
             self.close()
-            raise SecretRefused(f"{self.address}: {fault.message}", sent=False) from fault
-        self._refused_in_a_row = 0
+            raise SecretRejected(f"{self.address}: {fault.message}", sent=False) from fault
+        self._rejected_secrets = 0
 
-    def _read_answer(self, incoming: io.BufferedReader) -> bytes:
+    def _read_response(self, reader: io.BufferedReader) -> bytes:
         """Return the body of the next response. Raises `Fault` if the HTTP status is not 200."""
-        ours = OUR_ANSWER.match(incoming.peek())
-        if ours is not None and int(ours[1]) <= MAX_REPLY_BYTES:
-            incoming.read(ours.end())
-            body = _whole(incoming.read(int(ours[1])), int(ours[1]))
-            self._is_answered()
+        fast_match = RESPONSE_HEADER_PATTERN.match(reader.peek())
+        if fast_match is not None and int(fast_match[1]) <= MAX_REPLY_BYTES:
+            reader.read(fast_match.end())
+            body = _require_complete_body(reader.read(int(fast_match[1])), int(fast_match[1]))
+            self._pop_pending_call()
             return body
-        answer = http.client.HTTPResponse(SimpleNamespace(makefile=lambda mode: incoming))  # type: ignore[arg-type]
+        response = http.client.HTTPResponse(SimpleNamespace(makefile=lambda mode: reader))  # type: ignore[arg-type]
         # Close the response explicitly: its finaliser would report an error if the stream were closed first.
-        with contextlib.closing(answer):
-            answer.begin()
-            body = answer.read(MAX_REPLY_BYTES)
-        if answer.will_close or answer.length:
+        with contextlib.closing(response):
+            response.begin()
+            body = response.read(MAX_REPLY_BYTES)
+        if response.will_close or response.length:
             self.close()
-        self._is_answered()
-        if answer.status != 200:
-            name = _STATUS_FAULTS.get(answer.status, "malformed")
+        self._pop_pending_call()
+        if response.status != 200:
+            name = _FAULT_BY_HTTP_STATUS.get(response.status, "malformed")
             text = body.decode("utf-8", "replace").strip()
-            raise Fault.named(name, f"{self.address} refused the call: {text} (HTTP {answer.status})")
-        return _whole(body, len(body) + (answer.length or 0))
+            raise Fault.named(name, f"{self.address} refused the call: {text} (HTTP {response.status})")
+        return _require_complete_body(body, len(body) + (response.length or 0))
 
-    def _is_answered(self) -> None:
-        if self._lengths:
-            self._answered_bytes += self._lengths.popleft()
+    def _pop_pending_call(self) -> None:
+        if self._pending_sizes:
+            self._completed_bytes += self._pending_sizes.popleft()
 
-    def _failed(self, what: str, error: Exception, *, sent: bool) -> ConnectionFailed:
+    def _make_error(self, problem: str, error: Exception, *, sent: bool) -> ConnectionFailed:
         if isinstance(error, TimeoutError):
             return ConnectionFailed(f"{self.address}: no answer in time", sent=sent, timed_out=True)
-        return ConnectionFailed(f"{self.address}: {what}: {_reason(error)}", sent=sent)
+        return ConnectionFailed(f"{self.address}: {problem}: {_describe_error(error)}", sent=sent)
 
-    def _set_patience(self) -> None:
+    def _set_read_timeout(self) -> None:
         """Set the socket timeout for the next read to the deadline or the next silence check, if that is sooner."""
-        self._set_timeout(self._silence.seconds if self._silence is not None else None)
+        self._set_timeout(self._silence_check.delay_s if self._silence_check is not None else None)
 
     def _set_timeout(self, at_most_s: float | None = None) -> None:
         """Set the socket timeout to the time left until the deadline, but to no more than `at_most_s`."""
-        opened = self._socket
-        if opened is None:
-            raise _closed_here()
+        sock = self._socket
+        if sock is None:
+            raise _closed_locally_error()
         remaining = None if self._deadline is None else self._deadline - time.monotonic()
         if remaining is not None and remaining <= 0:
             raise TimeoutError
         if at_most_s is not None:
             remaining = at_most_s if remaining is None else min(at_most_s, remaining)
-        if remaining is not None or opened.gettimeout() is not None:
-            opened.settimeout(remaining)
+        if remaining is not None or sock.gettimeout() is not None:
+            sock.settimeout(remaining)
 
-    def _waits_on(self) -> bool:
+    def _should_keep_waiting(self) -> bool:
         """Return True if the client should continue to wait after a read has timed out."""
-        if self._on_its_way and self._socket is not None:
-            before, self._on_its_way = self._on_its_way, sockets.on_its_way(self._socket)
-            if self._on_its_way < before:  # the request is still being delivered
-                self._goes_on()
+        if self._undelivered_bytes and self._socket is not None:
+            before, self._undelivered_bytes = (
+                self._undelivered_bytes,
+                sockets.count_undelivered_bytes(self._socket),
+            )
+            if self._undelivered_bytes < before:  # the request is still being delivered
+                self._extend_deadline()
                 return True
-        if self._silence is None or (self._deadline is not None and time.monotonic() >= self._deadline):
+        if self._silence_check is None or (self._deadline is not None and time.monotonic() >= self._deadline):
             return False
-        self._silence = self._silence._replace(seconds=self._silence.again_s)
-        return self._silence.waits_on()
+        self._silence_check = self._silence_check._replace(delay_s=self._silence_check.interval_s)
+        return self._silence_check.keep_waiting()
 
 
 def call_once(
-    address: tuple[str, int], method: str, *params: Any, timeout_s: float, access: Access = OPEN
+    address: tuple[str, int],
+    method: str,
+    *params: Any,
+    timeout_s: float,
+    access: ClientCredentials = NO_CREDENTIALS,
 ) -> Any:
     """Make one call on a new connection. `timeout_s` limits both the connection attempt and the call."""
     with contextlib.closing(Connection(*address, connect_timeout_s=timeout_s, access=access)) as connection:
         return connection.call(method, *params, timeout_s=timeout_s)
 
 
-class _Received(io.RawIOBase):
+class _SocketReader(io.RawIOBase):
     """A raw input stream over a socket, with callbacks that manage timeouts.
 
     `before_receive` sets the timeout of each read, `keep_waiting` decides whether to retry after a timeout, and
@@ -376,13 +392,17 @@ class _Received(io.RawIOBase):
 
     def __init__(
         self,
-        opened: socket.socket,
+        sock: socket.socket,
         before_receive: Callable[[], None],
-        waits_on: Callable[[], bool],
-        received: Callable[[], None],
+        keep_waiting: Callable[[], bool],
+        on_received: Callable[[], None],
     ) -> None:
-        self._socket = opened
-        self._before_receive, self._waits_on, self._received = before_receive, waits_on, received
+        self._socket = sock
+        self._before_receive, self._keep_waiting, self._on_received = (
+            before_receive,
+            keep_waiting,
+            on_received,
+        )
 
     def readable(self) -> bool:
         return True
@@ -392,31 +412,31 @@ class _Received(io.RawIOBase):
             self._before_receive()
             try:
                 length = self._socket.recv_into(buffer)
-                self._received()
+                self._on_received()
                 return length
             except TimeoutError:
-                if not self._waits_on():
+                if not self._keep_waiting():
                     raise
 
 
-class _Incoming(io.BufferedReader):
+class _UnclosableReader(io.BufferedReader):
     """A buffered reader that ignores `close`, so that `HTTPResponse` leaves it open for the next response."""
 
     def close(self) -> None:
         pass
 
 
-def _whole(body: bytes, length: int) -> bytes:
+def _require_complete_body(body: bytes, length: int) -> bytes:
     if len(body) < length:
         raise http.client.IncompleteRead(body, length - len(body))
     return body
 
 
-def _closed_here() -> OSError:
+def _closed_locally_error() -> OSError:
     return ConnectionAbortedError("closed on this side")
 
 
-def _reason(error: Exception) -> str:
+def _describe_error(error: Exception) -> str:
     """Return an exception's message without the error number."""
     if isinstance(error, ConnectionRefusedError):
         return "connection refused"

@@ -11,31 +11,31 @@ from pathlib import Path
 from typing import Any, Final, NamedTuple
 
 from glassraft.rpc import sockets
-from glassraft.rpc.tls import CertificateRefused, TlsSocket, for_client
+from glassraft.rpc.tls import CertificateRejected, TlsSocket, make_client_context
 from glassraft.util import host_port
 from glassraft.util.diagnostics import log_warning
 
-NOT_KNOWN: Final = "the name or the secret is wrong"
+BAD_CREDENTIALS_MESSAGE: Final = "the name or the secret is wrong"
 """The fault message for invalid credentials, as opposed to valid credentials with insufficient rights."""
 
-HOW_TO_BELIEVE: Final = "GLASSRAFT_AUTHORITY names the file of who signed it, authority.pem"
+CA_FILE_HINT: Final = "GLASSRAFT_AUTHORITY names the file of who signed it, authority.pem"
 
 
-def basic(name: str, secret: str) -> bytes:
+def encode_basic_token(name: str, secret: str) -> bytes:
     """Return the token that follows "Basic" in an HTTP Authorization header."""
     return base64.b64encode(f"{name}:{secret}".encode())
 
 
-class Access:
+class ClientCredentials:
     """The secrets and TLS settings that a client uses for all connections to one cluster."""
 
     def __init__(
         self,
         tokens: Callable[[], Sequence[bytes]] = tuple,
         *,
-        speaks_tls: bool = False,
-        authority: Path | None = None,
-        may_be_plain: bool = False,
+        uses_tls: bool = False,
+        ca_file: Path | None = None,
+        allow_plaintext: bool = False,
     ) -> None:
         """Set up the credentials. Raises `OSError` if the CA certificate cannot be loaded.
 
@@ -45,81 +45,81 @@ class Access:
             ca_file: The CA certificate to trust, or None for the system's trust store.
             allow_plaintext: Fall back to plain HTTP if TLS fails, for use while a cluster migrates to TLS.
         """
-        self._tokens, self._authority, self._may_be_plain = tokens, authority, may_be_plain
-        self._tls = for_client(authority) if speaks_tls else None
-        self._complained: set[str] = set()
+        self._tokens, self._ca_file, self._allow_plaintext = tokens, ca_file, allow_plaintext
+        self._tls = make_client_context(ca_file) if uses_tls else None
+        self._warned_addresses: set[str] = set()
 
-    def written(self) -> list[Any]:
+    def serialize(self) -> list[Any]:
         """Return the credentials as a JSON-compatible list, from which another process can restore them."""
-        authority = str(self._authority) if self._authority else ""
+        ca_file = str(self._ca_file) if self._ca_file else ""
         return [
             [token.decode() for token in self._tokens()],
             self._tls is not None,
-            authority,
-            self._may_be_plain,
+            ca_file,
+            self._allow_plaintext,
         ]
 
     @classmethod
-    def read(cls, row: Sequence[Any]) -> "Access":
+    def deserialize(cls, row: Sequence[Any]) -> "ClientCredentials":
         """Restore credentials from the result of `serialize`."""
-        tokens, speaks_tls, authority, may_be_plain = row
+        tokens, uses_tls, ca_file, allow_plaintext = row
         return cls(
             lambda: [token.encode() for token in tokens],
-            speaks_tls=speaks_tls,
-            authority=Path(authority) if authority else None,
-            may_be_plain=may_be_plain,
+            uses_tls=uses_tls,
+            ca_file=Path(ca_file) if ca_file else None,
+            allow_plaintext=allow_plaintext,
         )
 
     def __reduce__(self) -> tuple[Any, ...]:
-        return Access.read, (self.written(),)
+        return ClientCredentials.deserialize, (self.serialize(),)
 
-    def strict(self) -> "Access":
+    def without_plaintext_fallback(self) -> "ClientCredentials":
         """Return a copy of the credentials that never falls back from TLS to plain HTTP."""
-        return Access(self._tokens, speaks_tls=self._tls is not None, authority=self._authority)
+        return ClientCredentials(self._tokens, uses_tls=self._tls is not None, ca_file=self._ca_file)
 
     @property
-    def secrets(self) -> int:
+    def secret_count(self) -> int:
         return len(self._tokens())
 
-    def header(self, turn: int = 0) -> bytes:
+    def authorization_header(self, index: int = 0) -> bytes:
         """Return the Authorization header line for secret `index` (modulo their number), or b"" without secrets."""
         tokens = self._tokens()
-        return b"Authorization: Basic %b\r\n" % tokens[turn % len(tokens)] if tokens else b""
+        return b"Authorization: Basic %b\r\n" % tokens[index % len(tokens)] if tokens else b""
 
     def connect(self, host: str, port: int, timeout_s: float) -> socket.socket:
         """Return a connected, blocking socket, or raise `OSError` within about twice `timeout_s`."""
-        opened = sockets.connect(host, port, timeout_s)
+        sock = sockets.connect(host, port, timeout_s)
         if self._tls is None:
-            return opened
-        opened.settimeout(timeout_s)
-        private = TlsSocket(opened, self._tls, sockets.without_interface(host))
+            return sock
+        sock.settimeout(timeout_s)
+        tls_socket = TlsSocket(sock, self._tls, sockets.strip_ipv6_zone(host))
         try:
-            private.shake_hands()
-            private.settimeout(None)
-            return private
+            tls_socket.handshake()
+            tls_socket.settimeout(None)
+            return tls_socket
         except OSError as error:
-            private.close()
-            if isinstance(error, CertificateRefused) and self._authority is None:
-                raise CertificateRefused(f"{error}; {HOW_TO_BELIEVE}") from error
-            if isinstance(error, TimeoutError) or not self._may_be_plain:
+            tls_socket.close()
+            if isinstance(error, CertificateRejected) and self._ca_file is None:
+                raise CertificateRejected(f"{error}; {CA_FILE_HINT}") from error
+            if isinstance(error, TimeoutError) or not self._allow_plaintext:
                 raise
-            if isinstance(error, CertificateRefused):
-                self._complain_of(host_port.to_text(host, port), error)
+            if isinstance(error, CertificateRejected):
+                self._warn_of_plaintext_fallback(host_port.to_text(host, port), error)
         return sockets.connect(host, port, timeout_s)
 
-    def _complain_of(self, address: str, error: CertificateRefused) -> None:
+    def _warn_of_plaintext_fallback(self, address: str, error: CertificateRejected) -> None:
         """Warn once per address about a rejected certificate, which would be unnoticed until TLS is required."""
-        if address not in self._complained:
-            self._complained.add(address)
+        if address not in self._warned_addresses:
+            self._warned_addresses.add(address)
             log_warning(f'{address} is called without TLS, which ends once access is "required": {error}')
 
 
-class Cluster(NamedTuple):
+class ClusterEndpoints(NamedTuple):
     """The addresses of some of a cluster's nodes and the credentials for calling them. Picklable."""
 
     addresses: Sequence[tuple[str, int]]
-    access: Access
+    access: ClientCredentials
 
 
-OPEN: Final = Access()
+NO_CREDENTIALS: Final = ClientCredentials()
 """Credentials for a cluster that uses neither authentication nor TLS."""

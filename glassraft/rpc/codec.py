@@ -18,7 +18,7 @@ from xml.parsers import expat
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.rpc import fast_codec
 from glassraft.rpc.faults import Fault
-from glassraft.util.json_encoder import is_printable
+from glassraft.util.json_encoder import is_printable_ascii
 
 MAX_NESTING = 64
 """Maximum nesting depth of arrays and structs. Deeper data must be sent as a JSON string."""
@@ -28,19 +28,19 @@ INT64_MIN, INT64_MAX = -(2**63), 2**63 - 1
 Write = Callable[[str], Any]
 
 
-class Malformed(GlassraftError):
+class MalformedMessage(GlassraftError):
     """The bytes are not a valid XML-RPC message of the expected kind."""
 
 
 # Encoding
 
-_NOT_XML = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
+_INVALID_XML_CHARS = re.compile("[\x00-\x08\x0b\x0c\x0e-\x1f\ud800-\udfff\ufffe\uffff]")
 
 
-def _text(value: str) -> str:
+def _escape_xml(value: str) -> str:
     """Escape a string for XML, including carriage returns, which parsers would turn into newlines."""
-    if not is_printable(value):
-        found = _NOT_XML.search(value)
+    if not is_printable_ascii(value):
+        found = _INVALID_XML_CHARS.search(value)
         if found:
             raise BadArgument(
                 f"XML cannot carry the character {found[0]!r} at {found.start()} of {value[:40]!r}; "
@@ -55,9 +55,9 @@ def _text(value: str) -> str:
     return value.replace(">", "&gt;") if ">" in value else value
 
 
-def carriable(text: str) -> str:
+def escape_invalid_xml_chars(text: str) -> str:
     r"""Replace characters that XML forbids with escapes such as "\x1b". Use only for human-readable text."""
-    return _NOT_XML.sub(lambda found: found[0].encode("unicode_escape").decode("ascii"), text)
+    return _INVALID_XML_CHARS.sub(lambda found: found[0].encode("unicode_escape").decode("ascii"), text)
 
 
 def _write_int(_: Any, value: int, write: Write) -> None:
@@ -80,7 +80,7 @@ def _write_float(_: Any, value: float, write: Write) -> None:
 
 
 def _write_str(_: Any, value: str, write: Write) -> None:
-    write(f"<value><string>{_text(value)}</string></value>")
+    write(f"<value><string>{_escape_xml(value)}</string></value>")
 
 
 def _write_bytes(_: Any, value: bytes, write: Write) -> None:
@@ -88,28 +88,28 @@ def _write_bytes(_: Any, value: bytes, write: Write) -> None:
 
 
 def _write_array(marshaller: "Marshaller", value: Sequence[Any], write: Write) -> None:
-    marshaller.nest(value)
+    marshaller.enter_container(value)
     write("<value><array><data>")
     for item in value:
-        marshaller.put(item, write)
+        marshaller.write_value(item, write)
     write("</data></array></value>")
     marshaller.depth -= 1
 
 
 @lru_cache(maxsize=1_000)
-def _name(name: str) -> str:
+def _member_prefix(name: str) -> str:
     """Return the opening tags of a struct member. Cached, because the same few names recur in every message."""
-    return f"<member><name>{_text(name)}</name>"
+    return f"<member><name>{_escape_xml(name)}</name>"
 
 
 def _write_struct(marshaller: "Marshaller", value: dict[str, Any], write: Write) -> None:
-    marshaller.nest(value)
+    marshaller.enter_container(value)
     write("<value><struct>")
     for name, item in value.items():
         if type(name) is not str:
             raise BadArgument(f"a struct's names are strings, not {type(name).__name__} ({name!r})")
-        write(_name(name))
-        marshaller.put(item, write)
+        write(_member_prefix(name))
+        marshaller.write_value(item, write)
         write("</member>")
     write("</struct></value>")
     marshaller.depth -= 1
@@ -134,14 +134,14 @@ class Marshaller(xmlrpc.client.Marshaller):
         super().__init__(encoding="utf-8", allow_none=False)
         self.depth = 0
 
-    def put(self, value: Any, write: Write) -> None:
+    def write_value(self, value: Any, write: Write) -> None:
         """Write one value. Raises `BadArgument` if XML-RPC or XML cannot represent it."""
         writer = self.dispatch.get(type(value))
         if writer is None:
             raise BadArgument(f"XML-RPC has no way to say {type(value).__name__} ({str(value)[:40]!r})")
         writer(self, value, write)
 
-    def nest(self, value: object) -> None:
+    def enter_container(self, value: object) -> None:
         """Increase the nesting depth and raise `BadArgument` at the limit, which also stops circular references."""
         self.depth += 1
         if self.depth > MAX_NESTING:
@@ -151,11 +151,11 @@ class Marshaller(xmlrpc.client.Marshaller):
 
 def encode_call(method: str, params: Sequence[Any]) -> bytes:
     """Encode an XML-RPC call. Raises `BadArgument` if a parameter cannot be represented."""
-    out = [fast_codec.PROLOG, f"<methodCall><methodName>{_text(method)}</methodName><params>"]
+    out = [fast_codec.XML_DECLARATION, f"<methodCall><methodName>{_escape_xml(method)}</methodName><params>"]
     marshaller, write = Marshaller(), out.append
     for value in params:
         write("<param>")
-        marshaller.put(value, write)
+        marshaller.write_value(value, write)
         write("</param>")
     write("</params></methodCall>")
     return "".join(out).encode("utf-8")
@@ -163,17 +163,17 @@ def encode_call(method: str, params: Sequence[Any]) -> bytes:
 
 def encode_reply(value: Any) -> bytes:
     """Encode an XML-RPC reply. Raises `BadArgument` if the value cannot be represented."""
-    out = [fast_codec.PROLOG, "<methodResponse><params><param>"]
-    Marshaller().put(value, out.append)
+    out = [fast_codec.XML_DECLARATION, "<methodResponse><params><param>"]
+    Marshaller().write_value(value, out.append)
     out.append("</param></params></methodResponse>")
     return "".join(out).encode("utf-8")
 
 
 def encode_fault(fault: Fault) -> bytes:
     """Encode a fault response. This never fails: characters that XML forbids become question marks."""
-    out = [fast_codec.PROLOG, "<methodResponse><fault>"]
-    text = _NOT_XML.sub("?", fault.wire_text())
-    Marshaller().put({"faultCode": fault.code, "faultString": text}, out.append)
+    out = [fast_codec.XML_DECLARATION, "<methodResponse><fault>"]
+    text = _INVALID_XML_CHARS.sub("?", fault.wire_text())
+    Marshaller().write_value({"faultCode": fault.code, "faultString": text}, out.append)
     out.append("</fault></methodResponse>")
     return "".join(out).encode("utf-8")
 
@@ -184,16 +184,16 @@ def encode_fault(fault: Fault) -> bytes:
 def _read_int(text: str) -> int:
     digits = text[1:] if text[:1] in ("-", "+") else text
     if not (digits.isascii() and digits.isdigit() and len(digits) <= 19):
-        raise Malformed(f"{text[:40]!r} is not an integer of at most 64 bits")
+        raise MalformedMessage(f"{text[:40]!r} is not an integer of at most 64 bits")
     value = int(text)
     if not INT64_MIN <= value <= INT64_MAX:
-        raise Malformed(f"{text} does not fit into 64 bits")
+        raise MalformedMessage(f"{text} does not fit into 64 bits")
     return value
 
 
 def _read_bool(text: str) -> bool:
     if text not in ("0", "1"):
-        raise Malformed(f"{text[:40]!r} is not a boolean; write 0 or 1")
+        raise MalformedMessage(f"{text[:40]!r} is not a boolean; write 0 or 1")
     return text == "1"
 
 
@@ -203,7 +203,7 @@ _DOUBLE = re.compile(r"[+-]?(\d+\.?\d*|\.\d+)([eE][+-]?\d+)?", re.ASCII)
 def _read_double(text: str) -> float:
     value = float(text) if _DOUBLE.fullmatch(text) else math.nan
     if not math.isfinite(value):
-        raise Malformed(f"{text[:40]!r} is not a finite double")
+        raise MalformedMessage(f"{text[:40]!r} is not a finite double")
     return value
 
 
@@ -211,14 +211,14 @@ def _read_base64(text: str) -> bytes:
     try:
         return base64.b64decode("".join(text.split()), validate=True)
     except (binascii.Error, ValueError) as error:
-        raise Malformed(f"bad base64: {error}") from None
+        raise MalformedMessage(f"bad base64: {error}") from None
 
 
 def _read_string(text: str) -> str:
     return text
 
 
-_SCALARS: dict[str, Callable[[str], Any]] = {
+_SCALAR_READERS: dict[str, Callable[[str], Any]] = {
     "int": _read_int,
     "i4": _read_int,
     "i8": _read_int,
@@ -228,7 +228,7 @@ _SCALARS: dict[str, Callable[[str], Any]] = {
     "base64": _read_base64,
 }
 
-_VALUE = {kind: (kind, "value!") for kind in (*_SCALARS, "array", "struct")}
+_VALUE_TRANSITIONS = {kind: (kind, "value!") for kind in (*_SCALAR_READERS, "array", "struct")}
 
 _GRAMMAR: dict[str, dict[str, tuple[str, str]]] = {
     # state: {allowed element: (state inside the element, state after it)}
@@ -240,7 +240,7 @@ _GRAMMAR: dict[str, dict[str, tuple[str, str]]] = {
     "reply": {"params": ("answer", "reply!"), "fault": ("fault", "reply!")},
     "answer": {"param": ("param", "answer!")},
     "fault": {"value": ("value", "fault!")},
-    "value": _VALUE,
+    "value": _VALUE_TRANSITIONS,
     "array": {"data": ("data", "array!")},
     "data": {"value": ("value", "data")},
     "struct": {"member": ("member", "struct")},
@@ -249,136 +249,136 @@ _GRAMMAR: dict[str, dict[str, tuple[str, str]]] = {
 }
 """The XML elements allowed in each parser state. In a state that ends with "!", no element may follow."""
 
-_COMPLETE = {"named", "params", "data", "struct"} | {
+_ACCEPTING_STATES = {"named", "params", "data", "struct"} | {
     after for places in _GRAMMAR.values() for _, after in places.values() if after.endswith("!")
 }
 """The parser states in which the enclosing element may end."""
 
 
-class _Reader:
+class _MessageParser:
     """Expat handlers that check one message against the XML-RPC grammar and collect its values."""
 
     def __init__(self) -> None:
-        self.place = "document"
-        self.around: list[str] = []  # the state to enter when each open element ends
-        self.marks: list[int] = []  # the start in `values` of each open array or struct
+        self.state = "document"
+        self.state_stack: list[str] = []  # the state to enter when each open element ends
+        self.container_starts: list[int] = []  # the start in `values` of each open array or struct
         self.values: list[Any] = []
         self.text: list[str] = []
         self.method: str | None = None
         self.is_fault = False
 
-    def start(self, tag: str, _attributes: object) -> None:
-        place = self.place
+    def start_element(self, tag: str, _attributes: object) -> None:
+        state = self.state
         try:
-            inside, after = _GRAMMAR[place][tag]
+            inside, after = _GRAMMAR[state][tag]
         except KeyError:
-            raise Malformed(f"<{tag[:40]}> may not stand here (in {place.rstrip('!')})") from None
+            raise MalformedMessage(f"<{tag[:40]}> may not stand here (in {state.rstrip('!')})") from None
         if self.text:
-            self.drop_text()
+            self.discard_whitespace()
         if tag == "array" or tag == "struct":
-            self.marks.append(len(self.values))
-            if len(self.marks) > MAX_NESTING:
-                raise Malformed(f"nested deeper than {MAX_NESTING}")
-        self.around.append(after)
-        self.place = inside
+            self.container_starts.append(len(self.values))
+            if len(self.container_starts) > MAX_NESTING:
+                raise MalformedMessage(f"nested deeper than {MAX_NESTING}")
+        self.state_stack.append(after)
+        self.state = inside
 
-    def end(self, tag: str) -> None:
-        place = self.place
+    def end_element(self, tag: str) -> None:
+        state = self.state
         text = self.text
-        scalar = _SCALARS.get(place)
+        scalar = _SCALAR_READERS.get(state)
         if scalar is not None:
             self.values.append(scalar("".join(text)))
             text.clear()
-        elif place == "name" or place == "value":  # an untyped value is a string
+        elif state == "name" or state == "value":  # an untyped value is a string
             self.values.append("".join(text))
             text.clear()
-        elif place == "methodName":
+        elif state == "methodName":
             self.method = "".join(text)
             text.clear()
         else:
             if text:
-                self.drop_text()
-            if place not in _COMPLETE:
-                raise Malformed(f"<{tag}> ends too early")
+                self.discard_whitespace()
+            if state not in _ACCEPTING_STATES:
+                raise MalformedMessage(f"<{tag}> ends too early")
             if tag == "array":
-                mark = self.marks.pop()
+                mark = self.container_starts.pop()
                 self.values[mark:] = [self.values[mark:]]
             elif tag == "struct":
                 self.end_struct()
             elif tag == "fault":
                 self.is_fault = True
-        self.place = self.around.pop()
+        self.state = self.state_stack.pop()
 
     def end_struct(self) -> None:
-        mark = self.marks.pop()
+        mark = self.container_starts.pop()
         members = self.values[mark:]
         struct = dict(zip(members[::2], members[1::2], strict=True))
         if len(struct) * 2 != len(members):
-            raise Malformed("a struct has the same name twice")
+            raise MalformedMessage("a struct has the same name twice")
         self.values[mark:] = [struct]
 
-    def drop_text(self) -> None:
+    def discard_whitespace(self) -> None:
         """Discard the text between two elements. Raises `MalformedMessage` unless it is whitespace."""
         text = "".join(self.text)
         if not text.isspace():
-            raise Malformed(f"the text {text.strip()[:40]!r} stands between elements")
+            raise MalformedMessage(f"the text {text.strip()[:40]!r} stands between elements")
         self.text.clear()
 
 
-_UTF_16_STARTS = (b"\xff\xfe", b"\xfe\xff")
-_SAYS_LATIN_1 = re.compile(rb"""\s*<\?xml[^>]*encoding\s*=\s*["']iso-8859-1["']""", re.IGNORECASE).match
+_UTF_16_BOMS = (b"\xff\xfe", b"\xfe\xff")
+_DECLARES_LATIN_1 = re.compile(rb"""\s*<\?xml[^>]*encoding\s*=\s*["']iso-8859-1["']""", re.IGNORECASE).match
 """Matches a Latin-1 XML declaration, which PHP's `xmlrpc_encode_request` sends by default."""
 
 
 def _check_declaration(_version: str, encoding: str | None, _standalone: int) -> None:
     if encoding is not None and encoding.lower() not in ("utf-8", "us-ascii", "ascii", "iso-8859-1"):
-        raise Malformed(f"the encoding {encoding[:40]!r} is not taken; send UTF-8")
+        raise MalformedMessage(f"the encoding {encoding[:40]!r} is not taken; send UTF-8")
 
 
-def _read(body: bytes) -> _Reader:
+def _parse_message(body: bytes) -> _MessageParser:
     """Parse a complete XML-RPC message in time and memory proportional to its length."""
     # Expat would detect UTF-16 and use it regardless of the encoding that it is given.
-    if body[:2] in _UTF_16_STARTS or b"\x00" in body[:2]:
-        raise Malformed("UTF-16 is not taken; send UTF-8")
+    if body[:2] in _UTF_16_BOMS or b"\x00" in body[:2]:
+        raise MalformedMessage("UTF-16 is not taken; send UTF-8")
     if b"<!DOCTYPE" in body:  # check first: expat continues to expand entities after an error
-        raise Malformed("a document type is not taken")
-    reader = _Reader()
-    parser = expat.ParserCreate("iso-8859-1" if _SAYS_LATIN_1(body) else "utf-8")
+        raise MalformedMessage("a document type is not taken")
+    reader = _MessageParser()
+    parser = expat.ParserCreate("iso-8859-1" if _DECLARES_LATIN_1(body) else "utf-8")
     parser.buffer_text = True
     parser.XmlDeclHandler = _check_declaration
-    parser.StartElementHandler = reader.start
-    parser.EndElementHandler = reader.end
+    parser.StartElementHandler = reader.start_element
+    parser.EndElementHandler = reader.end_element
     parser.CharacterDataHandler = reader.text.append
     try:
         parser.Parse(body, True)
     except expat.ExpatError as error:
-        raise Malformed(f"not well-formed XML: {error}") from None
+        raise MalformedMessage(f"not well-formed XML: {error}") from None
     return reader
 
 
 def decode_call(body: bytes) -> tuple[str, list[Any]]:
     """Return the method name and parameters of an XML-RPC call, or raise `MalformedMessage`."""
-    known = fast_codec.read_call(body.decode("ascii")) if body.isascii() else None
-    if known is not None:
-        return known
-    reader = _read(body)
+    fast_result = fast_codec.try_decode_call(body.decode("ascii")) if body.isascii() else None
+    if fast_result is not None:
+        return fast_result
+    reader = _parse_message(body)
     if reader.method is None:
-        raise Malformed("this is a methodResponse; send a methodCall")
+        raise MalformedMessage("this is a methodResponse; send a methodCall")
     return reader.method, reader.values
 
 
 def decode_reply(body: bytes) -> Any:
     """Return the value of an XML-RPC reply. Raises the `Fault` that it carries, or `MalformedMessage`."""
-    known = fast_codec.read_reply(body.decode("ascii")) if body.isascii() else None
-    if known is not None:
-        return known
-    reader = _read(body)
+    fast_result = fast_codec.try_decode_reply(body.decode("ascii")) if body.isascii() else None
+    if fast_result is not None:
+        return fast_result
+    reader = _parse_message(body)
     if reader.method is not None:
-        raise Malformed("this is a methodCall, where a methodResponse is due")
+        raise MalformedMessage("this is a methodCall, where a methodResponse is due")
     value = reader.values[0]
     if not reader.is_fault:
         return value
     match value:
         case {"faultCode": int(code), "faultString": str(text)}:
             raise Fault.from_wire(code, text)
-    raise Malformed("a fault without faultCode and faultString")
+    raise MalformedMessage("a fault without faultCode and faultString")

@@ -23,7 +23,7 @@ class FaultKind:
     detail: str = ""
 
 
-_ROWS = (
+_FAULT_KINDS = (
     FaultKind(1, "bad_argument", "A parameter is missing, of the wrong type, out of range or unknown."),
     FaultKind(2, "unknown_method", "No method of this name is served; system.listMethods lists them."),
     FaultKind(
@@ -118,10 +118,10 @@ _ROWS = (
     ),
 )
 
-FAULTS: Mapping[str, FaultKind] = MappingProxyType({kind.name: kind for kind in _ROWS})
+FAULTS: Mapping[str, FaultKind] = MappingProxyType({kind.name: kind for kind in _FAULT_KINDS})
 """All fault kinds, by name."""
 
-_NAMES: Mapping[int, str] = MappingProxyType({kind.code: kind.name for kind in _ROWS})
+_NAME_BY_CODE: Mapping[int, str] = MappingProxyType({kind.code: kind.name for kind in _FAULT_KINDS})
 
 
 class Fault(GlassraftError):
@@ -177,7 +177,7 @@ class Fault(GlassraftError):
             The fault. An unrecognised code, such as one from a newer node, is kept and named "unknown".
         """
         message, _, rest = text.partition("\n")
-        return cls(code, _NAMES.get(code, "unknown"), message, _parse_detail(rest))
+        return cls(code, _NAME_BY_CODE.get(code, "unknown"), message, _parse_detail(rest))
 
     def wire_text(self) -> str:
         """Encode the fault as an XML-RPC `faultString`.

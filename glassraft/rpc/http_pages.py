@@ -14,7 +14,7 @@ class Page(NamedTuple):
 
     status: int
     text: str
-    kind: str = PLAIN_TEXT
+    content_type: str = PLAIN_TEXT
 
 
 Pages = Mapping[str, Callable[[], Page]]

@@ -14,31 +14,31 @@ from functools import partial
 from typing import Any
 
 from glassraft.errors import ConfigError, GlassraftError
-from glassraft.rpc.client import Connection, ConnectionFailed, Silence, call_once
-from glassraft.rpc.client_credentials import OPEN, Access
+from glassraft.rpc.client import Connection, ConnectionFailed, SilenceCheck, call_once
+from glassraft.rpc.client_credentials import NO_CREDENTIALS, ClientCredentials
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.leader_search import KnownNodes, LeaderSearch
-from glassraft.util.at_fork import begin_in_each_process
+from glassraft.util.at_fork import init_now_and_after_fork
 
-TRY_TIMEOUT_S = 2.5
+ATTEMPT_TIMEOUT_S = 2.5
 """Seconds that one attempt may make no progress. This is shorter than it takes to forget a paused leader, and
 many times longer than a busy leader needs.
 """
 
-LEAST_TRY_S = 0.25
+MIN_ATTEMPT_TIMEOUT_S = 0.25
 """Minimum seconds for an attempt, even past the call's deadline. Aborting it would leave its outcome unknown."""
 
 CONNECT_TIMEOUT_S = 1.0
 PROBE_TIMEOUT_S = 0.75
 """Timeout for probing a silent node before reporting a failure. A busy node must not be reported as down."""
 
-SILENT_S = 0.7
+LEADER_CHECK_DELAY_S = 0.7
 """Seconds of silence after which the client asks the other nodes whether a new leader has been elected."""
 
-LOOK_AGAIN_S = 0.1
-LOOK_TIMEOUT_S = 0.25
+LEADER_CHECK_INTERVAL_S = 0.1
+LEADER_CHECK_TIMEOUT_S = 0.25
 
-LEARN_EVERY_S = 10.0
+MEMBER_REFRESH_INTERVAL_S = 10.0
 """Seconds between an active client's requests for the current member list."""
 
 
@@ -50,26 +50,26 @@ class LeaderClient:
         nodes: Sequence[tuple[str, int]],
         *,
         timeout_s: float = 15.0,
-        try_timeout_s: float = TRY_TIMEOUT_S,
-        access: Access = OPEN,
+        try_timeout_s: float = ATTEMPT_TIMEOUT_S,
+        access: ClientCredentials = NO_CREDENTIALS,
     ) -> None:
         """Set `timeout_s` as the default time limit of a call. Raises `ConfigError` if `nodes` is empty."""
         if not nodes:
             raise ConfigError("a client needs the address of at least one node")
-        self.known = KnownNodes(nodes)
+        self.known_nodes = KnownNodes(nodes)
         self.access = access
         self.timeout_s = timeout_s
         self.try_timeout_s = try_timeout_s
-        self._learn_at = time.monotonic() + LEARN_EVERY_S
-        self._closings = 0
-        begin_in_each_process(self)
+        self._refresh_members_at = time.monotonic() + MEMBER_REFRESH_INTERVAL_S
+        self._close_count = 0
+        init_now_and_after_fork(self)
 
-    def begin(self) -> None:
+    def init_process_state(self) -> None:
         """Initialise the per-process state. This runs again after a fork, which invalidates locks and connections."""
-        self.known.begin()
-        self._chance = random.Random()
+        self.known_nodes.init_process_state()
+        self._rng = random.Random()
         self._local = threading.local()
-        self._all: weakref.WeakSet[_Connections] = weakref.WeakSet()
+        self._all_connections: weakref.WeakSet[_ThreadConnections] = weakref.WeakSet()
         self._lock = threading.Lock()
 
     def call(
@@ -87,61 +87,73 @@ class LeaderClient:
         Raises the leader's `Fault`. If no result arrives within `timeout_s`, raises `OutcomeUnknown` if the call
         may have taken effect, and otherwise `NoQuorum` or `NoCluster`.
         """
-        patience_s = self.timeout_s if timeout_s is None else timeout_s
-        closings = self._closings
-        began = time.monotonic()
-        deadline = began + patience_s + wait_s
+        limit_s = self.timeout_s if timeout_s is None else timeout_s
+        close_count = self._close_count
+        started_at = time.monotonic()
+        deadline = started_at + limit_s + wait_s
         search = LeaderSearch(
-            self.known, method, changes=changes, now=began, deadline=deadline, chance=self._chance
+            self.known_nodes, method, is_write=changes, now=started_at, deadline=deadline, rng=self._rng
         )
-        while not search.is_over(now := time.monotonic()):
-            if self._closings != closings:
-                raise search.given_up("its client was closed")
+        while not search.should_give_up(now := time.monotonic()):
+            if self._close_count != close_count:
+                raise search.make_error("its client was closed")
             node = search.next_node(now)
             if node is None:
-                time.sleep(search.next_round(now))
+                time.sleep(search.start_next_round(now))
                 continue
-            try_s = min(max(deadline - now, LEAST_TRY_S), self.try_timeout_s + wait_s)
+            attempt_timeout_s = min(max(deadline - now, MIN_ATTEMPT_TIMEOUT_S), self.try_timeout_s + wait_s)
             try:
-                silence = Silence(SILENT_S + wait_s, LOOK_AGAIN_S, partial(self._leads_as_before, node))
+                silence = SilenceCheck(
+                    LEADER_CHECK_DELAY_S + wait_s,
+                    LEADER_CHECK_INTERVAL_S,
+                    partial(self._is_still_leader, node),
+                )
                 value = self.connection(node).call(
-                    method, *params, timeout_s=try_s, longest_s=deadline - now, silence=silence
+                    method,
+                    *params,
+                    timeout_s=attempt_timeout_s,
+                    max_duration_s=deadline - now,
+                    silence=silence,
                 )
             except ConnectionFailed as failure:
                 now, sent, timed_out = time.monotonic(), failure.sent, failure.timed_out
-                search.no_answer(
+                search.on_no_response(
                     node, now, str(failure), sent=sent, timed_out=timed_out, is_refused=failure.is_refused
                 )
             except Fault as fault:
-                search.refused(node, time.monotonic(), _for_people(fault, method))
+                search.on_fault(node, time.monotonic(), _add_upgrade_hint(fault, method))
             else:
-                search.answered(node)
-                if time.monotonic() >= self._learn_at:
-                    self.learn_members(node)
+                search.on_success(node)
+                if time.monotonic() >= self._refresh_members_at:
+                    self.refresh_members(node)
                 return value
-        raise search.verdict(self._answers_a_probe)
+        raise search.diagnose_failure(self._responds_to_probe)
 
-    def _leads_as_before(self, silent: int) -> bool:
+    def _is_still_leader(self, silent_node: int) -> bool:
         """Ping the other nodes and return True unless one of them is the leader of the highest reported term."""
-        newest, is_led = 0, False
-        for node in range(len(self.known.nodes)):
-            if node == silent:
+        highest_term, has_leader = 0, False
+        for node in range(len(self.known_nodes.nodes)):
+            if node == silent_node:
                 continue
             with contextlib.suppress(GlassraftError):
-                answer = self.connection(node).call("Ping", timeout_s=LOOK_TIMEOUT_S)
-                term, leads = answer.get("term", 0), answer.get("role") == "leader"
-                is_led = leads if term > newest else is_led or (leads and term == newest)
-                newest = max(newest, term)
-        return not is_led
+                reply = self.connection(node).call("Ping", timeout_s=LEADER_CHECK_TIMEOUT_S)
+                term, is_leader = reply.get("term", 0), reply.get("role") == "leader"
+                has_leader = (
+                    is_leader if term > highest_term else has_leader or (is_leader and term == highest_term)
+                )
+                highest_term = max(highest_term, term)
+        return not has_leader
 
-    def learn_members(self, node: int = 0) -> None:
+    def refresh_members(self, node: int = 0) -> None:
         """Fetch the current member list from a node, since all initially known nodes may eventually be replaced."""
-        self._learn_at = time.monotonic() + LEARN_EVERY_S
+        self._refresh_members_at = time.monotonic() + MEMBER_REFRESH_INTERVAL_S
         with contextlib.suppress(GlassraftError):
-            self.known.learn_of(self.connection(node).call("Ping", timeout_s=PROBE_TIMEOUT_S).get("nodes"))
+            self.known_nodes.add_addresses(
+                self.connection(node).call("Ping", timeout_s=PROBE_TIMEOUT_S).get("nodes")
+            )
 
-    def _answers_a_probe(self, node: int) -> bool:
-        address = self.known.nodes[node]
+    def _responds_to_probe(self, node: int) -> bool:
+        address = self.known_nodes.nodes[node]
         try:
             call_once(address, "system.methodHelp", "Ping", timeout_s=PROBE_TIMEOUT_S, access=self.access)
         except ConnectionFailed:
@@ -152,38 +164,38 @@ class LeaderClient:
 
     def connection(self, node: int) -> Connection:
         """Return the calling thread's connection to the node with the given index."""
-        mine: _Connections | None = getattr(self._local, "connections", None)
-        if mine is None:
-            mine = self._local.connections = _Connections(self.known.nodes, self.access)
+        connections: _ThreadConnections | None = getattr(self._local, "connections", None)
+        if connections is None:
+            connections = self._local.connections = _ThreadConnections(self.known_nodes.nodes, self.access)
             with self._lock:
-                self._all.add(mine)
-        return mine.to(node)
+                self._all_connections.add(connections)
+        return connections.get(node)
 
     def close(self) -> None:
         """Close the connections of all threads and abort the calls in progress. Later calls reconnect."""
         with self._lock:
-            self._closings += 1
-            everyone = list(self._all)
-        for connections in everyone:
+            self._close_count += 1
+            all_connections = list(self._all_connections)
+        for connections in all_connections:
             connections.close()
 
 
-def _for_people(fault: Fault, method: str) -> Fault:
+def _add_upgrade_hint(fault: Fault, method: str) -> Fault:
     """Reword an `unknown_method` fault as advice to upgrade, since it means that the node is older than the client."""
     if fault.name != "unknown_method":
         return fault
-    words = f"the cluster's nodes cannot do this ({method}) until the program of all of them is updated"
-    return Fault.named(fault.name, words)
+    message = f"the cluster's nodes cannot do this ({method}) until the program of all of them is updated"
+    return Fault.named(fault.name, message)
 
 
-class _Connections:
+class _ThreadConnections:
     """One thread's connections to the nodes. They are closed when the thread exits."""
 
-    def __init__(self, nodes: Sequence[tuple[str, int]], access: Access) -> None:
+    def __init__(self, nodes: Sequence[tuple[str, int]], access: ClientCredentials) -> None:
         self._nodes, self._access = nodes, access
         self._by_node: dict[int, Connection] = {}
 
-    def to(self, node: int) -> Connection:
+    def get(self, node: int) -> Connection:
         if node not in self._by_node:
             host, port = self._nodes[node]
             self._by_node[node] = Connection(

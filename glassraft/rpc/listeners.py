@@ -10,38 +10,38 @@ from socketserver import BaseRequestHandler, TCPServer
 from typing import Any, Final
 
 from glassraft.rpc import sockets
-from glassraft.rpc.connection import LOOK_EVERY_S
+from glassraft.rpc.connection import POLL_INTERVAL_S
 
-OUT_OF_ROOM: Final = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
+RESOURCE_EXHAUSTED_ERRNOS: Final = (errno.EMFILE, errno.ENFILE, errno.ENOBUFS, errno.ENOMEM)
 
 
 @contextlib.contextmanager
-def unhurried() -> Iterator[None]:
+def accept_backoff() -> Iterator[None]:
     """Sleep before re-raising if `accept` runs out of descriptors or memory, so that the accept loop does not spin."""
     try:
         yield
     except OSError as error:
-        if error.errno in OUT_OF_ROOM:
-            time.sleep(LOOK_EVERY_S)
+        if error.errno in RESOURCE_EXHAUSTED_ERRNOS:
+            time.sleep(POLL_INTERVAL_S)
         raise
 
 
-class Door(TCPServer):
+class ExtraListener(TCPServer):
     """A listener that accepts connections at an additional address and passes them to the main server."""
 
     allow_reuse_address = not sockets.IS_WINDOWS
     request_queue_size = 128
 
-    def __init__(self, server: TCPServer, family: socket.AddressFamily, place: Any) -> None:
+    def __init__(self, server: TCPServer, family: socket.AddressFamily, address: Any) -> None:
         """Bind and listen. Raises `OSError` if the address is not available on this host."""
         self._server = server
         self.address_family = family
-        super().__init__(place, BaseRequestHandler)
+        super().__init__(address, BaseRequestHandler)
         self._acceptor = threading.Thread(
-            target=self.serve_forever, args=(LOOK_EVERY_S,), name=f"accept at {place[0]}", daemon=True
+            target=self.serve_forever, args=(POLL_INTERVAL_S,), name=f"accept at {address[0]}", daemon=True
         )
 
-    def open(self) -> None:
+    def start(self) -> None:
         self._acceptor.start()
 
     def close(self) -> None:
@@ -50,7 +50,7 @@ class Door(TCPServer):
         self.server_close()
 
     def get_request(self) -> tuple[socket.socket, Any]:
-        with unhurried():
+        with accept_backoff():
             return super().get_request()
 
     def process_request(self, request: Any, client_address: Any) -> None:
@@ -63,12 +63,12 @@ class Door(TCPServer):
         self._server.handle_error(request, client_address)
 
 
-def further_doors(
-    server: TCPServer, places: Iterable[tuple[socket.AddressFamily, tuple[Any, ...]]]
-) -> list[Door]:
+def bind_extra_listeners(
+    server: TCPServer, addresses: Iterable[tuple[socket.AddressFamily, tuple[Any, ...]]]
+) -> list[ExtraListener]:
     """Return a listener on the server's port for each address that can be bound, and skip the others."""
-    doors: list[Door] = []
-    for family, (host, _, *more) in places:
+    listeners: list[ExtraListener] = []
+    for family, (host, _, *ipv6_fields) in addresses:
         with contextlib.suppress(OSError):
-            doors.append(Door(server, family, (host, server.server_address[1], *more)))
-    return doors
+            listeners.append(ExtraListener(server, family, (host, server.server_address[1], *ipv6_fields)))
+    return listeners

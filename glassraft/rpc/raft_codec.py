@@ -24,7 +24,7 @@ from glassraft.raft.messages import (
     TimeoutNow,
     TimeoutNowReply,
 )
-from glassraft.util.json_encoder import is_printable, make_encoder
+from glassraft.util.json_encoder import is_printable_ascii, make_encoder
 
 INT64_MAX = 2**63 - 1
 
@@ -32,7 +32,7 @@ Request = RequestVote | AppendEntries | InstallSnapshot | TimeoutNow
 Reply = RequestVoteReply | AppendEntriesReply | InstallSnapshotReply | TimeoutNowReply
 
 
-class Context(NamedTuple):
+class MessageContext(NamedTuple):
     """The metadata that accompanies every Raft message, in addition to the paper's parameters.
 
     `id` (such as "n1-19ab3f0c2d1-1234") identifies the message in the events of both nodes. `clock` is the
@@ -50,9 +50,9 @@ class Context(NamedTuple):
     cluster: str
     applied: int = 0
     digest: str = ""
-    machine: int = 0
-    shortage: str = ""
-    cannot_call: bool = False
+    machine_version: int = 0
+    low_disk_reason: str = ""
+    cannot_reach_leader: bool = False
 
     def to_struct(self) -> dict[str, Any]:
         """Return the metadata as an XML-RPC struct, without the optional fields that are unset."""
@@ -66,34 +66,36 @@ class Context(NamedTuple):
         if self.digest:
             struct["applied"] = self.applied
             struct["digest"] = self.digest
-        if self.machine:
-            struct["machine"] = self.machine
-            struct["shortage"] = self.shortage
-        if self.cannot_call:
+        if self.machine_version:
+            struct["machine"] = self.machine_version
+            struct["shortage"] = self.low_disk_reason
+        if self.cannot_reach_leader:
             struct["cannotCall"] = True
         return struct
 
     @classmethod
-    def from_struct(cls, struct: Mapping[str, Any]) -> "Context":
+    def from_struct(cls, struct: Mapping[str, Any]) -> "MessageContext":
         """Parse the metadata from an XML-RPC struct. Raises `BadArgument` with the name of an invalid field."""
         return cls(
-            id=_text(struct, "id"),
-            clock=_natural(struct, "clock"),
-            wall_ms=_natural(struct, "wallMs"),
-            sender=_natural(struct, "sender"),
-            cluster=_text(struct, "cluster"),
-            applied=_natural(struct, "applied") if "applied" in struct else 0,
-            digest=_text(struct, "digest") if "digest" in struct else "",
-            machine=_natural(struct, "machine") if "machine" in struct else 0,
-            shortage=_text(struct, "shortage") if "shortage" in struct else "",
-            cannot_call=struct.get("cannotCall") is True,
+            id=_get_string(struct, "id"),
+            clock=_get_nonnegative_int(struct, "clock"),
+            wall_ms=_get_nonnegative_int(struct, "wallMs"),
+            sender=_get_nonnegative_int(struct, "sender"),
+            cluster=_get_string(struct, "cluster"),
+            applied=_get_nonnegative_int(struct, "applied") if "applied" in struct else 0,
+            digest=_get_string(struct, "digest") if "digest" in struct else "",
+            machine_version=_get_nonnegative_int(struct, "machine") if "machine" in struct else 0,
+            low_disk_reason=_get_string(struct, "shortage") if "shortage" in struct else "",
+            cannot_reach_leader=struct.get("cannotCall") is True,
         )
 
 
 # Calls
 
 
-def to_call(message: Request, context: Context, *, as_they_are: bool = False) -> tuple[str, tuple[Any, ...]]:
+def encode_request(
+    message: Request, context: MessageContext, *, raw_commands: bool = False
+) -> tuple[str, tuple[Any, ...]]:
     """Return the RPC method name and parameters for a Raft request. Set `raw_commands` if the peer supports it."""
     struct = context.to_struct()
     if isinstance(message, RequestVote):
@@ -110,7 +112,7 @@ def to_call(message: Request, context: Context, *, as_they_are: bool = False) ->
         return "TimeoutNow", (message.term, message.sender, struct)
     struct["round"] = message.round
     prev = message.prev_log
-    entries = entries_text(message.entries, as_they_are=as_they_are)
+    entries = encode_entries(message.entries, raw_commands=raw_commands)
     params = (message.term, message.sender, prev.index, prev.term, entries, message.leader_commit, struct)
     return "AppendEntries", params
 
@@ -136,115 +138,124 @@ def _install_snapshot_params(message: InstallSnapshot, struct: dict[str, Any]) -
     )
 
 
-def from_call(method: str, params: Sequence[Any], receiver: int) -> tuple[Request, Context]:
+def decode_request(method: str, params: Sequence[Any], receiver: int) -> tuple[Request, MessageContext]:
     """Decode a Raft request and its metadata from an RPC call. Raises `BadArgument` if it is invalid."""
-    read = _REQUESTS.get(method)
-    if read is None:
-        raise BadArgument(f"{method!r} is not one of Raft's calls: {', '.join(_REQUESTS)}")
-    return read(params, receiver)
+    decode = _REQUEST_DECODERS.get(method)
+    if decode is None:
+        raise BadArgument(f"{method!r} is not one of Raft's calls: {', '.join(_REQUEST_DECODERS)}")
+    return decode(params, receiver)
 
 
-def _from_request_vote(params: Sequence[Any], receiver: int) -> tuple[RequestVote, Context]:
+def _decode_request_vote(params: Sequence[Any], receiver: int) -> tuple[RequestVote, MessageContext]:
     if len(params) != 5 or type(params[4]) is not dict:
         raise BadArgument("RequestVote takes term, candidateId, lastLogIndex, lastLogTerm and a struct")
-    named = dict(zip(("term", "candidateId", "lastLogIndex", "lastLogTerm"), params, strict=False))
-    last_log = LogPosition(_natural(named, "lastLogTerm"), _natural(named, "lastLogIndex"))
-    context = Context.from_struct(params[4])
+    fields = dict(zip(("term", "candidateId", "lastLogIndex", "lastLogTerm"), params, strict=False))
+    last_log = LogPosition(
+        _get_nonnegative_int(fields, "lastLogTerm"), _get_nonnegative_int(fields, "lastLogIndex")
+    )
+    context = MessageContext.from_struct(params[4])
     message = RequestVote(
-        sender=_sender(named, "candidateId", context),
+        sender=_get_sender_id(fields, "candidateId", context),
         receiver=receiver,
-        term=_natural(named, "term"),
+        term=_get_nonnegative_int(fields, "term"),
         last_log=last_log,
-        pre_vote=_mark(params[4], "preVote"),
-        transfer=_mark(params[4], "transfer"),
-        round=_natural(params[4], "round") if "round" in params[4] else 0,
+        pre_vote=_get_optional_bool(params[4], "preVote"),
+        transfer=_get_optional_bool(params[4], "transfer"),
+        round=_get_nonnegative_int(params[4], "round") if "round" in params[4] else 0,
     )
     return message, context
 
 
-def _from_append_entries(params: Sequence[Any], receiver: int) -> tuple[AppendEntries, Context]:
+def _decode_append_entries(params: Sequence[Any], receiver: int) -> tuple[AppendEntries, MessageContext]:
     if len(params) != 7 or type(params[6]) is not dict:
         raise BadArgument(
             "AppendEntries takes term, leaderId, prevLogIndex, prevLogTerm, entries, leaderCommit, a struct"
         )
     names = ("term", "leaderId", "prevLogIndex", "prevLogTerm", "entries", "leaderCommit")
-    named = dict(zip(names, params, strict=False))
-    prev_log = LogPosition(_natural(named, "prevLogTerm"), _natural(named, "prevLogIndex"))
-    term = _natural(named, "term")
-    context = Context.from_struct(params[6])
+    fields = dict(zip(names, params, strict=False))
+    prev_log = LogPosition(
+        _get_nonnegative_int(fields, "prevLogTerm"), _get_nonnegative_int(fields, "prevLogIndex")
+    )
+    term = _get_nonnegative_int(fields, "term")
+    context = MessageContext.from_struct(params[6])
     message = AppendEntries(
-        sender=_sender(named, "leaderId", context),
+        sender=_get_sender_id(fields, "leaderId", context),
         receiver=receiver,
         term=term,
         prev_log=prev_log,
-        entries=parse_entries(_text(named, "entries"), prev_log, term),
-        leader_commit=_natural(named, "leaderCommit"),
-        round=_natural(params[6], "round"),
+        entries=parse_entries(_get_string(fields, "entries"), prev_log, term),
+        leader_commit=_get_nonnegative_int(fields, "leaderCommit"),
+        round=_get_nonnegative_int(params[6], "round"),
     )
     return message, context
 
 
-def _from_install_snapshot(params: Sequence[Any], receiver: int) -> tuple[InstallSnapshot, Context]:
+def _decode_install_snapshot(params: Sequence[Any], receiver: int) -> tuple[InstallSnapshot, MessageContext]:
     if len(params) != 8 or type(params[5]) is not bytes or type(params[7]) is not dict:
         raise BadArgument(
             "InstallSnapshot takes term, leaderId, lastIncludedIndex, lastIncludedTerm, offset, data, done, a struct"
         )
     names = ("term", "leaderId", "lastIncludedIndex", "lastIncludedTerm", "offset", "data", "done")
-    named = dict(zip(names, params, strict=False))
-    context = Context.from_struct(params[7])
-    snapshot = _snapshot(named, params[7])
-    offset, data, done = _natural(named, "offset"), params[5], _truth(named, "done")
+    fields = dict(zip(names, params, strict=False))
+    context = MessageContext.from_struct(params[7])
+    snapshot = _decode_snapshot_meta(fields, params[7])
+    offset, data, done = _get_nonnegative_int(fields, "offset"), params[5], _get_bool(fields, "done")
     end = offset + len(data)
     if end > snapshot.size or done != (end == snapshot.size):
         raise BadArgument(
             f"a chunk from {offset} to {end}, done: {done}, does not fit a snapshot of {snapshot.size}"
         )
     message = InstallSnapshot(
-        sender=_sender(named, "leaderId", context),
+        sender=_get_sender_id(fields, "leaderId", context),
         receiver=receiver,
-        term=_natural(named, "term"),
+        term=_get_nonnegative_int(fields, "term"),
         snapshot=snapshot,
         offset=offset,
         data=data,
         done=done,
-        round=_natural(params[7], "round"),
+        round=_get_nonnegative_int(params[7], "round"),
     )
     return message, context
 
 
-def _snapshot(named: Mapping[str, Any], struct: Mapping[str, Any]) -> SnapshotMeta:
+def _decode_snapshot_meta(fields: Mapping[str, Any], struct: Mapping[str, Any]) -> SnapshotMeta:
     try:
-        configuration = parse_configuration(_text(struct, "configuration"))
+        configuration = parse_configuration(_get_string(struct, "configuration"))
     except ValueError as error:
         raise BadArgument(f"configuration: {error}") from None
     return SnapshotMeta(
-        last=LogPosition(_natural(named, "lastIncludedTerm"), _natural(named, "lastIncludedIndex")),
-        id=_text(struct, "snapshot"),
-        size=_natural(struct, "size"),
-        sha256=_text(struct, "sha256"),
+        last=LogPosition(
+            _get_nonnegative_int(fields, "lastIncludedTerm"),
+            _get_nonnegative_int(fields, "lastIncludedIndex"),
+        ),
+        id=_get_string(struct, "snapshot"),
+        size=_get_nonnegative_int(struct, "size"),
+        sha256=_get_string(struct, "sha256"),
         configuration=configuration,
-        configuration_index=_natural(struct, "configurationIndex"),
+        configuration_index=_get_nonnegative_int(struct, "configurationIndex"),
     )
 
 
-def _from_timeout_now(params: Sequence[Any], receiver: int) -> tuple[TimeoutNow, Context]:
+def _decode_timeout_now(params: Sequence[Any], receiver: int) -> tuple[TimeoutNow, MessageContext]:
     if len(params) != 3 or type(params[2]) is not dict:
         raise BadArgument("TimeoutNow takes term, leaderId and a struct")
-    named = dict(zip(("term", "leaderId"), params, strict=False))
-    context = Context.from_struct(params[2])
-    return TimeoutNow(_sender(named, "leaderId", context), receiver, _natural(named, "term")), context
+    fields = dict(zip(("term", "leaderId"), params, strict=False))
+    context = MessageContext.from_struct(params[2])
+    return TimeoutNow(
+        _get_sender_id(fields, "leaderId", context), receiver, _get_nonnegative_int(fields, "term")
+    ), context
 
 
-_REQUESTS: Mapping[str, Callable[[Sequence[Any], int], tuple[Request, Context]]] = {
-    "RequestVote": _from_request_vote,
-    "AppendEntries": _from_append_entries,
-    "InstallSnapshot": _from_install_snapshot,
-    "TimeoutNow": _from_timeout_now,
+_REQUEST_DECODERS: Mapping[str, Callable[[Sequence[Any], int], tuple[Request, MessageContext]]] = {
+    "RequestVote": _decode_request_vote,
+    "AppendEntries": _decode_append_entries,
+    "InstallSnapshot": _decode_install_snapshot,
+    "TimeoutNow": _decode_timeout_now,
 }
 
 
-def _sender(named: Mapping[str, Any], name: str, context: Context) -> int:
-    sender = _natural(named, name)
+def _get_sender_id(fields: Mapping[str, Any], name: str, context: MessageContext) -> int:
+    sender = _get_nonnegative_int(fields, name)
     if not sender:
         raise BadArgument(f"{name} must be a node's id, from 1 on")
     if sender != context.sender:
@@ -254,14 +265,14 @@ def _sender(named: Mapping[str, Any], name: str, context: Context) -> int:
 
 # Entries
 
-_encode = make_encoder()
-_decode = json.JSONDecoder().raw_decode
-_KINDS = ("noop", "command", "configuration")
-_latest: tuple[Entry | None, Entry | None, int, bool, str] = (None, None, 0, False, "")
+_encode_json = make_encoder()
+_decode_json_prefix = json.JSONDecoder().raw_decode
+_ENTRY_KINDS = ("noop", "command", "configuration")
+_last_encoded_entries: tuple[Entry | None, Entry | None, int, bool, str] = (None, None, 0, False, "")
 """A cache of the most recently encoded entries, because a leader sends the same entries to every peer."""
 
 
-def entries_text(entries: Sequence[Entry], *, as_they_are: bool) -> str:
+def encode_entries(entries: Sequence[Entry], *, raw_commands: bool) -> str:
     """Encode entries as JSON, [[index, term, kind, command], ...], at a seventh of the cost of XML-RPC structs.
 
     With `raw_commands`, the JSON holds only the commands' lengths and the commands follow it, which avoids
@@ -269,16 +280,16 @@ def entries_text(entries: Sequence[Entry], *, as_they_are: bool) -> str:
     """
     if not entries:
         return "[]"
-    global _latest
-    first, last, *form, text = _latest
-    if entries[0] is not first or entries[-1] is not last or form != [len(entries), as_they_are]:
+    global _last_encoded_entries
+    first, last, *form, text = _last_encoded_entries
+    if entries[0] is not first or entries[-1] is not last or form != [len(entries), raw_commands]:
         commands = [entry.command for entry in entries]
-        if as_they_are and all(map(is_printable, commands)):  # other characters may be invalid in XML
+        if raw_commands and all(map(is_printable_ascii, commands)):  # other characters may be invalid in XML
             rows = [(entry.index, entry.term, entry.kind, len(entry.command)) for entry in entries]
-            text = "".join((_encode(rows), *commands))
+            text = "".join((_encode_json(rows), *commands))
         else:
-            text = _encode([(entry.index, entry.term, entry.kind, entry.command) for entry in entries])
-        _latest = (entries[0], entries[-1], len(entries), as_they_are, text)
+            text = _encode_json([(entry.index, entry.term, entry.kind, entry.command) for entry in entries])
+        _last_encoded_entries = (entries[0], entries[-1], len(entries), raw_commands, text)
     return text
 
 
@@ -287,42 +298,42 @@ def parse_entries(text: str, prev_log: LogPosition, term: int) -> tuple[Entry, .
     if text == "[]":
         return ()
     try:
-        rows, end = _decode(text)
+        rows, end = _decode_json_prefix(text)
     except (ValueError, RecursionError) as error:
         raise BadArgument(f"entries is not JSON: {error}") from None
     if type(rows) is not list:
         raise BadArgument("entries must be a JSON list of [index, term, kind, command]")
     entries = []
-    index, lowest = prev_log.index, prev_log.term
+    index, min_term = prev_log.index, prev_log.term
     for row in rows:
         index += 1
         if type(row) is list and len(row) == 4 and type(row[3]) is int and row[3] >= 0:
             row[3] = text[end : (end := end + row[3])]
-        entry = _entry(row)
-        if entry.index != index or not lowest <= entry.term <= term:
+        entry = _parse_entry(row)
+        if entry.index != index or not min_term <= entry.term <= term:
             raise BadArgument(
                 f"entries holds index {entry.index} of term {entry.term} where index {index} of a term from "
-                f"{lowest} to {term} is due"
+                f"{min_term} to {term} is due"
             )
-        lowest = entry.term
+        min_term = entry.term
         entries.append(entry)
     if end != len(text):
         raise BadArgument(f"entries has {len(text):,} characters, but by its lengths {end:,}")
     return tuple(entries)
 
 
-def _entry(row: Any) -> Entry:
+def _parse_entry(row: Any) -> Entry:
     if type(row) is not list or len(row) != 4:
         raise BadArgument(f"entries holds {str(row)[:60]!r}, which is not [index, term, kind, command]")
     index, term, kind, command = row
     if type(index) is not int or type(term) is not int or type(command) is not str or index > INT64_MAX:
         raise BadArgument(f"entries holds {str(row)[:60]!r}, with a field of the wrong type")
-    if kind not in _KINDS:
-        raise BadArgument(f"entries holds the kind {str(kind)[:40]!r}; known are {', '.join(_KINDS)}")
+    if kind not in _ENTRY_KINDS:
+        raise BadArgument(f"entries holds the kind {str(kind)[:40]!r}; known are {', '.join(_ENTRY_KINDS)}")
     if kind == "configuration":
         _check_configuration(command)
-    known: EntryKind = kind
-    return Entry(index, term, known, command)
+    entry_kind: EntryKind = kind
+    return Entry(index, term, entry_kind, command)
 
 
 def _check_configuration(command: str) -> None:
@@ -336,7 +347,7 @@ def _check_configuration(command: str) -> None:
 # Replies
 
 
-def to_reply(reply: Reply, context: Context) -> dict[str, Any]:
+def reply_to_struct(reply: Reply, context: MessageContext) -> dict[str, Any]:
     """Encode a Raft reply and its metadata as an XML-RPC struct."""
     struct = context.to_struct()
     struct["term"] = reply.term
@@ -363,91 +374,93 @@ def to_reply(reply: Reply, context: Context) -> dict[str, Any]:
     return struct
 
 
-def from_reply(request_kind: str, struct: Any, receiver: int) -> tuple[Reply, Context]:
+def reply_from_struct(request_kind: str, struct: Any, receiver: int) -> tuple[Reply, MessageContext]:
     """Decode the reply to the Raft RPC named `request_kind`. Raises `BadArgument` if it is invalid."""
-    read = _REPLIES.get(request_kind)
-    if read is None:
-        raise BadArgument(f"{request_kind!r} is not one of Raft's calls: {', '.join(_REPLIES)}")
+    decode = _REPLY_DECODERS.get(request_kind)
+    if decode is None:
+        raise BadArgument(f"{request_kind!r} is not one of Raft's calls: {', '.join(_REPLY_DECODERS)}")
     if type(struct) is not dict:
         raise BadArgument(f"the reply to {request_kind} must be a struct, not {str(struct)[:60]!r}")
-    context = Context.from_struct(struct)
-    return read(struct, context.sender, receiver), context
+    context = MessageContext.from_struct(struct)
+    return decode(struct, context.sender, receiver), context
 
 
-def _vote_reply(struct: Mapping[str, Any], sender: int, receiver: int) -> RequestVoteReply:
+def _decode_vote_reply(struct: Mapping[str, Any], sender: int, receiver: int) -> RequestVoteReply:
     return RequestVoteReply(
         sender=sender,
         receiver=receiver,
-        term=_natural(struct, "term"),
-        vote_granted=_truth(struct, "voteGranted"),
-        why=_text(struct, "why"),
-        pre_vote=_mark(struct, "preVote"),
-        round=_natural(struct, "round") if "round" in struct else 0,
+        term=_get_nonnegative_int(struct, "term"),
+        vote_granted=_get_bool(struct, "voteGranted"),
+        why=_get_string(struct, "why"),
+        pre_vote=_get_optional_bool(struct, "preVote"),
+        round=_get_nonnegative_int(struct, "round") if "round" in struct else 0,
     )
 
 
-def _append_reply(struct: Mapping[str, Any], sender: int, receiver: int) -> AppendEntriesReply:
-    success = _truth(struct, "success")
+def _decode_append_reply(struct: Mapping[str, Any], sender: int, receiver: int) -> AppendEntriesReply:
+    success = _get_bool(struct, "success")
     return AppendEntriesReply(
         sender=sender,
         receiver=receiver,
-        term=_natural(struct, "term"),
+        term=_get_nonnegative_int(struct, "term"),
         success=success,
-        round=_natural(struct, "round"),
-        match_index=_natural(struct, "matchIndex"),
-        conflict_term=0 if success else _natural(struct, "conflictTerm"),
-        conflict_index=0 if success else _natural(struct, "conflictIndex"),
-        why=_text(struct, "why"),
+        round=_get_nonnegative_int(struct, "round"),
+        match_index=_get_nonnegative_int(struct, "matchIndex"),
+        conflict_term=0 if success else _get_nonnegative_int(struct, "conflictTerm"),
+        conflict_index=0 if success else _get_nonnegative_int(struct, "conflictIndex"),
+        why=_get_string(struct, "why"),
     )
 
 
-def _install_reply(struct: Mapping[str, Any], sender: int, receiver: int) -> InstallSnapshotReply:
+def _decode_install_snapshot_reply(
+    struct: Mapping[str, Any], sender: int, receiver: int
+) -> InstallSnapshotReply:
     return InstallSnapshotReply(
         sender=sender,
         receiver=receiver,
-        term=_natural(struct, "term"),
-        round=_natural(struct, "round"),
-        offset=_natural(struct, "offset"),
-        installed=_truth(struct, "installed"),
-        why=_text(struct, "why"),
+        term=_get_nonnegative_int(struct, "term"),
+        round=_get_nonnegative_int(struct, "round"),
+        offset=_get_nonnegative_int(struct, "offset"),
+        installed=_get_bool(struct, "installed"),
+        why=_get_string(struct, "why"),
     )
 
 
-def _timeout_now_reply(struct: Mapping[str, Any], sender: int, receiver: int) -> TimeoutNowReply:
-    return TimeoutNowReply(sender, receiver, _natural(struct, "term"))
+def _decode_timeout_now_reply(struct: Mapping[str, Any], sender: int, receiver: int) -> TimeoutNowReply:
+    return TimeoutNowReply(sender, receiver, _get_nonnegative_int(struct, "term"))
 
 
-_REPLIES: Mapping[str, Callable[[Mapping[str, Any], int, int], Reply]] = {
-    "RequestVote": _vote_reply,
-    "AppendEntries": _append_reply,
-    "InstallSnapshot": _install_reply,
-    "TimeoutNow": _timeout_now_reply,
+_REPLY_DECODERS: Mapping[str, Callable[[Mapping[str, Any], int, int], Reply]] = {
+    "RequestVote": _decode_vote_reply,
+    "AppendEntries": _decode_append_reply,
+    "InstallSnapshot": _decode_install_snapshot_reply,
+    "TimeoutNow": _decode_timeout_now_reply,
 }
 
 
 # Fields
 
 
-def _natural(fields: Mapping[str, Any], name: str) -> int:
+def _get_nonnegative_int(fields: Mapping[str, Any], name: str) -> int:
     value = fields.get(name)
     if type(value) is not int or not 0 <= value <= INT64_MAX:
         raise BadArgument(f"{name} must be an int from 0 to 2^63-1, not {str(value)[:60]!r}")
     return value
 
 
-def _text(fields: Mapping[str, Any], name: str) -> str:
+def _get_string(fields: Mapping[str, Any], name: str) -> str:
     value = fields.get(name)
     if type(value) is not str:
         raise BadArgument(f"{name} must be a string, not {str(value)[:60]!r}")
     return value
 
 
-def _mark(fields: Mapping[str, Any], name: str) -> bool:
+def _get_optional_bool(fields: Mapping[str, Any], name: str) -> bool:
     """Return the value of a boolean field, or False if it is absent."""
-    return _truth(fields, name) if name in fields else False
+    return _get_bool(fields, name) if name in fields else False
 
 
-def _truth(fields: Mapping[str, Any], name: str) -> bool:
+def _get_bool(fields: Mapping[str, Any], name: str) -> bool:
     value = fields.get(name)
     if type(value) is not bool:
         raise BadArgument(f"{name} must be a boolean, not {str(value)[:60]!r}")

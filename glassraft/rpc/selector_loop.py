@@ -15,9 +15,9 @@ from typing import TYPE_CHECKING
 from glassraft.rpc import sockets
 
 if TYPE_CHECKING:
-    from glassraft.rpc.handler import Handler
+    from glassraft.rpc.handler import RpcRequestHandler
 
-MOST_ON_WINDOWS = 500
+MAX_PARKED_ON_WINDOWS = 500
 """Maximum number of parked connections on Windows, where `select` is limited to 512 sockets."""
 
 
@@ -31,7 +31,7 @@ class SelectorLoop:
         self._wake_reader, self._wake_writer = socket.socketpair()
         self._wake_reader.setblocking(False)
         self._selector.register(self._wake_reader, selectors.EVENT_READ, None)
-        self._thread = threading.Thread(target=self._receive, name=f"{name}-reception", daemon=True)
+        self._thread = threading.Thread(target=self._run, name=f"{name}-reception", daemon=True)
 
     def start(self) -> None:
         self._thread.start()
@@ -45,54 +45,56 @@ class SelectorLoop:
             self._thread.join()
         for key in list(self._selector.get_map().values()):
             if key.data is not None:
-                self._send_back(key.data)
+                self._unpark_connection(key.data)
         self._selector.close()
         self._wake_reader.close()
         self._wake_writer.close()
 
     @property
-    def guest_count(self) -> int:
+    def parked_connection_count(self) -> int:
         with self._lock:
             return len(self._selector.get_map()) - 1
 
-    def rest(self, handler: "Handler") -> None:
+    def park_connection(self, handler: "RpcRequestHandler") -> None:
         """Block the connection's own thread, and let the loop serve it, until a request needs that thread."""
         with self._lock:
-            if self._stopping or (sockets.IS_WINDOWS and len(self._selector.get_map()) >= MOST_ON_WINDOWS):
+            if self._stopping or (
+                sockets.IS_WINDOWS and len(self._selector.get_map()) >= MAX_PARKED_ON_WINDOWS
+            ):
                 return
             try:
                 self._selector.register(handler.connection, selectors.EVENT_READ, handler)
             except (OSError, ValueError, KeyError):  # the connection is closed
                 return
         self._wake()  # a `select` in progress may not notice the new registration
-        handler.resting.acquire()
+        handler.unparked.acquire()
 
     def _wake(self) -> None:
         with contextlib.suppress(OSError):
             self._wake_writer.send(b"!")
 
-    def _receive(self) -> None:
+    def _run(self) -> None:
         while not self._stopping:
             try:
                 ready = self._selector.select()
             except (OSError, ValueError):  # on Windows, a parked connection was closed
-                self._send_back_the_closed()
+                self._unpark_closed_connections()
                 continue
             for key, _ in ready:
                 if key.data is None:
                     with contextlib.suppress(OSError):
                         self._wake_reader.recv(4096)
-                elif not key.data.serve_short_call():
-                    self._send_back(key.data)
+                elif not key.data.try_serve_nonblocking_call():
+                    self._unpark_connection(key.data)
 
-    def _send_back_the_closed(self) -> None:
+    def _unpark_closed_connections(self) -> None:
         with self._lock:
             handlers = [key.data for key in self._selector.get_map().values() if key.data is not None]
         for handler in handlers:
             if handler.connection.fileno() < 0:
-                self._send_back(handler)
+                self._unpark_connection(handler)
 
-    def _send_back(self, handler: "Handler") -> None:
+    def _unpark_connection(self, handler: "RpcRequestHandler") -> None:
         with self._lock, contextlib.suppress(OSError, KeyError, ValueError):
             self._selector.unregister(handler.connection)
-        handler.resting.release()
+        handler.unparked.release()

@@ -5,6 +5,7 @@ resource limits. methods.py checks arguments, and handler.py reads and writes HT
 """
 
 import contextlib
+import math
 import re
 import socket
 import ssl
@@ -22,35 +23,35 @@ from xmlrpc.server import SimpleXMLRPCRequestHandler, SimpleXMLRPCServer
 
 from glassraft.errors import BadArgument
 from glassraft.rpc import sockets
-from glassraft.rpc.authorization import Guard
-from glassraft.rpc.call_context import CALLER
-from glassraft.rpc.codec import Malformed, decode_call, encode_fault, encode_reply
-from glassraft.rpc.connection import LOOK_EVERY_S, NEVER, ServerLimits, WatchedConnection
-from glassraft.rpc.fast_http import refusal_bytes
+from glassraft.rpc.authorization import AccessPolicy
+from glassraft.rpc.call_context import CURRENT_CALLER
+from glassraft.rpc.codec import MalformedMessage, decode_call, encode_fault, encode_reply
+from glassraft.rpc.connection import POLL_INTERVAL_S, ServerConnection, ServerLimits
+from glassraft.rpc.fast_http import build_error_response
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.handler import Handler
+from glassraft.rpc.handler import RpcRequestHandler
 from glassraft.rpc.http_pages import Pages
-from glassraft.rpc.listeners import further_doors, unhurried
-from glassraft.rpc.methods import ServedMethod, as_fault, find
+from glassraft.rpc.listeners import accept_backoff, bind_extra_listeners
+from glassraft.rpc.methods import RpcMethod, as_fault, find_method
 from glassraft.rpc.selector_loop import SelectorLoop
-from glassraft.rpc.tls import TlsSocket, begins_tls
+from glassraft.rpc.tls import TlsSocket, is_tls_handshake
 from glassraft.util.diagnostics import log_exception, log_warning
 
 __all__ = ["RpcServer", "ServerLimits"]
 
-LAST_WAIT_S: Final = 1.0
+THREAD_JOIN_TIMEOUT_S: Final = 1.0
 """Seconds to wait for a connection's thread to exit after the connection is aborted."""
 
-FAREWELL_S: Final = 0.25
+REJECTION_LINGER_S: Final = 0.25
 """Seconds that a rejected connection stays open so that the client can read the error."""
 
-MOST_FAREWELLS: Final = 64
+MAX_LINGERING_SOCKETS: Final = 64
 
 LARGE_CALL_BYTES: Final = 1024 * 1024
-MOST_LARGE_CALLS: Final = 3
+MAX_CONCURRENT_LARGE_CALLS: Final = 3
 """Maximum number of large calls read concurrently. Only one is decoded at a time, which needs six times its size."""
 
-_NO_WAIT: Final[AbstractContextManager[object]] = contextlib.nullcontext()
+_NO_LOCK: Final[AbstractContextManager[object]] = contextlib.nullcontext()
 
 
 class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
@@ -68,47 +69,47 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         self,
         host: str,
         port: int,
-        handler: type[SimpleXMLRPCRequestHandler] = Handler,
+        handler: type[SimpleXMLRPCRequestHandler] = RpcRequestHandler,
         *,
         limits: ServerLimits | None = None,
         name: str = "rpc",
-        vital: Collection[str] = (),
+        priority_methods: Collection[str] = (),
         pages: Pages = MappingProxyType({}),
-        guard: Guard | None = None,
+        access_policy: AccessPolicy | None = None,
         tls: ssl.SSLContext | None = None,
     ) -> None:
         """Bind and listen, or raise `ConfigError` if the address is unavailable. Port 0 selects a free port.
 
         `pages` serves GET requests. With `tls`, the same port also accepts clients that start a TLS handshake.
         """
-        self._guard, self._tls = guard, tls
+        self._access_policy, self._tls = access_policy, tls
         self.name = name
         self.limits = limits or ServerLimits()
         self.pages = pages
         self.stopping = False
-        self._vital = vital
-        self._connections: dict[socket.socket, WatchedConnection] = {}
-        self._farewells: list[tuple[float, socket.socket]] = []
-        self._large_calls = threading.Semaphore(MOST_LARGE_CALLS)
-        self._takes_apart = threading.Lock()
-        with sockets.explained(host, port):
-            (self.address_family, place), *others = sockets.places(host, port)
-            super().__init__(place, handler, logRequests=False)
+        self._priority_methods = priority_methods
+        self._connections: dict[socket.socket, ServerConnection] = {}
+        self._lingering_sockets: list[tuple[float, socket.socket]] = []
+        self._large_call_semaphore = threading.Semaphore(MAX_CONCURRENT_LARGE_CALLS)
+        self._large_decode_lock = threading.Lock()
+        with sockets.translate_bind_errors(host, port):
+            (self.address_family, address), *others = sockets.resolve_bind_addresses(host, port)
+            super().__init__(address, handler, logRequests=False)
         self.port: int = self.server_address[1]
-        self._doors = further_doors(self, others)
-        self.reception = SelectorLoop(name)
+        self._extra_listeners = bind_extra_listeners(self, others)
+        self.selector_loop = SelectorLoop(name)
         for function in (self.system_listMethods, self.system_methodHelp, self.system_methodSignature):
             self.register_function(function, function.__name__.replace("_", "."))
         self._acceptor = threading.Thread(
-            target=self.serve_forever, args=(LOOK_EVERY_S,), name=f"{name}-accept", daemon=True
+            target=self.serve_forever, args=(POLL_INTERVAL_S,), name=f"{name}-accept", daemon=True
         )
 
     def start(self) -> None:
         """Start serving in background threads, beginning with connections that have queued up since binding."""
         self._acceptor.start()
-        for door in self._doors:
-            door.open()
-        self.reception.start()
+        for listener in self._extra_listeners:
+            listener.start()
+        self.selector_loop.start()
 
     def stop(self, grace_s: float = 2.0) -> None:
         """Stop accepting calls, give those in progress `grace_s` seconds to finish, and stop all threads.
@@ -118,22 +119,22 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         if self.stopping:
             return
         self.stopping = True
-        self._end_after_answers()
-        for door in self._doors:
-            door.close()
+        self._close_after_responses()
+        for listener in self._extra_listeners:
+            listener.close()
         if self._acceptor.is_alive():
             self.shutdown()
         self.server_close()
-        self.reception.stop()
-        connections = self._end_after_answers()  # include those accepted during shutdown
+        self.selector_loop.stop()
+        connections = self._close_after_responses()  # include those accepted during shutdown
         deadline = time.monotonic() + grace_s
         for connection in connections:
             connection.join(max(0.0, deadline - time.monotonic()))
-            connection.cut()
+            connection.abort()
         for connection in connections:
-            connection.join(LAST_WAIT_S)
-        for _, turned_away in self._farewells:
-            turned_away.close()
+            connection.join(THREAD_JOIN_TIMEOUT_S)
+        for _, rejected in self._lingering_sockets:
+            rejected.close()
 
     @property
     def connection_count(self) -> int:
@@ -141,75 +142,85 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
 
     # Calls
 
-    def never_waits(self, body: bytes) -> bool:
+    def is_nonblocking_call(self, body: bytes) -> bool:
         """Return True if the start of a request body names a non-blocking method that is not a priority method."""
-        method = self.funcs.get(_called(body))
-        return isinstance(method, ServedMethod) and method.never_waits and method.name not in self._vital
+        method = self.funcs.get(_peek_method_name(body))
+        return (
+            isinstance(method, RpcMethod)
+            and method.is_nonblocking
+            and method.name not in self._priority_methods
+        )
 
-    def room_for(self, length: int, begins: bytes = b"") -> AbstractContextManager[object]:
+    def limit_large_calls(self, length: int, body_prefix: bytes = b"") -> AbstractContextManager[object]:
         """Return a context manager that bounds memory use by limiting the number of concurrent large calls.
 
         Hold it while reading and serving a call. Priority methods, recognised by `body_prefix`, never wait.
         """
-        return _NO_WAIT if length < LARGE_CALL_BYTES or _called(begins) in self._vital else self._large_calls
+        return (
+            _NO_LOCK
+            if length < LARGE_CALL_BYTES or _peek_method_name(body_prefix) in self._priority_methods
+            else self._large_call_semaphore
+        )
 
     def register_function(self, function: Any = None, name: str | None = None) -> Any:
         """Register a function as an RPC method whose arguments are checked against its annotations."""
         name = name or function.__name__
-        return super().register_function(ServedMethod(name, function), name)
+        return super().register_function(RpcMethod(name, function), name)
 
     def _marshaled_dispatch(  # type: ignore[override]  # typeshed declares str instead of bytes
         self, data: bytes, dispatch_method: Any = None, path: Any = None
     ) -> bytes:
         """Serve a call with the strict codec, which supports `<i8>`, instead of the standard library's codec."""
-        return self.answer(data, at_once=True)
+        return self.execute_call(data, synchronous=True)
 
-    def answer(self, body: bytes, at_once: bool = False) -> bytes:
+    def execute_call(self, body: bytes, synchronous: bool = False) -> bytes:
         """Execute a call and return the response body, or b"" if another thread will send the response.
 
         With `synchronous`, always wait for the result and return it.
         """
-        connection = _connection()
-        connection.deadline = NEVER
+        connection = _current_connection()
+        connection.deadline = math.inf
         method = "?"
         try:
-            is_large = len(body) >= LARGE_CALL_BYTES and _called(body) not in self._vital
-            with self._takes_apart if is_large else _NO_WAIT:
+            is_large = len(body) >= LARGE_CALL_BYTES and _peek_method_name(body) not in self._priority_methods
+            with self._large_decode_lock if is_large else _NO_LOCK:
                 method, params = decode_call(body)
-                if not at_once:
-                    connection.encode = partial(_outcome, method)
+                if not synchronous:
+                    connection.encode_result = partial(_encode_future, method)
                 value = self._dispatch(method, params)
                 del params
             if isinstance(value, Future):
-                if connection.has_promised(value):
+                if connection.pop_deferred_response(value):
                     return b""
                 value = value.result()
-            answer = _reply(value)
-        except Malformed as error:
-            answer = encode_fault(Fault.named("malformed", str(error)))
+            response = _encode_result(value)
+        except MalformedMessage as error:
+            response = encode_fault(Fault.named("malformed", str(error)))
         except Exception as error:  # the caller gets a response whatever the method raises
-            answer = _refusal(method, error)
+            response = _encode_error(method, error)
         finally:
-            connection.encode = None
-        connection.await_bytes(len(answer))
-        return answer
+            connection.encode_result = None
+        connection.set_transfer_deadline(len(response))
+        return response
 
     def _dispatch(self, method: str, params: Any) -> Any:
         """Check access and call the method. Failures raise the faults that docs/wire.md specifies."""
-        connection = _connection()
-        if why := self.objection_to(method):
-            raise Fault.named("unauthorised", why)
-        if connection.is_reserve and method not in self._vital:
-            connection.idle_timeout_s = FAREWELL_S
-            raise Fault.named("busy", self.full())
-        return find(self.funcs, method)(*params)
+        connection = _current_connection()
+        if reason := self.denial_reason(method):
+            raise Fault.named("unauthorised", reason)
+        if connection.is_reserved and method not in self._priority_methods:
+            connection.idle_timeout_s = REJECTION_LINGER_S
+            raise Fault.named("busy", self.connection_limit_message())
+        return find_method(self.funcs, method)(*params)
 
-    def objection_to(self, what: str) -> str:
+    def denial_reason(self, resource: str) -> str:
         """Return the reason to deny the current caller access to a method or page, or "" if access is allowed."""
-        if self._guard is None:
+        if self._access_policy is None:
             return ""
-        caller = _connection()
-        return self._guard.objection_to(what, caller.token, by_tls=caller.speaks_tls, host=caller.host)
+        caller = _current_connection()
+        return self._access_policy.denial_reason(
+            resource, caller.token, uses_tls=caller.uses_tls, host=caller.host
+        )
 
     def system_listMethods(self) -> list[str]:
         """Return the names of all RPC methods."""
@@ -217,44 +228,44 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
 
     def system_methodHelp(self, method_name: str) -> str:
         """Return the documentation of an RPC method."""
-        return find(self.funcs, method_name).__doc__ or ""
+        return find_method(self.funcs, method_name).__doc__ or ""
 
     def system_methodSignature(self, method_name: str) -> list[Any]:  # type: ignore[override]
         """Return a method's signatures, one per number of arguments: the result type, then the parameter types."""
-        return find(self.funcs, method_name).signatures()
+        return find_method(self.funcs, method_name).signatures()
 
     # Connections
 
-    def _end_after_answers(self) -> list[WatchedConnection]:
+    def _close_after_responses(self) -> list[ServerConnection]:
         connections = list(self._connections.values())
         for connection in connections:
-            connection.end_after_answer()
+            connection.close_after_response()
         return connections
 
     def get_request(self) -> tuple[socket.socket, Any]:
-        with unhurried():
+        with accept_backoff():
             return super().get_request()
 
     def process_request(self, request: Any, client_address: Any) -> None:
         """Start a thread for a new connection, or reject the connection if the limit is reached."""
-        over = self.connection_count - self.limits.max_connections
-        if over >= self.limits.reserved_connections:
-            return self._turn_away(request)
-        self._connections[request] = WatchedConnection(request, self.limits, is_reserve=over >= 0)
+        excess = self.connection_count - self.limits.max_connections
+        if excess >= self.limits.reserved_connections:
+            return self._reject_connection(request)
+        self._connections[request] = ServerConnection(request, self.limits, is_reserved=excess >= 0)
         super().process_request(request, client_address)
 
     def finish_request(self, request: Any, client_address: Any) -> None:
         """Serve a connection on its own thread, after a TLS handshake if the client starts one."""
         connection = self._connections[request]
         connection.host = client_address[0]
-        connection.begin(f"{self.name}-{connection.host}:{client_address[1]}")
-        if self._tls is None or not begins_tls(request):
+        connection.attach_thread(f"{self.name}-{connection.host}:{client_address[1]}")
+        if self._tls is None or not is_tls_handshake(request):
             return super().finish_request(request, client_address)
-        connection.await_bytes()
-        with TlsSocket(request, self._tls) as private:
-            connection.socket, connection.speaks_tls = private, True
-            private.shake_hands()
-            super().finish_request(private, client_address)
+        connection.set_transfer_deadline()
+        with TlsSocket(request, self._tls) as tls_socket:
+            connection.socket, connection.uses_tls = tls_socket, True
+            tls_socket.handshake()
+            super().finish_request(tls_socket, client_address)
 
     def shutdown_request(self, request: Any) -> None:
         self._connections.pop(request, None)
@@ -271,58 +282,58 @@ class RpcServer(ThreadingMixIn, SimpleXMLRPCServer):
         now = time.monotonic()
         for connection in list(self._connections.values()):
             if connection.deadline < now:
-                connection.give_up()
-        while self._farewells and self._farewells[0][0] < now:
-            self._farewells.pop(0)[1].close()
+                connection.abort_on_timeout()
+        while self._lingering_sockets and self._lingering_sockets[0][0] < now:
+            self._lingering_sockets.pop(0)[1].close()
 
-    def full(self) -> str:
+    def connection_limit_message(self) -> str:
         return f"this node serves {self.limits.max_connections} connections already; try again later"
 
-    def _turn_away(self, request: socket.socket) -> None:
+    def _reject_connection(self, request: socket.socket) -> None:
         """Send HTTP 503 and keep the socket open briefly, because closing it at once could discard the response."""
         with contextlib.suppress(OSError):
             request.setblocking(False)
-            request.send(refusal_bytes(503, self.full()))
+            request.send(build_error_response(503, self.connection_limit_message()))
             request.shutdown(socket.SHUT_WR)
-        self._farewells.append((time.monotonic() + FAREWELL_S, request))
-        if len(self._farewells) > MOST_FAREWELLS:
-            self._farewells.pop(0)[1].close()
+        self._lingering_sockets.append((time.monotonic() + REJECTION_LINGER_S, request))
+        if len(self._lingering_sockets) > MAX_LINGERING_SOCKETS:
+            self._lingering_sockets.pop(0)[1].close()
 
 
-_CALLED = re.compile(rb"<\?xml version='1\.0'\?><methodCall><methodName>(\w+)</methodName>").match
+_MATCH_METHOD_NAME = re.compile(rb"<\?xml version='1\.0'\?><methodCall><methodName>(\w+)</methodName>").match
 
 
-def _called(begins: bytes) -> str:
+def _peek_method_name(body_prefix: bytes) -> str:
     """Return the method name at the start of a call from Glassraft's own encoder, or "" for any other call."""
-    called = _CALLED(begins)
-    return called[1].decode() if called else ""
+    match = _MATCH_METHOD_NAME(body_prefix)
+    return match[1].decode() if match else ""
 
 
-def _connection() -> WatchedConnection:
+def _current_connection() -> ServerConnection:
     """Return the connection that the calling thread is serving."""
-    caller = CALLER.get()
-    assert isinstance(caller, WatchedConnection)
+    caller = CURRENT_CALLER.get()
+    assert isinstance(caller, ServerConnection)
     return caller
 
 
-def _outcome(method: str, done: Future[Any]) -> bytes:
-    refused = done.exception()
-    if isinstance(refused, Exception):  # raising it here would create a reference cycle with this frame
-        return _refusal(method, refused)
+def _encode_future(method: str, future: Future[Any]) -> bytes:
+    failure = future.exception()
+    if isinstance(failure, Exception):  # raising it here would create a reference cycle with this frame
+        return _encode_error(method, failure)
     try:
-        return _reply(done.result())
+        return _encode_result(future.result())
     except Exception as error:
-        return _refusal(method, error)
+        return _encode_error(method, error)
 
 
-def _reply(value: Any) -> bytes:
+def _encode_result(value: Any) -> bytes:
     try:
         return encode_reply(value)
     except BadArgument as error:
         raise Fault.named("internal", f"the answer cannot be sent: {error}") from None
 
 
-def _refusal(method: str, error: Exception) -> bytes:
+def _encode_error(method: str, error: Exception) -> bytes:
     if not isinstance(error, Fault | BadArgument):
         log_warning(f"{method} failed:")
         log_exception(error)

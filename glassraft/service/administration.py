@@ -4,24 +4,24 @@ from collections.abc import Mapping
 from typing import Any, Literal
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.canonical import as_json
+from glassraft.jobqueue.canonical import canonical_unchecked
 from glassraft.raft.configuration import Address
 from glassraft.replica.inputs import (
     Applied,
-    ChangeArrived,
     Completion,
+    MembershipChangeRequest,
     NotServed,
-    TransferArrived,
     TransferCompleted,
+    TransferRequest,
 )
 from glassraft.replica.link_faults import DIRECTIONS
-from glassraft.replica.replica import PENDING_S
+from glassraft.replica.replica import QUORUM_TIMEOUT_S
 from glassraft.rpc.faults import Fault
-from glassraft.service.backend import LONGEST_WAIT_S, Backend, from_json
+from glassraft.service.backend import MAX_WAIT_S, Backend, parse_json_param
 
-MOST_DELAY_MS = 10_000
+MAX_LINK_DELAY_MS = 10_000
 
-_CHANGE_REFUSALS: Mapping[str, tuple[str, str]] = {
+_MEMBERSHIP_CHANGE_FAULTS: Mapping[str, tuple[str, str]] = {
     "term_not_committed": ("change_under_way", "this leader's first entry is not committed yet; try again"),
     "change_under_way": (
         "change_under_way",
@@ -43,7 +43,7 @@ _CHANGE_REFUSALS: Mapping[str, tuple[str, str]] = {
 }
 """The fault name and message for each reason why a membership change can be rejected."""
 
-_TRANSFER_REFUSALS: Mapping[str, str] = {
+_TRANSFER_FAILURE_MESSAGES: Mapping[str, str] = {
     "transfer_under_way": "n{n} hands its lead over already",
     "no_target": "no other voter answers n{n}, so there is nobody to hand the lead over to",
     "target_spared": "the disk of that node has no room, so it does not get what a leader must have",
@@ -52,7 +52,7 @@ _TRANSFER_REFUSALS: Mapping[str, str] = {
 """The message for each reason why a leadership transfer can fail."""
 
 
-class Administration:
+class AdminMethods:
     """RPC handlers that change the membership, transfer leadership and inject link faults."""
 
     def __init__(self, backend: Backend) -> None:
@@ -67,17 +67,17 @@ class Administration:
             raise BadArgument(
                 f"a server needs an id from 1 on, a host and a port, not {id}, {host!r}, {port}"
             )
-        return self._change(id, "add", (host, port), LONGEST_WAIT_S)
+        return self._change_membership(id, "add", (host, port), MAX_WAIT_S)
 
     def remove_server(self, id: int) -> dict[str, Any]:
         """Remove a node from the cluster (diss. §4.2.2). Returns `index`, `members` and `learners` on commit."""
-        return self._change(id, "remove", None, 2 * PENDING_S)
+        return self._change_membership(id, "remove", None, 2 * QUORUM_TIMEOUT_S)
 
-    def _change(
+    def _change_membership(
         self, id: int, change: Literal["add", "remove"], address: Address | None, wait_s: float
     ) -> dict[str, Any]:
         completion = Completion()
-        self._backend.enqueue(ChangeArrived(change, id, completion, address))
+        self._backend.enqueue(MembershipChangeRequest(change, id, completion, address))
         result = completion.wait(wait_s)
         if isinstance(result, Applied):
             configuration = self._backend.replica.server.configuration
@@ -86,13 +86,15 @@ class Administration:
                 "members": [*configuration.voters],
                 "learners": [*configuration.learners],
             }
-        if isinstance(result, NotServed) and result.why == "address_taken":
+        if isinstance(result, NotServed) and result.reason == "address_taken":
             raise BadArgument(f"n{id} cannot be added there: {result.detail}")
-        why = result.why if isinstance(result, NotServed) else "not_caught_up" if change == "add" else ""
-        if why in _CHANGE_REFUSALS:
-            name, text = _CHANGE_REFUSALS[why]
-            raise Fault.named(name, text.format(id=id))
-        raise self._backend.unserved(result)
+        reason = (
+            result.reason if isinstance(result, NotServed) else "not_caught_up" if change == "add" else ""
+        )
+        if reason in _MEMBERSHIP_CHANGE_FAULTS:
+            name, message = _MEMBERSHIP_CHANGE_FAULTS[reason]
+            raise Fault.named(name, message.format(id=id))
+        raise self._backend.not_served_fault(result)
 
     def transfer_leadership(self, target: int = 0) -> dict[str, Any]:
         """Transfer leadership to node `target`, or to the most up-to-date follower if it is 0 (diss. §3.10).
@@ -100,16 +102,18 @@ class Administration:
         Returns the new `leader_id` and `term`, or the fault `transfer_failed`.
         """
         completion = Completion()
-        self._backend.enqueue(TransferArrived(completion, target or None))
-        result = completion.wait(2 * PENDING_S)
+        self._backend.enqueue(TransferRequest(completion, target or None))
+        result = completion.wait(2 * QUORUM_TIMEOUT_S)
         if isinstance(result, TransferCompleted):
             return {"leader_id": result.leader_id, "term": result.term}
-        why = result.why if isinstance(result, NotServed) else "transfer_failed"
-        if why == "not_voter":
+        reason = result.reason if isinstance(result, NotServed) else "transfer_failed"
+        if reason == "not_voter":
             raise BadArgument(f"target is {target}, which is no voter of this cluster")
-        if why not in _TRANSFER_REFUSALS:
-            raise self._backend.unserved(result)
-        raise Fault.named("transfer_failed", _TRANSFER_REFUSALS[why].format(n=self._backend.id), {"why": why})
+        if reason not in _TRANSFER_FAILURE_MESSAGES:
+            raise self._backend.not_served_fault(result)
+        raise Fault.named(
+            "transfer_failed", _TRANSFER_FAILURE_MESSAGES[reason].format(n=self._backend.id), {"why": reason}
+        )
 
     def set_links(
         self, peers: str, cut: bool, direction: str = "both", delay_ms: int = 0, loss: int = 0
@@ -120,18 +124,20 @@ class Administration:
         percent of them are dropped. Returns the peers that are `cut` off and all link faults (`ways`) as JSON.
         """
         links, id = self._backend.links, self._backend.id
-        if not links.may_be_cut:
+        if not links.allow_faults:
             raise Fault.named("unauthorised", f"n{id} cuts no links: its config.json does not allow faults")
-        ids = from_json(peers, "peers")
+        ids = parse_json_param(peers, "peers")
         if not isinstance(ids, list) or not all(type(each) is int and each != id for each in ids):
             raise BadArgument(f"peers must be a JSON list of other nodes' ids, not {peers}")
         if direction not in DIRECTIONS:
             raise BadArgument(f"direction must be one of {', '.join(DIRECTIONS)}, not {direction!r}")
-        if not 0 <= delay_ms <= MOST_DELAY_MS:
-            raise BadArgument(f"delay_ms must be 0 to {MOST_DELAY_MS}, not {delay_ms}")
+        if not 0 <= delay_ms <= MAX_LINK_DELAY_MS:
+            raise BadArgument(f"delay_ms must be 0 to {MAX_LINK_DELAY_MS}, not {delay_ms}")
         if not 0 <= loss <= 100:
             raise BadArgument(f"loss must be 0 to 100, of a hundred messages, not {loss}")
         links.set(ids, cut=cut, direction=direction, delay_ms=delay_ms, loss=loss)
-        cut_off, ways = sorted(links.cut), links.rows(id)
-        self._backend.writer.write("links", self._backend.replica.server.current_term, cut=cut_off, ways=ways)
-        return {"cut": as_json(cut_off), "ways": as_json(ways)}
+        cut_off, fault_rows = sorted(links.cut_peers), links.as_event_rows(id)
+        self._backend.writer.write(
+            "links", self._backend.replica.server.current_term, cut=cut_off, ways=fault_rows
+        )
+        return {"cut": canonical_unchecked(cut_off), "ways": canonical_unchecked(fault_rows)}

@@ -12,16 +12,16 @@ from glassraft.errors import BadArgument
 from glassraft.replica.inputs import Completion
 from glassraft.rpc.faults import Fault
 from glassraft.service.backend import Backend
-from glassraft.service.queue_reads import confirm
+from glassraft.service.queue_reads import await_read_barrier
 from glassraft.storage import snapshot_file
 from glassraft.storage.identity import DiskFailed
-from glassraft.storage.node_files import backup_beside
+from glassraft.storage.node_files import backup_path
 
-PIECE_BYTES: Final = 1024 * 1024
-MAKING_S: Final = 1.0
+CHUNK_BYTES: Final = 1024 * 1024
+CREATION_WAIT_S: Final = 1.0
 """Seconds that ReadBackup waits for a backup that is still being created. The client then calls again."""
 
-KEPT_S: Final = 10.0
+IDLE_TIMEOUT_S: Final = 10.0
 """Seconds without a read after which a backup is deleted, so that another can be created."""
 
 
@@ -31,51 +31,51 @@ class _Backup:
     def __init__(self, backend: Backend) -> None:
         self.id = secrets.token_hex(8)
         self._queue = backend.queue
-        self._path = backup_beside(backend.queue.path)
-        self._is_made = threading.Event()
-        self._is_read = threading.Event()
+        self._path = backup_path(backend.queue.path)
+        self._creation_finished = threading.Event()
+        self._read_activity = threading.Event()
         self._failure: Fault | None = None
-        self._is_wanted = True
-        self.is_over = False
+        self._is_needed = True
+        self.is_deleted = False
         """True once the backup file has been deleted."""
-        threading.Thread(target=self._live, name="backup", daemon=True).start()
+        threading.Thread(target=self._create_and_expire, name="backup", daemon=True).start()
 
-    def _live(self) -> None:
+    def _create_and_expire(self) -> None:
         try:
-            with self._queue.reading():  # keeps the file from being deleted if a snapshot replaces it
-                self._made = snapshot_file.make(self._queue.path, self._path)
+            with self._queue.open_reader():  # keeps the file from being deleted if a snapshot replaces it
+                self._snapshot = snapshot_file.create(self._queue.path, self._path)
         except Exception as error:
             name = "full" if isinstance(error, DiskFailed) else "internal"
             self._failure = Fault.named(name, f"no backup was made: {error}")
-        self._is_made.set()
-        while self._is_wanted and self._is_read.wait(KEPT_S):
-            self._is_read.clear()
-        snapshot_file.remove(self._path)
-        self.is_over = True
+        self._creation_finished.set()
+        while self._is_needed and self._read_activity.wait(IDLE_TIMEOUT_S):
+            self._read_activity.clear()
+        snapshot_file.remove_database(self._path)
+        self.is_deleted = True
 
     def read(self, offset: int) -> dict[str, Any]:
         """Return a chunk with the size and checksum of the whole backup. The size is 0 until it is created."""
-        if not self._is_made.wait(MAKING_S):
+        if not self._creation_finished.wait(CREATION_WAIT_S):
             return {"size": 0, "sha256": "", "data": b""}
         if self._failure is not None:
-            self._end()
+            self._discard()
             raise self._failure
-        made = self._made
-        if not 0 <= offset <= made.size:
-            raise BadArgument(f"offset must be 0 to {made.size}, not {offset}")
-        data = snapshot_file.read_chunk(self._path, offset, PIECE_BYTES) if offset < made.size else b""
+        snapshot = self._snapshot
+        if not 0 <= offset <= snapshot.size:
+            raise BadArgument(f"offset must be 0 to {snapshot.size}, not {offset}")
+        data = snapshot_file.read_chunk(self._path, offset, CHUNK_BYTES) if offset < snapshot.size else b""
         if data:
-            self._is_read.set()
+            self._read_activity.set()
         else:
-            self._end()
-        return {"size": made.size, "sha256": made.sha256, "data": data}
+            self._discard()
+        return {"size": snapshot.size, "sha256": snapshot.sha256, "data": data}
 
-    def _end(self) -> None:
-        self._is_wanted = False
-        self._is_read.set()
+    def _discard(self) -> None:
+        self._is_needed = False
+        self._read_activity.set()
 
 
-class Backups:
+class BackupMethods:
     """RPC handlers that create and serve backups, one backup at a time."""
 
     def __init__(self, backend: Backend) -> None:
@@ -85,9 +85,9 @@ class Backups:
 
     def make_backup(self) -> dict[str, Any]:
         """Start a backup of everything committed before this call. Returns {"backup": ID} for ReadBackup."""
-        confirm(self._backend, Completion())
+        await_read_barrier(self._backend, Completion())
         with self._lock:
-            if self._latest is not None and not self._latest.is_over:
+            if self._latest is not None and not self._latest.is_deleted:
                 raise Fault.named("busy", f"n{self._backend.id} hands out another backup just now")
             self._latest = _Backup(self._backend)
             return {"backup": self._latest.id}
@@ -98,6 +98,6 @@ class Backups:
         A `size` of 0 means that the backup is not ready; call again. Reading at its end deletes the backup.
         """
         latest = self._latest
-        if latest is None or latest.id != backup or latest.is_over:
+        if latest is None or latest.id != backup or latest.is_deleted:
             raise Fault.named("not_found", f"n{self._backend.id} has no such backup (any more): take another")
         return latest.read(offset)

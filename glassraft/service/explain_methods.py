@@ -9,76 +9,78 @@ from typing import Any
 
 from glassraft.explanation import Answer
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.machine.dispatch.wait_reasons import Seen, Takers
-from glassraft.replica.inputs import Completion, Confirmed, Result
-from glassraft.rpc.codec import carriable
+from glassraft.jobqueue.machine.dispatch.wait_reasons import LeaderView, QueueWorkers
+from glassraft.replica.inputs import Completion, ReadConfirmed, Result
+from glassraft.rpc.codec import escape_invalid_xml_chars
 from glassraft.rpc.faults import Fault
-from glassraft.service.backend import QueueBackend, leading_term
-from glassraft.service.queue_reads import confirm
+from glassraft.service.backend import QueueBackend, require_leader
+from glassraft.service.queue_reads import await_read_barrier
 
 
-class _WhyTicket(Completion):
+class _ExplainCompletion(Completion):
     """The completion of a read that computes a job's explanation inside the Ready loop once it is confirmed."""
 
-    __slots__ = ("_backend", "_job", "_term", "came")
+    __slots__ = ("_backend", "_job", "_term", "outcome")
 
     def __init__(self, backend: QueueBackend, term: int, job: int) -> None:
         super().__init__()
         self._backend = backend
         self._term = term
         self._job = job
-        self.came: Answer | Exception | None = None
+        self.outcome: Answer | Exception | None = None
 
     def resolve(self, result: Result) -> None:
         """Compute the explanation. Exceptions are passed to the client, so that they cannot stop the Ready loop."""
-        if isinstance(result, Confirmed):
+        if isinstance(result, ReadConfirmed):
             try:
-                self.came = self._look()
+                self.outcome = self._explain()
             except Exception as error:
-                self.came = error.with_traceback(None)  # the traceback would form a reference cycle
+                self.outcome = error.with_traceback(None)  # the traceback would form a reference cycle
         super().resolve(result)
 
-    def _look(self) -> Answer:
+    def _explain(self) -> Answer:
         backend, machine = self._backend, self._backend.queue.machine
         last_index = backend.last_index()
-        seen = Seen(backend.now_ms(), last_index, self._takers_of, backend.takes.is_awaited)
-        answer = machine.why_waiting(self._job, seen)
+        context = LeaderView(
+            backend.now_ms(), last_index, self._workers_for_queue, backend.long_polls.has_waiting_worker
+        )
+        answer = machine.explain_waiting(self._job, context)
         if answer is None:
-            raise Fault.named("not_found", machine.find_missing(self._job, last_index))
+            raise Fault.named("not_found", machine.explain_missing_job(self._job, last_index))
         return answer
 
-    def _takers_of(self, queue: str) -> Takers:
+    def _workers_for_queue(self, queue: str) -> QueueWorkers:
         workers, now = self._backend.workers, time.monotonic()
-        return workers.takers_of(self._term, queue, now, self._backend.leads_for_s())
+        return workers.workers_for_queue(self._term, queue, now, self._backend.leadership_duration_s())
 
 
-class WhyCalls:
+class ExplainMethods:
     """The handler for the Why RPC, which explains why a job is waiting."""
 
     def __init__(self, backend: QueueBackend) -> None:
         self._backend = backend
 
-    def why(self, job: str) -> dict[str, Any]:
+    def explain_waiting_job(self, job: str) -> dict[str, Any]:
         """Explain why a job is waiting. Returns `question`, `conditions` and `conclusion`.
 
         Each condition for starting the job is a struct with `words`, `values` and, if known, the boolean `holds`.
         """
         number = ids.from_text(job)
-        completion = _WhyTicket(self._backend, leading_term(self._backend), number)
-        confirm(self._backend, completion)
-        if not isinstance(completion.came, Answer):
-            raise completion.came or RuntimeError("a confirmed read has no answer")
-        return _as_wire(completion.came)
+        completion = _ExplainCompletion(self._backend, require_leader(self._backend), number)
+        await_read_barrier(self._backend, completion)
+        if not isinstance(completion.outcome, Answer):
+            raise completion.outcome or RuntimeError("a confirmed read has no answer")
+        return _explanation_to_struct(completion.outcome)
 
 
-def _as_wire(answer: Answer) -> dict[str, Any]:
+def _explanation_to_struct(answer: Answer) -> dict[str, Any]:
     """Convert an explanation to a struct. `holds` is omitted if it is None, since XML-RPC has no null value."""
     return {
-        "question": carriable(answer.question),
+        "question": escape_invalid_xml_chars(answer.question),
         "conditions": [
-            {"words": each.words, "values": carriable(each.values)}
+            {"words": each.words, "values": escape_invalid_xml_chars(each.values)}
             | ({} if each.holds is None else {"holds": each.holds})
             for each in answer.conditions
         ],
-        "conclusion": carriable(answer.conclusion),
+        "conclusion": escape_invalid_xml_chars(answer.conclusion),
     }

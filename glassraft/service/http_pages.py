@@ -5,65 +5,65 @@ import time
 from collections.abc import Callable
 
 from glassraft.replica.replica import Replica
-from glassraft.rpc.authorization import Guard
+from glassraft.rpc.authorization import AccessPolicy
 from glassraft.rpc.http_pages import Page, Pages
 from glassraft.service.backend import Backend
 from glassraft.service.metrics import node_metrics, queue_metrics
-from glassraft.service.prometheus import MEDIA_TYPE, exposition, metric
+from glassraft.service.prometheus import MEDIA_TYPE, format_metrics, metric
 
-LOOK_S = 2.0
+STALL_TIMEOUT_S = 2.0
 """Seconds for which the Ready loop may stall before the node reports itself as unhealthy."""
 
-BEHIND_ENTRIES = 1_000
+MAX_UNAPPLIED_ENTRIES = 1_000
 """Maximum number of committed but unapplied entries on a ready node: under a second's work at full load."""
 
-SILENCE_S = 5.0
+LEADER_CONTACT_TIMEOUT_S = 5.0
 """Seconds without contact with the leader, or without being up to date, after which a node is not ready."""
 
-COSTS_A_TENTH = 9
+CACHE_TTL_FACTOR = 9
 """A page is cached for this multiple of the time that it took to render, which caps its cost at 10%."""
 
 
-class Paced:
+class RenderCache:
     """A thread-safe cache of a rendered string, which spends at most a tenth of the time on rendering."""
 
-    def __init__(self, make: Callable[[], str], clock: Callable[[], float] = time.monotonic) -> None:
-        self._make = make
+    def __init__(self, render: Callable[[], str], clock: Callable[[], float] = time.monotonic) -> None:
+        self._render = render
         self._clock = clock
         self._lock = threading.Lock()
         self._text = ""
-        self._fresh_until = float("-inf")
+        self._expires_at = float("-inf")
 
-    def text(self) -> str:
+    def get(self) -> str:
         """Return the cached string, rendering it again first if it has expired."""
         with self._lock:
-            began = self._clock()
-            if began >= self._fresh_until:
-                self._text = self._make()
-                ended = self._clock()
-                self._fresh_until = ended + COSTS_A_TENTH * (ended - began)
+            started_at = self._clock()
+            if started_at >= self._expires_at:
+                self._text = self._render()
+                finished_at = self._clock()
+                self._expires_at = finished_at + CACHE_TTL_FACTOR * (finished_at - started_at)
             return self._text
 
 
 class NodePages:
     """The handlers for a node's monitoring pages."""
 
-    def __init__(self, backend: Backend, guard: Guard | None = None) -> None:
+    def __init__(self, backend: Backend, guard: AccessPolicy | None = None) -> None:
         self._backend, self._guard = backend, guard
-        self._queue_part = Paced(self._queue_metrics)
+        self._queue_metrics_cache = RenderCache(self._render_queue_metrics)
 
-    def pages(self) -> Pages:
+    def routes(self) -> Pages:
         """Return the page handlers by URL path."""
         return {
-            "/": self.greeting,
+            "/": self.index_page,
             "/metrics": self.metrics,
             "/healthz": self.healthz,
             "/readyz": self.readyz,
         }
 
-    def greeting(self) -> Page:
+    def index_page(self) -> Page:
         """Return a short description of the node for a person who opens its address in a browser."""
-        paths = "".join(f"  {path}\n" for path in self.pages() if path != "/")
+        paths = "".join(f"  {path}\n" for path in self.routes() if path != "/")
         return Page(
             200,
             f"This is n{self._backend.id}, a node of a Glassraft cluster: a job queue.\n"
@@ -74,50 +74,57 @@ class NodePages:
     def metrics(self) -> Page:
         """Return the node and queue metrics in the Prometheus text format."""
         try:
-            node = self._backend.seen(
-                lambda replica: [*node_metrics(replica, self._backend.cluster_id)], LOOK_S
+            node = self._backend.inspect(
+                lambda replica: [*node_metrics(replica, self._backend.cluster_id)], STALL_TIMEOUT_S
             )
         except TimeoutError as error:
             return Page(503, f"{error}\n")
         if self._guard is not None:
             help = "Calls that will be refused once access is required."
-            node.append(metric("glassraft_calls_let_in_total", help, self._guard.let_in))
-        return Page(200, exposition(node) + self._queue_part.text(), MEDIA_TYPE)
+            node.append(metric("glassraft_calls_let_in_total", help, self._guard.tolerated_violations))
+        return Page(200, format_metrics(node) + self._queue_metrics_cache.get(), MEDIA_TYPE)
 
-    def _queue_metrics(self) -> str:
-        with self._backend.queue.reading() as reader:
+    def _render_queue_metrics(self) -> str:
+        with self._backend.queue.open_reader() as reader:
             stats = reader.stats(self._backend.now_ms())
-        return exposition(queue_metrics(stats))
+        return format_metrics(queue_metrics(stats))
 
     def healthz(self) -> Page:
         """Return 200 if the Ready loop is making progress, or 503 if the node needs a restart. Never blocks."""
-        stuck = self._stuck()
-        return Page(503, f"{stuck}\n") if stuck else Page(200, "ok\n")
+        reason = self._stall_reason()
+        return Page(503, f"{reason}\n") if reason else Page(200, "ok\n")
 
     def readyz(self) -> Page:
         """Return 200 if the node is in contact with a leader and up to date, otherwise 503 with the reason."""
-        missing = self._stuck() or not_ready_because(self._backend.replica)
-        return Page(503, f"{missing}\n") if missing else Page(200, "ready\n")
+        reason = self._stall_reason() or not_ready_reason(self._backend.replica)
+        return Page(503, f"{reason}\n") if reason else Page(200, "ready\n")
 
-    def _stuck(self) -> str:
+    def _stall_reason(self) -> str:
         """Return a message if the Ready loop has stalled, otherwise an empty string."""
-        stuck_s = self._backend.driver.stuck_s()
-        return f"no turn was finished for {stuck_s:.1f} s: does its disk stall?" if stuck_s > LOOK_S else ""
+        stalled_s = self._backend.driver.stalled_for_s()
+        return (
+            f"no turn was finished for {stalled_s:.1f} s: does its disk stall?"
+            if stalled_s > STALL_TIMEOUT_S
+            else ""
+        )
 
 
-def not_ready_because(replica: Replica) -> str:
+def not_ready_reason(replica: Replica) -> str:
     """Return why clients should use another node, or "". Thread-safe, since it reads only single values."""
     server = replica.server
     if replica.stopping:
         return "it is shutting down"
     if server.leader_id is None:
         return "no leader is known"
-    silence_s = replica.clock.monotonic() - replica.leader_heard_at
-    if server.role != "leader" and silence_s > SILENCE_S:
+    silence_s = replica.clock.monotonic() - replica.leader_contact_at
+    if server.role != "leader" and silence_s > LEADER_CONTACT_TIMEOUT_S:
         return f"its leader, n{server.leader_id}, was not heard for {silence_s:.1f} s"
-    if server.role != "leader" and replica.clock.monotonic() - replica.had_all_at > SILENCE_S:
+    if (
+        server.role != "leader"
+        and replica.clock.monotonic() - replica.caught_up_at > LEADER_CONTACT_TIMEOUT_S
+    ):
         return f"it has not yet all that its leader, n{server.leader_id}, has committed"
-    behind = server.commit_index - replica.queue.machine.applied_index
-    if behind > BEHIND_ENTRIES:
-        return f"{behind} committed entries are not applied yet"
+    unapplied = server.commit_index - replica.queue.machine.applied_index
+    if unapplied > MAX_UNAPPLIED_ENTRIES:
+        return f"{unapplied} committed entries are not applied yet"
     return ""

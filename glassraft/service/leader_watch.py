@@ -16,94 +16,100 @@ from typing import Final
 from glassraft.errors import GlassraftError
 from glassraft.raft.configuration import Address
 from glassraft.raft.inputs import LeaderGone
-from glassraft.replica.link_faults import Links
+from glassraft.replica.link_faults import LinkFaults
 from glassraft.replica.replica import Replica
 from glassraft.rpc.client import Connection, ConnectionFailed
-from glassraft.rpc.client_credentials import OPEN, Access
+from glassraft.rpc.client_credentials import NO_CREDENTIALS, ClientCredentials
 
-LOOK_EVERY_S: Final = 0.1
+POLL_INTERVAL_S: Final = 0.1
 """Seconds between checks of whether the leader has changed."""
 
-ANSWERS_WITHIN_S: Final = 1.0
+PING_TIMEOUT_S: Final = 1.0
 
-CALLS_EVERY_S: Final = 2.0
+PING_INTERVAL_S: Final = 2.0
 """Seconds between checks of whether the leader accepts new connections."""
 
-UNCALLED_S: Final = 5.0
+UNREACHABLE_AFTER_S: Final = 5.0
 """Seconds for which calls to the leader must fail before the follower reports it as unreachable."""
 
-LOOKS, LOOK_AGAIN_S = 20, 0.005
+MAX_EXIT_PROBES, EXIT_PROBE_INTERVAL_S = 20, 0.005
 
 
 class LeaderWatch(threading.Thread):
     """The thread with which a follower detects that its leader has crashed or is unreachable."""
 
     def __init__(
-        self, replica: Replica, bring: Callable[[LeaderGone], None], links: Links, access: Access = OPEN
+        self,
+        replica: Replica,
+        enqueue: Callable[[LeaderGone], None],
+        links: LinkFaults,
+        access: ClientCredentials = NO_CREDENTIALS,
     ) -> None:
         super().__init__(name="leader watch", daemon=True)
-        self._replica, self._bring, self._links, self._access = replica, bring, links, access
+        self._replica, self._enqueue, self._links, self._access = replica, enqueue, links, access
         self._stopping = threading.Event()
-        self._failing = 0, 0.0
+        self._first_failure = 0, 0.0
         """The ID of the leader whose calls are failing, and the monotonic time of the first failure."""
 
     def run(self) -> None:
-        while not self._stopping.wait(LOOK_EVERY_S):
+        while not self._stopping.wait(POLL_INTERVAL_S):
             leader = self._replica.server.leader_id
             address = self._replica.addresses.get(leader or 0)
             if leader is not None and leader != self._replica.server.id and address is not None:
                 self._watch(leader, address)
             elif leader == self._replica.server.id:
-                self._can_call()  # the previous leader may be elected again much later
+                self._mark_reachable()  # the previous leader may be elected again much later
 
     def stop(self) -> None:
         """Stop the thread and wait briefly for it to exit, so that it enqueues no more inputs."""
         self._stopping.set()
         if self.is_alive():
-            self.join(ANSWERS_WITHIN_S)
+            self.join(PING_TIMEOUT_S)
 
     def _watch(self, leader: int, address: Address) -> None:
         """Watch one leader until the leader changes or the connection to it closes."""
-        with self._connection(address) as connection:
-            self._call(connection, leader)
-            call_at = time.monotonic() + CALLS_EVERY_S
+        with self._open_connection(address) as connection:
+            self._ping(connection, leader)
+            next_ping_at = time.monotonic() + PING_INTERVAL_S
             while not self._stopping.is_set() and self._replica.server.leader_id == leader:
-                if time.monotonic() >= call_at:
+                if time.monotonic() >= next_ping_at:
                     # Use a new connection: a firewall may block new ones and let existing ones through.
-                    with self._connection(address) as another:
-                        self._call(another, leader)
-                    call_at = time.monotonic() + CALLS_EVERY_S
-                if connection.ends_within(LOOK_EVERY_S):
+                    with self._open_connection(address) as new_connection:
+                        self._ping(new_connection, leader)
+                    next_ping_at = time.monotonic() + PING_INTERVAL_S
+                if connection.wait_for_close(POLL_INTERVAL_S):
                     # injected link faults
-                    is_disturbed = leader in self._links.there or leader in self._links.back
-                    if not is_disturbed and self._is_gone(address):
-                        self._bring(LeaderGone(leader))
+                    has_link_fault = leader in self._links.outbound or leader in self._links.inbound
+                    if not has_link_fault and self._is_leader_gone(address):
+                        self._enqueue(LeaderGone(leader))
                     return
 
-    def _call(self, connection: Connection, leader: int) -> None:
+    def _ping(self, connection: Connection, leader: int) -> None:
         """Ping the leader, and mark it as unreachable if calls have failed for `UNREACHABLE_AFTER_S`."""
         try:
-            connection.call("Ping", timeout_s=ANSWERS_WITHIN_S)
+            connection.call("Ping", timeout_s=PING_TIMEOUT_S)
         except ConnectionFailed:
             now = time.monotonic()
-            if self._failing[0] != leader:
-                self._failing = leader, now
-            self._replica.not_called = leader if now - self._failing[1] >= UNCALLED_S else 0
+            if self._first_failure[0] != leader:
+                self._first_failure = leader, now
+            self._replica.unreachable_leader_id = (
+                leader if now - self._first_failure[1] >= UNREACHABLE_AFTER_S else 0
+            )
             return
         except GlassraftError:
             pass  # an error response still shows that the leader is reachable
-        self._can_call()
+        self._mark_reachable()
 
-    def _can_call(self) -> None:
-        self._failing, self._replica.not_called = (0, 0.0), 0
+    def _mark_reachable(self) -> None:
+        self._first_failure, self._replica.unreachable_leader_id = (0, 0.0), 0
 
-    def _is_gone(self, address: Address) -> bool:
+    def _is_leader_gone(self, address: Address) -> bool:
         """Return True if nothing listens at the address or the node there is not the leader."""
-        for _ in range(LOOKS):
-            with self._connection(address) as connection:
+        for _ in range(MAX_EXIT_PROBES):
+            with self._open_connection(address) as connection:
                 try:
-                    who = connection.call("Ping", timeout_s=ANSWERS_WITHIN_S)
-                    return isinstance(who, dict) and who.get("role") != "leader"
+                    response = connection.call("Ping", timeout_s=PING_TIMEOUT_S)
+                    return isinstance(response, dict) and response.get("role") != "leader"
                 except ConnectionFailed as error:
                     if error.is_refused:
                         return True
@@ -111,10 +117,8 @@ class LeaderWatch(threading.Thread):
                         return False
                 except GlassraftError:
                     return False
-            time.sleep(LOOK_AGAIN_S)  # accepted and then reset: the process is exiting
+            time.sleep(EXIT_PROBE_INTERVAL_S)  # accepted and then reset: the process is exiting
         return False
 
-    def _connection(self, address: Address) -> contextlib.closing[Connection]:
-        return contextlib.closing(
-            Connection(*address, connect_timeout_s=ANSWERS_WITHIN_S, access=self._access)
-        )
+    def _open_connection(self, address: Address) -> contextlib.closing[Connection]:
+        return contextlib.closing(Connection(*address, connect_timeout_s=PING_TIMEOUT_S, access=self._access))

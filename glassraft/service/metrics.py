@@ -6,11 +6,11 @@ from typing import Any
 from glassraft import __version__
 from glassraft.events.types import ROLES
 from glassraft.jobqueue.states import FINISHED, STATES
-from glassraft.replica.recorder import KINDS
+from glassraft.replica.recorder import MESSAGE_KINDS
 from glassraft.replica.replica import Replica
-from glassraft.service.prometheus import Metric, by_label, histogram, metric
+from glassraft.service.prometheus import Metric, histogram, labelled_metric, metric
 
-TOTALS = {
+JOB_TOTALS_HELP = {
     "submitted": "Jobs that were submitted.",
     "completed": "Jobs that succeeded.",
     "failed": "Attempts that failed, ran out of their lease or of their time.",
@@ -20,18 +20,18 @@ TOTALS = {
 def node_metrics(replica: Replica, cluster_id: str) -> Iterator[Metric]:
     """Yield the metrics of Raft and the node. This blocks the Ready loop, so it must be fast."""
     server, counters = replica.server, replica.recorder.counters
-    machine, space = replica.queue.machine, replica.room.space
-    silence_s = max(0.0, replica.clock.monotonic() - replica.leader_heard_at)
+    machine, space = replica.queue.machine, replica.disk_monitor.space
+    silence_s = max(0.0, replica.clock.monotonic() - replica.leader_contact_at)
     ahead_s = (replica.clock.wall_ms() - replica.now_ms()) / 1_000
     first, last = server.log.first_index, server.log.last.index
     matches = {str(peer): float(progress.match_index) for peer, progress in server.progress.items()}
     roles = {role: float(role == server.role) for role in ROLES}
-    troubles = {trouble.about: 1.0 for trouble in replica.overview.troubles}
-    about = {"node": str(server.id), "cluster": cluster_id, "version": __version__}
+    warnings = {trouble.subject: 1.0 for trouble in replica.health.warnings}
+    labels = {"node": str(server.id), "cluster": cluster_id, "version": __version__}
 
-    yield metric("glassraft_info", "Which node this is.", 1, **about)
+    yield metric("glassraft_info", "Which node this is.", 1, **labels)
     yield metric("glassraft_term", "The current term.", server.current_term)
-    yield by_label("glassraft_role", "1 for the role that the node has.", "role", roles)
+    yield labelled_metric("glassraft_role", "1 for the role that the node has.", "role", roles)
     yield metric("glassraft_leader_id", "Which node leads; 0: not known here.", server.leader_id or 0)
     silence = "Time since a leader was heard; 0 on the leader."
     yield metric("glassraft_leader_silence_seconds", silence, 0.0 if server.role == "leader" else silence_s)
@@ -45,29 +45,35 @@ def node_metrics(replica: Replica, cluster_id: str) -> Iterator[Metric]:
     yield metric("glassraft_voters", "Servers that vote.", len(server.configuration.voters))
     yield metric("glassraft_learners", "New servers without a vote.", len(server.configuration.learners))
     match = "Last entry known to be on a peer; the leader alone knows."
-    yield by_label("glassraft_peer_match_index", match, "peer", matches)
+    yield labelled_metric("glassraft_peer_match_index", match, "peer", matches)
     yield metric("glassraft_clock_ahead_seconds", "This node's clock less the cluster's time.", ahead_s)
     yield metric("glassraft_queue_bytes", "What the queue's file holds.", space.used)
     yield metric("glassraft_disk_free_bytes", "Free on the data folder's disk.", space.free)
     yield metric("glassraft_machine_version", "The version of the machine.", machine.version)
     trouble = "1 for what people should see to; the leader alone knows."
-    yield by_label("glassraft_trouble", trouble, "about", troubles)
-    yield metric("glassraft_turns_total", "Turns: batches of arrivals that were handled.", counters.turns)
-    for what, help, counted in (
+    yield labelled_metric("glassraft_trouble", trouble, "about", warnings)
+    yield metric(
+        "glassraft_turns_total", "Turns: batches of arrivals that were handled.", counters.iterations
+    )
+    for direction, help, counts in (
         ("sent", "Messages sent to peers.", counters.sent),
         ("received", "Messages received from peers.", counters.received),
         ("lost", "Messages that the network gave up on.", counters.lost),
     ):
-        yield by_label(f"glassraft_messages_{what}_total", help, "kind", from_zero(counted, KINDS))
-    ended = from_zero(counters.ended, sorted(FINISHED))
-    yield by_label("glassraft_jobs_ended_total", "Jobs that came to an end, as applied here.", "state", ended)
+        yield labelled_metric(
+            f"glassraft_messages_{direction}_total", help, "kind", with_zero_counts(counts, MESSAGE_KINDS)
+        )
+    finished = with_zero_counts(counters.finished_jobs, sorted(FINISHED))
+    yield labelled_metric(
+        "glassraft_jobs_ended_total", "Jobs that came to an end, as applied here.", "state", finished
+    )
     saves = "Time to make a turn's entries and vote durable."
-    yield histogram("glassraft_save_duration_seconds", saves, counters.saves)
+    yield histogram("glassraft_save_duration_seconds", saves, counters.save_durations)
 
 
-def from_zero(counted: Mapping[str, int], kinds: Iterable[str]) -> dict[str, float]:
+def with_zero_counts(counts: Mapping[str, int], kinds: Iterable[str]) -> dict[str, float]:
     """Return the count for every kind, including zeros, so that a rate query sees the first increment."""
-    return {kind: float(counted.get(kind, 0)) for kind in kinds}
+    return {kind: float(counts.get(kind, 0)) for kind in kinds}
 
 
 def queue_metrics(stats: Mapping[str, Any]) -> Iterator[Metric]:
@@ -84,11 +90,11 @@ def queue_metrics(stats: Mapping[str, Any]) -> Iterator[Metric]:
             if state in counts
         ],
     )
-    for total, help in TOTALS.items():
+    for total, help in JOB_TOTALS_HELP.items():
         values = {queue: float(counts.get(total, 0)) for queue, counts in queues.items()}
-        yield by_label(f"glassraft_jobs_{total}_total", help, "queue", values)
+        yield labelled_metric(f"glassraft_jobs_{total}_total", help, "queue", values)
     ages = {queue: ms / 1_000 for queue, ms in stats["oldest_ready_ms"].items()}
     oldest = "How long the one has been ready that has waited longest."
-    yield by_label("glassraft_oldest_ready_age_seconds", oldest, "queue", ages)
+    yield labelled_metric("glassraft_oldest_ready_age_seconds", oldest, "queue", ages)
     paused = {queue: 1.0 for queue, settings in stats["settings"].items() if settings.get("paused")}
-    yield by_label("glassraft_queue_paused", "1 for a queue that is paused.", "queue", paused)
+    yield labelled_metric("glassraft_queue_paused", "1 for a queue that is paused.", "queue", paused)

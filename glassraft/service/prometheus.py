@@ -22,48 +22,50 @@ class Metric:
 
 def metric(name: str, help: str, value: float, **labels: str) -> Metric:
     """Return a metric with one sample: a counter if its name ends in `_total`, otherwise a gauge."""
-    return Metric(name, _kind(name), help, [("", labels, value)])
+    return Metric(name, _infer_metric_type(name), help, [("", labels, value)])
 
 
-def by_label(name: str, help: str, label: str, values: Mapping[str, float]) -> Metric:
+def labelled_metric(name: str, help: str, label: str, values: Mapping[str, float]) -> Metric:
     """Return a counter or gauge with one sample for each value of a label."""
-    return Metric(name, _kind(name), help, [("", {label: key}, value) for key, value in values.items()])
+    return Metric(
+        name, _infer_metric_type(name), help, [("", {label: key}, value) for key, value in values.items()]
+    )
 
 
-def _kind(name: str) -> Literal["gauge", "counter"]:
+def _infer_metric_type(name: str) -> Literal["gauge", "counter"]:
     return "counter" if name.endswith("_total") else "gauge"
 
 
 def histogram(name: str, help: str, values: Histogram) -> Metric:
     """Return a histogram metric with cumulative buckets, the last of which (`+Inf`) counts all values."""
     totals = list(accumulate(values.counts))
-    bounds = [*(_number(bound) for bound in values.bounds), "+Inf"]
+    bounds = [*(_format_number(bound) for bound in values.bounds), "+Inf"]
     buckets = [("_bucket", {"le": bound}, float(total)) for bound, total in zip(bounds, totals, strict=True)]
     return Metric(
         name, "histogram", help, [*buckets, ("_sum", {}, values.sum), ("_count", {}, float(totals[-1]))]
     )
 
 
-def exposition(metrics: Iterable[Metric]) -> str:
+def format_metrics(metrics: Iterable[Metric]) -> str:
     """Return the metrics in the Prometheus text format, omitting those without samples."""
-    return "".join(line + "\n" for each in metrics for line in _lines(each))
+    return "".join(line + "\n" for each in metrics for line in _format_metric_lines(each))
 
 
-def _lines(metric: Metric) -> Iterator[str]:
+def _format_metric_lines(metric: Metric) -> Iterator[str]:
     samples = list(metric.samples)
     if samples:
-        yield f"# HELP {metric.name} {_escaped(metric.help, quotes=False)}"
+        yield f"# HELP {metric.name} {_escape(metric.help, quotes=False)}"
         yield f"# TYPE {metric.name} {metric.kind}"
     for suffix, labels, value in samples:
-        pairs = ",".join(f'{name}="{_escaped(text)}"' for name, text in labels.items())
-        shown = f"{{{pairs}}}" if pairs else ""
-        yield f"{metric.name}{suffix}{shown} {_number(value)}"
+        pairs = ",".join(f'{name}="{_escape(text)}"' for name, text in labels.items())
+        label_set = f"{{{pairs}}}" if pairs else ""
+        yield f"{metric.name}{suffix}{label_set} {_format_number(value)}"
 
 
-def _escaped(text: str, quotes: bool = True) -> str:
+def _escape(text: str, quotes: bool = True) -> str:
     escaped = text.replace("\\", "\\\\").replace("\n", "\\n")
     return escaped.replace('"', '\\"') if quotes else escaped
 
 
-def _number(value: float) -> str:
+def _format_number(value: float) -> str:
     return str(int(value)) if value == int(value) else repr(float(value))

@@ -12,27 +12,27 @@ from contextlib import suppress
 from functools import partial
 from typing import Any
 
-from glassraft.jobqueue.canonical import as_json
+from glassraft.jobqueue.canonical import canonical_unchecked
 from glassraft.jobqueue.commands import cluster_settings, commands, schedule_options
-from glassraft.jobqueue.commands.queue_options import in_drawn_order
-from glassraft.jobqueue.fields import WIDEST, Limits, TooLarge
+from glassraft.jobqueue.commands.queue_options import weighted_shuffle
+from glassraft.jobqueue.fields import MAX_LIMITS, Limits, TooLarge
 from glassraft.jobqueue.machine.versions import V3
-from glassraft.replica.inputs import CommandArrived, NothingReady, NotServed, TakeArrived
-from glassraft.replica.replica import PENDING_S
+from glassraft.replica.inputs import CommandRequest, NoJobsReady, NotServed, TakeRequest
+from glassraft.replica.replica import QUORUM_TIMEOUT_S
 from glassraft.replica.schedules import time_zone
-from glassraft.rpc.call_context import CALLER
-from glassraft.service.backend import LONGEST_WAIT_S, QueueBackend, from_json
+from glassraft.rpc.call_context import CURRENT_CALLER
+from glassraft.service.backend import MAX_WAIT_S, QueueBackend, parse_json_param
 from glassraft.service.responses import (
     CommandFuture,
-    MakeAnswer,
+    ResponseBuilder,
     TakeCompletion,
-    as_told,
-    came_of,
-    each_submitted,
-    the_one_item,
-    the_one_submitted,
+    default_response,
+    single_job_response,
+    submit_many_response,
+    submit_response,
+    unwrap_result,
 )
-from glassraft.service.worker_registry import check_about
+from glassraft.service.worker_registry import check_worker_info
 
 
 class QueueCommands:
@@ -42,27 +42,33 @@ class QueueCommands:
         self._backend = backend
 
     def _propose_command(
-        self, op: str, arguments: str, make: MakeAnswer, session: str = "", number: int = 0, low: int = 0
+        self,
+        op: str,
+        arguments: str,
+        build_response: ResponseBuilder,
+        session: str = "",
+        number: int = 0,
+        low: int = 0,
     ) -> Future[dict[str, Any]]:
         """Enqueue a command and return a future for its response, which `build_response` creates."""
         session = commands.check_session(session, number, low)
-        completion = CommandFuture(self._backend, make)
-        CALLER.get().send_when_done(completion)
-        self._backend.enqueue(CommandArrived(op, arguments, completion, session, number, low))
+        completion = CommandFuture(self._backend, build_response)
+        CURRENT_CALLER.get().send_when_done(completion)
+        self._backend.enqueue(CommandRequest(op, arguments, completion, session, number, low))
         return completion
 
-    def _checked(self, check: Callable[..., str], *params: Any, **options: Any) -> str:
+    def _validate_with_limits(self, check: Callable[..., str], *params: Any, **options: Any) -> str:
         """Run a validator that needs the payload size limit, and return the encoded command arguments.
 
         Only the leader knows the current limit. Any other node rejects invalid arguments and otherwise raises
         `not_leader` at once. If it enqueued the command and then won an election, the size would go unchecked.
         """
-        if not self._backend.leads_soon():
+        if not self._backend.is_leader_after_election():
             with suppress(TooLarge):
-                check(*params, **options, limits=WIDEST)
-            raise self._backend.unserved(NotServed("not_leader"))
-        most = self._backend.queue.machine.cluster.payload_bytes
-        return check(*params, **options, limits=Limits(max_payload_bytes=most))
+                check(*params, **options, limits=MAX_LIMITS)
+            raise self._backend.not_served_fault(NotServed("not_leader"))
+        max_bytes = self._backend.queue.machine.cluster.payload_bytes
+        return check(*params, **options, limits=Limits(max_payload_bytes=max_bytes))
 
     # The lifecycle of a job
 
@@ -73,17 +79,21 @@ class QueueCommands:
 
         If `by_job` is given, the call fails with `stale_token` unless `by_token` is that job's fencing token.
         """
-        by = (by_job, by_token) if by_job else None
-        arguments = self._checked(commands.check_submit, [from_json(job, "job")], by=by)
-        return self._propose_command("Submit", arguments, the_one_submitted, session, number, low)
+        parent = (by_job, by_token) if by_job else None
+        arguments = self._validate_with_limits(
+            commands.check_submit, [parse_json_param(job, "job")], by=parent
+        )
+        return self._propose_command("Submit", arguments, submit_response, session, number, low)
 
     def submit_many(
         self, session: str, number: int, low: int, jobs: str, by_job: str = "", by_token: int = 0
     ) -> Future[dict[str, Any]]:
         """Submit a JSON list of up to 1,000 jobs atomically. Returns {"jobs": JSON list of IDs, "index": int}."""
-        by = (by_job, by_token) if by_job else None
-        arguments = self._checked(commands.check_submit, from_json(jobs, "jobs"), by=by)
-        return self._propose_command("Submit", arguments, each_submitted, session, number, low)
+        parent = (by_job, by_token) if by_job else None
+        arguments = self._validate_with_limits(
+            commands.check_submit, parse_json_param(jobs, "jobs"), by=parent
+        )
+        return self._propose_command("Submit", arguments, submit_many_response, session, number, low)
 
     def take(
         self,
@@ -103,58 +113,58 @@ class QueueCommands:
         JSON object that describes the worker. Returns {"jobs": JSON list}, with a fencing `token` in each job. A
         worker that was paused with QuietWorker gets no jobs and "quiet": true.
         """
-        wanted = from_json(queues, "queues")
-        names = in_drawn_order(wanted, random.random) if isinstance(wanted, dict) else wanted
+        requested = parse_json_param(queues, "queues")
+        names = weighted_shuffle(requested, random.random) if isinstance(requested, dict) else requested
         arguments = commands.check_take(worker, names, count, lease_ms)
         session = commands.check_session(session, number, low)
-        self._heard(worker, about, names)
+        self._record_worker_contact(worker, about, names)
         completion = TakeCompletion(self._backend.queue)
-        caller, workers = CALLER.get(), self._backend.workers
-        wait_s = min(max(wait_ms, 0) / 1000, LONGEST_WAIT_S)
+        caller, workers = CURRENT_CALLER.get(), self._backend.workers
+        wait_s = min(max(wait_ms, 0) / 1000, MAX_WAIT_S)
         self._backend.enqueue(
-            TakeArrived(
-                CommandArrived("Take", arguments, completion, session, number, low),
+            TakeRequest(
+                CommandRequest("Take", arguments, completion, session, number, low),
                 tuple(dict.fromkeys(names)),
                 count,
                 time.monotonic() + wait_s,
-                lambda: caller.is_there() and not workers.is_quiet(worker),
-                partial(workers.knows, worker),
+                lambda: caller.is_connected() and not workers.is_quiet(worker),
+                partial(workers.known_tasks, worker),
             )
         )
-        result = completion.wait(wait_s + 2 * PENDING_S)
-        if isinstance(result, NothingReady):
+        result = completion.wait(wait_s + 2 * QUORUM_TIMEOUT_S)
+        if isinstance(result, NoJobsReady):
             return {"jobs": "[]", "quiet": True} if workers.is_quiet(worker) else {"jobs": "[]"}
-        came_of(self._backend, result)
-        return {"jobs": as_json(completion.jobs)}
+        unwrap_result(self._backend, result)
+        return {"jobs": canonical_unchecked(completion.jobs)}
 
     def extend(self, worker: str, lease_ms: int, items: str, about: str = "{}") -> Future[dict[str, Any]]:
         """Renew job leases for `lease_ms`. Returns {"jobs": JSON list} with one result per item.
 
         `items` is a JSON list of [id, token] or [id, token, fraction, note]. `about` is the same as for Take.
         """
-        arguments = commands.check_extend(worker, from_json(items, "items"), lease_ms)
-        self._heard(worker, about)
-        return self._propose_command("Extend", arguments, as_told)
+        arguments = commands.check_extend(worker, parse_json_param(items, "items"), lease_ms)
+        self._record_worker_contact(worker, about)
+        return self._propose_command("Extend", arguments, default_response)
 
-    def _heard(self, worker: str, about: str, queues: Sequence[str] | None = None) -> None:
-        told = check_about(from_json(about, "about"))
-        term = self._backend.leads_in()
+    def _record_worker_contact(self, worker: str, about: str, queues: Sequence[str] | None = None) -> None:
+        info = check_worker_info(parse_json_param(about, "about"))
+        term = self._backend.term_if_leader()
         if term is not None:
-            self._backend.workers.heard(term, worker, time.monotonic(), told, queues)
+            self._backend.workers.record_contact(term, worker, time.monotonic(), info, queues)
 
     def complete(self, job: str, token: int, result: str, submit: str = "[]") -> Future[dict[str, Any]]:
         """Report that the attempt with this fencing token succeeded. Returns {"state": "succeeded"}.
 
         `result` is any JSON value. `submit` is a JSON list of jobs to submit atomically with the completion.
         """
-        item = [job, token, from_json(result, "result"), from_json(submit, "submit")]
-        arguments = self._checked(commands.check_complete, [item])
-        return self._propose_command("Complete", arguments, the_one_item)
+        item = [job, token, parse_json_param(result, "result"), parse_json_param(submit, "submit")]
+        arguments = self._validate_with_limits(commands.check_complete, [item])
+        return self._propose_command("Complete", arguments, single_job_response)
 
     def complete_many(self, items: str) -> Future[dict[str, Any]]:
         """Complete a JSON list of [id, token, result]. Returns {"jobs": JSON list} with one result per item."""
-        arguments = self._checked(commands.check_complete, from_json(items, "items"))
-        return self._propose_command("Complete", arguments, as_told)
+        arguments = self._validate_with_limits(commands.check_complete, parse_json_param(items, "items"))
+        return self._propose_command("Complete", arguments, default_response)
 
     def fail(self, job: str, token: int, error: str, traceback: str, retry: bool) -> Future[dict[str, Any]]:
         """Report that the attempt with this fencing token failed. Returns the job's new `state`.
@@ -162,11 +172,13 @@ class QueueCommands:
         The job is retried after its backoff, or becomes dead if `retry` is false or it has no attempts left.
         """
         arguments = commands.check_fail([[job, token, error, traceback, retry]])
-        return self._propose_command("Fail", arguments, the_one_item)
+        return self._propose_command("Fail", arguments, single_job_response)
 
     def fail_many(self, items: str) -> Future[dict[str, Any]]:
         """Report failed attempts, a JSON list of [id, token, error, traceback, retry]. Returns a result for each."""
-        return self._propose_command("Fail", commands.check_fail(from_json(items, "items")), as_told)
+        return self._propose_command(
+            "Fail", commands.check_fail(parse_json_param(items, "items")), default_response
+        )
 
     def release(
         self,
@@ -183,14 +195,16 @@ class QueueCommands:
         instead, with `reason` as its error. Returns the job's new `state`.
         """
         arguments = commands.check_release([[job, token, delay_ms, reason, task_is_unknown, cancels_itself]])
-        return self._propose_command("Release", arguments, the_one_item)
+        return self._propose_command("Release", arguments, single_job_response)
 
     def release_many(self, items: str) -> Future[dict[str, Any]]:
         """Release several leased jobs. Returns {"jobs": JSON list} with one result per item.
 
         `items` is a JSON list of [id, token, delay_ms], each optionally followed by Release's other parameters.
         """
-        return self._propose_command("Release", commands.check_release(from_json(items, "items")), as_told)
+        return self._propose_command(
+            "Release", commands.check_release(parse_json_param(items, "items")), default_response
+        )
 
     # Manual operations on jobs
 
@@ -200,8 +214,8 @@ class QueueCommands:
         `jobs` is a JSON list of IDs, for which the response is {"jobs": JSON list of results}, or a filter
         object, for which the response is {"bulk": ID}. GetBulk reports the progress of a bulk operation.
         """
-        arguments = commands.check_cancel(self._wanted(jobs))
-        return self._propose_command("Cancel", arguments, as_told, session, number, low)
+        arguments = commands.check_cancel(self._parse_job_selection(jobs))
+        return self._propose_command("Cancel", arguments, default_response, session, number, low)
 
     def retry(
         self, session: str, number: int, low: int, jobs: str, attempts: int = 0, dependents: bool = True
@@ -210,28 +224,28 @@ class QueueCommands:
 
         `attempts` is 0 for each job's original limit. `dependents` also revives jobs cancelled because of these.
         """
-        arguments = commands.check_retry(self._wanted(jobs), attempts or None, dependents)
-        return self._propose_command("Retry", arguments, as_told, session, number, low)
+        arguments = commands.check_retry(self._parse_job_selection(jobs), attempts or None, dependents)
+        return self._propose_command("Retry", arguments, default_response, session, number, low)
 
     def purge(self, session: str, number: int, low: int, jobs: str) -> Future[dict[str, Any]]:
         """Delete finished jobs with their results and histories. `jobs` and the response are as for Cancel."""
-        arguments = commands.check_purge(self._wanted(jobs))
-        return self._propose_command("Purge", arguments, as_told, session, number, low)
+        arguments = commands.check_purge(self._parse_job_selection(jobs))
+        return self._propose_command("Purge", arguments, default_response, session, number, low)
 
-    def _wanted(self, jobs: str) -> Any:
+    def _parse_job_selection(self, jobs: str) -> Any:
         """Parse a list of job IDs or a filter object, without validating its contents."""
-        wanted = from_json(jobs, "jobs")
-        if isinstance(wanted, dict) and "batch" in wanted:
-            self._need_third()
-        return wanted
+        selection = parse_json_param(jobs, "jobs")
+        if isinstance(selection, dict) and "batch" in selection:
+            self._require_version_3()
+        return selection
 
     def update(self, session: str, number: int, low: int, changes: str) -> Future[dict[str, Any]]:
         """Modify jobs that are not yet running. Returns {"jobs": JSON list} with one result per job.
 
         `changes` is a JSON list of objects with `job` and any of args, kwargs, priority, delay_ms, at_ms and queue.
         """
-        arguments = self._checked(commands.check_update, from_json(changes, "changes"))
-        return self._propose_command("Update", arguments, as_told, session, number, low)
+        arguments = self._validate_with_limits(commands.check_update, parse_json_param(changes, "changes"))
+        return self._propose_command("Update", arguments, default_response, session, number, low)
 
     # Queues, schedules, batches and cluster settings
 
@@ -239,15 +253,20 @@ class QueueCommands:
         self, session: str, number: int, low: int, queue: str, settings: str
     ) -> Future[dict[str, Any]]:
         """Change the queue settings named in the JSON object `settings`. Returns {"settings": JSON object}."""
-        arguments = commands.check_set_queue(queue, from_json(settings, "settings"))
+        arguments = commands.check_set_queue(queue, parse_json_param(settings, "settings"))
         return self._propose_command(
-            "SetQueue", arguments, lambda _, answer: {"settings": as_json(answer)}, session, number, low
+            "SetQueue",
+            arguments,
+            lambda _, result: {"settings": canonical_unchecked(result)},
+            session,
+            number,
+            low,
         )
 
     def drop_queue(self, session: str, number: int, low: int, queue: str) -> Future[dict[str, Any]]:
         """Delete an empty queue with its settings and counts. The fault is `not_empty` if it has jobs."""
         arguments = commands.check_drop_queue(queue)
-        return self._propose_command("DropQueue", arguments, as_told, session, number, low)
+        return self._propose_command("DropQueue", arguments, default_response, session, number, low)
 
     def set_schedule(
         self, session: str, number: int, low: int, name: str, schedule: str
@@ -257,23 +276,28 @@ class QueueCommands:
         `schedule` is a JSON object with `job`, either `every_ms` or `cron`, and optionally zone, overlap and
         catch_up.
         """
-        asked = from_json(schedule, "schedule")
-        arguments = self._checked(schedule_options.check_set_schedule, name, asked)
-        if asked.get("zone") is not None:
-            time_zone(asked["zone"])  # raises BadArgument if this host lacks the time zone
+        options = parse_json_param(schedule, "schedule")
+        arguments = self._validate_with_limits(schedule_options.check_set_schedule, name, options)
+        if options.get("zone") is not None:
+            time_zone(options["zone"])  # raises BadArgument if this host lacks the time zone
         return self._propose_command(
-            "SetSchedule", arguments, lambda _, answer: {"schedule": as_json(answer)}, session, number, low
+            "SetSchedule",
+            arguments,
+            lambda _, result: {"schedule": canonical_unchecked(result)},
+            session,
+            number,
+            low,
         )
 
     def drop_schedule(self, session: str, number: int, low: int, name: str) -> Future[dict[str, Any]]:
         """Delete a schedule and its history. The jobs that it submitted remain."""
-        arguments = schedule_options.check_named(name)
-        return self._propose_command("DropSchedule", arguments, as_told, session, number, low)
+        arguments = schedule_options.check_schedule_name(name)
+        return self._propose_command("DropSchedule", arguments, default_response, session, number, low)
 
     def run_schedule(self, session: str, number: int, low: int, name: str) -> Future[dict[str, Any]]:
         """Fire a schedule immediately, without changing its next due time. Returns `event`, `job` and `reason`."""
-        arguments = schedule_options.check_named(name)
-        return self._propose_command("RunSchedule", arguments, as_told, session, number, low)
+        arguments = schedule_options.check_schedule_name(name)
+        return self._propose_command("RunSchedule", arguments, default_response, session, number, low)
 
     def open_batch(self, session: str, number: int, low: int, name: str) -> Future[dict[str, Any]]:
         """Open a batch of jobs, or find the open batch with this name. Returns its ID as `batch`.
@@ -281,25 +305,25 @@ class QueueCommands:
         If `name` is empty, a new batch is named after its ID.
         """
         arguments = commands.check_open_batch(name)
-        return self._propose_command("OpenBatch", arguments, as_told, session, number, low)
+        return self._propose_command("OpenBatch", arguments, default_response, session, number, low)
 
     def close_batch(self, session: str, number: int, low: int, name: str) -> Future[dict[str, Any]]:
         """Close a batch, so that no more jobs can be added. Returns {"batch": ID, "counts": JSON object}."""
         arguments = commands.check_close_batch(name)
-        return self._propose_command("CloseBatch", arguments, as_told, session, number, low)
+        return self._propose_command("CloseBatch", arguments, default_response, session, number, low)
 
     def set_cluster(self, session: str, number: int, low: int, settings: str) -> Future[dict[str, Any]]:
         """Change the cluster settings named in the JSON object `settings`, and return all current settings.
 
         A null value restores the default.
         """
-        wanted = from_json(settings, "settings")
-        arguments = cluster_settings.check_set_cluster(wanted)
-        if "paused" in wanted:
-            self._need_third()
-        return self._propose_command("SetCluster", arguments, as_told, session, number, low)
+        changes = parse_json_param(settings, "settings")
+        arguments = cluster_settings.check_set_cluster(changes)
+        if "paused" in changes:
+            self._require_version_3()
+        return self._propose_command("SetCluster", arguments, default_response, session, number, low)
 
-    def _need_third(self) -> None:
+    def _require_version_3(self) -> None:
         """Raise a `not_yet` fault unless the whole cluster has upgraded to state machine version 3."""
         if self._backend.queue.machine.version < V3:
-            raise self._backend.unserved(NotServed("too_new"))
+            raise self._backend.not_served_fault(NotServed("too_new"))

@@ -7,11 +7,11 @@ import time
 from collections.abc import Callable
 from typing import Any
 
-from glassraft.jobqueue.canonical import as_json
+from glassraft.jobqueue.canonical import canonical_unchecked
 from glassraft.jobqueue.machine.versions import V3
 from glassraft.rpc.faults import Fault
-from glassraft.service.backend import QueueBackend, from_json, leading_term
-from glassraft.service.explain_methods import WhyCalls
+from glassraft.service.backend import QueueBackend, parse_json_param, require_leader
+from glassraft.service.explain_methods import ExplainMethods
 from glassraft.service.queue_commands import QueueCommands
 from glassraft.service.queue_reads import QueueReads
 from glassraft.service.worker_registry import check_tasks
@@ -19,7 +19,7 @@ from glassraft.service.worker_registry import check_tasks
 
 def queue_methods(backend: QueueBackend) -> dict[str, Callable[..., Any]]:
     """Return the queue's methods by RPC name."""
-    commands, reads, workers = QueueCommands(backend), QueueReads(backend), WorkerCalls(backend)
+    commands, reads, workers = QueueCommands(backend), QueueReads(backend), WorkerMethods(backend)
     return {
         "Submit": commands.submit,
         "SubmitMany": commands.submit_many,
@@ -54,15 +54,15 @@ def queue_methods(backend: QueueBackend) -> dict[str, Callable[..., Any]]:
         "ListBatches": reads.list_batches,
         "GetBulk": reads.get_bulk,
         "GetCluster": reads.get_cluster,
-        "Why": WhyCalls(backend).why,
+        "Why": ExplainMethods(backend).explain_waiting_job,
         "ListWorkers": workers.list_workers,
         "QuietWorker": workers.quiet_worker,
-        "TellTasks": workers.tell_tasks,
-        "TellEnd": workers.tell_end,
+        "TellTasks": workers.register_tasks,
+        "TellEnd": workers.unregister_worker,
     }
 
 
-class WorkerCalls:
+class WorkerMethods:
     """RPC handlers that read and update the worker registry, which only the leader has."""
 
     def __init__(self, backend: QueueBackend) -> None:
@@ -71,24 +71,26 @@ class WorkerCalls:
     def list_workers(self) -> dict[str, Any]:
         """Return {"workers": JSON list}: the workers that contacted the leader in the last five minutes."""
         return {
-            "workers": as_json(self._backend.workers.listed(leading_term(self._backend), time.monotonic()))
+            "workers": canonical_unchecked(
+                self._backend.workers.list_workers(require_leader(self._backend), time.monotonic())
+            )
         }
 
     def quiet_worker(self, worker: str, quiet: bool) -> dict[str, Any]:
         """Stop giving jobs to a worker, or resume if `quiet` is false. Its running jobs are not affected."""
-        if not self._backend.workers.set_quiet(leading_term(self._backend), worker, quiet):
+        if not self._backend.workers.set_quiet(require_leader(self._backend), worker, quiet):
             raise Fault.named("not_found", f"no worker {worker!r} was heard of in the last five minutes")
         return {"worker": worker, "quiet": quiet}
 
-    def tell_end(self, worker: str, life: str) -> dict[str, Any]:
+    def unregister_worker(self, worker: str, life: str) -> dict[str, Any]:
         """Report that a worker is exiting, so that it is not listed and no job is kept for it.
 
         `life` is the incarnation ID that the worker sent in the `about` parameter of Take.
         """
-        self._backend.workers.ended(leading_term(self._backend), worker, life)
+        self._backend.workers.remove(require_leader(self._backend), worker, life)
         return {"worker": worker}
 
-    def tell_tasks(self, worker: str, tasks: str, queue: str, task: str) -> dict[str, Any]:
+    def register_tasks(self, worker: str, tasks: str, queue: str, task: str) -> dict[str, Any]:
         """Report all `tasks` (a JSON list) that a worker can run, after `queue` gave it a job of an unknown `task`.
 
         The worker then gets only jobs of these tasks, plus, once each, jobs that no worker can run. In the
@@ -96,9 +98,9 @@ class WorkerCalls:
         should be released without a delay, because this worker will not receive it again.
         """
         workers = self._backend.workers
-        told = check_tasks(from_json(tasks, "tasks"))
-        is_noted = workers.tells_tasks(leading_term(self._backend), worker, told)
-        if not is_noted or self._backend.queue.machine.version < V3:
+        task_names = check_tasks(parse_json_param(tasks, "tasks"))
+        is_registered = workers.set_tasks(require_leader(self._backend), worker, task_names)
+        if not is_registered or self._backend.queue.machine.version < V3:
             return {"others": False, "at_once": False}
-        known = workers.known_in(queue)
+        known = workers.tasks_for_queue(queue)
         return {"others": known is None or task in known, "at_once": True}

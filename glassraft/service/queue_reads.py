@@ -12,17 +12,17 @@ from typing import Any, Final
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.canonical import as_json
-from glassraft.jobqueue.fields import flag
+from glassraft.jobqueue.canonical import canonical_unchecked
+from glassraft.jobqueue.fields import bool_validator
 from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.jobqueue.states import FINISHED
-from glassraft.replica.cluster_health import no_zone
-from glassraft.replica.inputs import Completion, NotServed, ReadArrived
-from glassraft.replica.replica import PENDING_S
-from glassraft.replica.schedules import is_known
-from glassraft.rpc.call_context import CALLER
+from glassraft.replica.cluster_health import missing_time_zone_message
+from glassraft.replica.inputs import Completion, NotServed, ReadRequest
+from glassraft.replica.replica import QUORUM_TIMEOUT_S
+from glassraft.replica.schedules import is_known_time_zone
+from glassraft.rpc.call_context import CURRENT_CALLER
 from glassraft.rpc.faults import Fault
-from glassraft.service.backend import BYTES_AT_ONCE, LONGEST_WAIT_S, QueueBackend, from_json
+from glassraft.service.backend import MAX_PAGE_BYTES, MAX_WAIT_S, QueueBackend, parse_json_param
 
 LIST_FILTERS: Final = (
     *("state", "queue", "task", "tag", "batch", "partition"),
@@ -30,29 +30,29 @@ LIST_FILTERS: Final = (
 )
 
 
-def _whole(reader: QueueReader, listed: Sequence[dict[str, Any]]) -> tuple[str, str]:
+def _encode_full_jobs(reader: QueueReader, listed: Sequence[dict[str, Any]]) -> tuple[str, str]:
     """Return the full records of the listed jobs as JSON, and the last job's ID if the page was cut short.
 
     The page ends once it reaches `MAX_PAGE_BYTES`.
     """
-    whole: list[str] = []
+    encoded: list[str] = []
     size = 0
     for job in listed:
-        whole.append(as_json(reader.get(job["id"])))
-        size += len(whole[-1])
-        if size >= BYTES_AT_ONCE and job is not listed[-1]:
-            return f"[{','.join(whole)}]", job["id"]
-    return f"[{','.join(whole)}]", ""
+        encoded.append(canonical_unchecked(reader.get(job["id"])))
+        size += len(encoded[-1])
+        if size >= MAX_PAGE_BYTES and job is not listed[-1]:
+            return f"[{','.join(encoded)}]", job["id"]
+    return f"[{','.join(encoded)}]", ""
 
 
-def confirm(backend: QueueBackend, completion: Completion) -> None:
+def await_read_barrier(backend: QueueBackend, completion: Completion) -> None:
     """Wait until this leader has applied everything committed before the call, or raise a `Fault`."""
-    backend.enqueue(ReadArrived(completion))
-    result = completion.wait(2 * PENDING_S)
+    backend.enqueue(ReadRequest(completion))
+    result = completion.wait(2 * QUORUM_TIMEOUT_S)
     if result is None or result == NotServed("no_quorum"):
-        raise backend.no_quorum("no_quorum", "nothing was read")
+        raise backend.no_quorum_fault("no_quorum", "nothing was read")
     if isinstance(result, NotServed):
-        raise backend.unserved(result)
+        raise backend.not_served_fault(result)
 
 
 class QueueReads:
@@ -66,8 +66,8 @@ class QueueReads:
 
         Reads are linearizable. With `stale`, any node responds from local state, and a follower adds `stale_ms`.
         """
-        missing = f"there is no job {ids.to_text(ids.from_text(job))}"
-        return self._one("job", lambda reader: reader.get(job), stale, missing)
+        not_found_message = f"there is no job {ids.to_text(ids.from_text(job))}"
+        return self._read_one("job", lambda reader: reader.get(job), stale, not_found_message)
 
     def list(self, filter: str = "{}", stale: bool = False) -> dict[str, Any]:
         """Return {"jobs": JSON list, "next": ID or ""}: a page of jobs, newest first.
@@ -75,133 +75,158 @@ class QueueReads:
         `filter` is a JSON object with any of state, queue, task, tag, batch, partition, since_ms, before_ms,
         limit, after (the previous page's `next`) and whole (true for full records, as from Get).
         """
-        wanted = from_json(filter, "filter")
-        if not isinstance(wanted, dict) or not set(wanted) <= set(LIST_FILTERS):
+        criteria = parse_json_param(filter, "filter")
+        if not isinstance(criteria, dict) or not set(criteria) <= set(LIST_FILTERS):
             raise BadArgument(
                 f"filter must be an object of any of {', '.join(LIST_FILTERS)}, not {filter[:80]}"
             )
-        is_whole = flag("whole")(wanted.pop("whole", None) or False)
-        self._read(stale)
-        with self._backend.queue.reading() as reader, reader.one_moment():
-            page = reader.list(**{key: value for key, value in wanted.items() if value is not None})
-            jobs, ended_at = _whole(reader, page["jobs"]) if is_whole else (as_json(page["jobs"]), "")
-        return {"jobs": jobs, "next": ended_at or page["next"], **self._age(stale)}
+        full = bool_validator("whole")(criteria.pop("whole", None) or False)
+        self._await_barrier_unless_stale(stale)
+        with self._backend.queue.open_reader() as reader, reader.read_transaction():
+            page = reader.list(**{key: value for key, value in criteria.items() if value is not None})
+            jobs, last_id = (
+                _encode_full_jobs(reader, page["jobs"]) if full else (canonical_unchecked(page["jobs"]), "")
+            )
+        return {"jobs": jobs, "next": last_id or page["next"], **self._staleness_field(stale)}
 
     def stats(self, stale: bool = False) -> dict[str, Any]:
         """Return {"stats": JSON object}: job counts by queue and state, rates and health warnings."""
-        self._read(stale)
-        with self._backend.queue.reading() as reader:
-            stats = {**reader.stats(self._backend.now_ms()), "troubles": self._backend.overview()["troubles"]}
-        return {"stats": as_json(stats), **self._age(stale)}
+        self._await_barrier_unless_stale(stale)
+        with self._backend.queue.open_reader() as reader:
+            stats = {
+                **reader.stats(self._backend.now_ms()),
+                "troubles": self._backend.health_report()["troubles"],
+            }
+        return {"stats": canonical_unchecked(stats), **self._staleness_field(stale)}
 
     def get_cluster(self, stale: bool = False) -> dict[str, Any]:
         """Return {"cluster": JSON object}: the cluster's settings, node statuses and health warnings."""
-        self._read(stale)
+        self._await_barrier_unless_stale(stale)
         machine = self._backend.queue.machine
-        told = {
+        info = {
             "settings": asdict(machine.cluster),
             "machine_version": machine.version,
-            **self._backend.overview(),
+            **self._backend.health_report(),
         }
-        return {"cluster": as_json(told), **self._age(stale)}
+        return {"cluster": canonical_unchecked(info), **self._staleness_field(stale)}
 
     def get_queue(self, queue: str, start: str = "", stale: bool = False) -> dict[str, Any]:
         """Return {"queue": JSON object}: a queue's counts and settings, and its active partitions from `start` on."""
-        missing = f"there is no queue {queue!r}"
-        return self._one("queue", lambda reader: reader.queue(queue, start), stale, missing)
+        not_found_message = f"there is no queue {queue!r}"
+        return self._read_one(
+            "queue", lambda reader: reader.get_queue(queue, start), stale, not_found_message
+        )
 
     def wait(self, jobs: str, timeout_ms: int) -> dict[str, Any]:
         """Wait up to `timeout_ms` until at least one of `jobs`, a JSON list of up to 1,000 IDs, has finished.
 
         Returns {"jobs": JSON list} with the finished jobs. The list is cut at about 1 MiB; call again for the rest.
         """
-        names = from_json(jobs, "jobs")
-        if not isinstance(names, list) or not 1 <= len(names) <= 1_000:
+        job_ids = parse_json_param(jobs, "jobs")
+        if not isinstance(job_ids, list) or not 1 <= len(job_ids) <= 1_000:
             raise BadArgument("jobs must be a JSON list of 1 to 1000 ids")
-        numbers = [ids.from_text(name) for name in names]
-        deadline = time.monotonic() + min(max(timeout_ms, 0) / 1000, LONGEST_WAIT_S)
-        with self._backend.finished.watching(numbers) as one_finished:
-            self._read(stale=False)
-            finished = self._finished_of(names)
-            while not finished and CALLER.get().is_there():
-                left_s = deadline - time.monotonic()
-                if left_s <= 0 or one_finished.wait(min(left_s, 1.0)):
+        numbers = [ids.from_text(job_id) for job_id in job_ids]
+        deadline = time.monotonic() + min(max(timeout_ms, 0) / 1000, MAX_WAIT_S)
+        with self._backend.job_waiters.watch(numbers) as one_finished:
+            self._await_barrier_unless_stale(stale=False)
+            finished = self._read_finished_jobs(job_ids)
+            while not finished and CURRENT_CALLER.get().is_connected():
+                remaining_s = deadline - time.monotonic()
+                if remaining_s <= 0 or one_finished.wait(min(remaining_s, 1.0)):
                     break
-            finished = finished or self._finished_of(names)
+            finished = finished or self._read_finished_jobs(job_ids)
             return {"jobs": "[" + ",".join(finished) + "]"}
 
     def list_schedules(self, after: str = "", stale: bool = False) -> dict[str, Any]:
         """Return {"schedules": JSON list, "next": name or ""}: up to 1,000 schedules whose names follow `after`."""
-        self._read(stale)
-        with self._backend.queue.reading() as reader:
-            page = reader.schedules(after)
+        self._await_barrier_unless_stale(stale)
+        with self._backend.queue.open_reader() as reader:
+            page = reader.list_schedules(after)
         for schedule in page["schedules"]:
-            self._tell_if_held(schedule)
-        return {"schedules": as_json(page["schedules"]), "next": page["next"], **self._age(stale)}
+            self._flag_missing_time_zone(schedule)
+        return {
+            "schedules": canonical_unchecked(page["schedules"]),
+            "next": page["next"],
+            **self._staleness_field(stale),
+        }
 
     def get_batch(self, name: str, stale: bool = False) -> dict[str, Any]:
         """Return {"batch": JSON object}: the status and job counts of the batch with this name or ID."""
-        return self._one("batch", lambda reader: reader.batch(name), stale, f"there is no batch {name!r}")
+        return self._read_one(
+            "batch", lambda reader: reader.get_batch(name), stale, f"there is no batch {name!r}"
+        )
 
     def list_batches(self, after: str = "", stale: bool = False) -> dict[str, Any]:
         """Return {"batches": JSON list, "next": ID or ""}: up to 1,000 batches older than `after`, newest first."""
-        self._read(stale)
-        with self._backend.queue.reading() as reader:
-            page = reader.batches(after)
-        return {"batches": as_json(page["batches"]), "next": page["next"], **self._age(stale)}
+        self._await_barrier_unless_stale(stale)
+        with self._backend.queue.open_reader() as reader:
+            page = reader.list_batches(after)
+        return {
+            "batches": canonical_unchecked(page["batches"]),
+            "next": page["next"],
+            **self._staleness_field(stale),
+        }
 
     def get_bulk(self, bulk: str, stale: bool = False) -> dict[str, Any]:
         """Return {"bulk": JSON object}: the progress of a Cancel, Retry or Purge that was given a filter."""
-        missing = f"nothing is known of an operation {bulk!r}"
-        return self._one("bulk", lambda reader: reader.bulk(bulk), stale, missing)
+        not_found_message = f"nothing is known of an operation {bulk!r}"
+        return self._read_one("bulk", lambda reader: reader.get_bulk_progress(bulk), stale, not_found_message)
 
     def get_schedule(self, name: str, stale: bool = False) -> dict[str, Any]:
         """Return {"schedule": JSON object}: a schedule's options, job and recent history."""
 
         def find(reader: QueueReader) -> dict[str, Any] | None:
-            found = reader.schedule(name)
+            found = reader.get_schedule(name)
             if found is not None:
-                self._tell_if_held(found)
+                self._flag_missing_time_zone(found)
             return found
 
-        return self._one("schedule", find, stale, f"there is no schedule {name!r}")
+        return self._read_one("schedule", find, stale, f"there is no schedule {name!r}")
 
-    def _one(
-        self, kind: str, find: Callable[[QueueReader], dict[str, Any] | None], stale: bool, missing: str
+    def _read_one(
+        self,
+        kind: str,
+        find: Callable[[QueueReader], dict[str, Any] | None],
+        stale: bool,
+        not_found_message: str,
     ) -> dict[str, Any]:
         """Return the result of `find` as JSON under the key `kind`, or raise a `not_found` fault if it is None."""
-        self._read(stale)
-        with self._backend.queue.reading() as reader:
+        self._await_barrier_unless_stale(stale)
+        with self._backend.queue.open_reader() as reader:
             found = find(reader)
         if found is None:
-            raise Fault.named("not_found", missing)
-        return {kind: as_json(found), **self._age(stale)}
+            raise Fault.named("not_found", not_found_message)
+        return {kind: canonical_unchecked(found), **self._staleness_field(stale)}
 
-    def _finished_of(self, names: Sequence[str]) -> Sequence[str]:
+    def _read_finished_jobs(self, job_ids: Sequence[str]) -> Sequence[str]:
         """Return the JSON-encoded outcomes of those jobs that have finished, up to about `MAX_PAGE_BYTES`."""
         finished: list[str] = []
         size = 0
-        with self._backend.queue.reading() as reader, reader.one_moment():
-            states = reader.states(names)
-            for name in names:
-                if name not in states:
-                    raise Fault.named("not_found", f"there is no job {name}")
-                if states[name] in FINISHED and size < BYTES_AT_ONCE:
-                    finished.append(as_json(reader.outcome(name)))
+        with self._backend.queue.open_reader() as reader, reader.read_transaction():
+            states = reader.get_states(job_ids)
+            for job_id in job_ids:
+                if job_id not in states:
+                    raise Fault.named("not_found", f"there is no job {job_id}")
+                if states[job_id] in FINISHED and size < MAX_PAGE_BYTES:
+                    finished.append(canonical_unchecked(reader.get_outcome(job_id)))
                     size += len(finished[-1])
         return finished
 
-    def _tell_if_held(self, schedule: dict[str, Any]) -> None:
+    def _flag_missing_time_zone(self, schedule: dict[str, Any]) -> None:
         """On the leader, add a `held` message to a schedule whose time zone this host lacks."""
-        if self._backend.stale_ms() is None and "zone" in schedule and not is_known(schedule["zone"]):
-            schedule["held"] = no_zone(self._backend.id, schedule["zone"])
+        if (
+            self._backend.staleness_ms() is None
+            and "zone" in schedule
+            and not is_known_time_zone(schedule["zone"])
+        ):
+            schedule["held"] = missing_time_zone_message(self._backend.id, schedule["zone"])
 
-    def _read(self, stale: bool) -> None:
+    def _await_barrier_unless_stale(self, stale: bool) -> None:
         """Wait until a linearizable read is safe, or return at once if `stale` is set."""
         if not stale:
-            confirm(self._backend, Completion())
+            await_read_barrier(self._backend, Completion())
 
-    def _age(self, stale: bool) -> dict[str, int]:
+    def _staleness_field(self, stale: bool) -> dict[str, int]:
         """Return `{"stale_ms": age}` for a stale read on a follower, otherwise an empty dictionary."""
-        stale_ms = self._backend.stale_ms() if stale else None
+        stale_ms = self._backend.staleness_ms() if stale else None
         return {} if stale_ms is None else {"stale_ms": stale_ms}

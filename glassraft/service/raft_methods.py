@@ -10,14 +10,14 @@ from typing import Any
 
 from glassraft.raft.messages import Message
 from glassraft.replica.inputs import MessageArrived, MessageLost, MessageMetadata
-from glassraft.replica.peers import origin_of
-from glassraft.rpc.call_context import CALLER
+from glassraft.replica.peers import metadata_from_context
+from glassraft.rpc.call_context import CURRENT_CALLER
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.raft_codec import Context, Reply, from_call, to_reply
+from glassraft.rpc.raft_codec import MessageContext, Reply, decode_request, reply_to_struct
 from glassraft.service.backend import Backend
 
 
-class PeerCalls:
+class RaftMethods:
     """The handlers for the Raft RPCs. They take the parameters of the paper, followed by a `context` struct."""
 
     def __init__(self, backend: Backend) -> None:
@@ -35,7 +35,7 @@ class PeerCalls:
 
         `context` identifies the message, its sender and the cluster, and can mark a pre-vote. See docs/wire.md.
         """
-        return self._from_peer("RequestVote", (term, candidateId, lastLogIndex, lastLogTerm, context))
+        return self._handle_rpc("RequestVote", (term, candidateId, lastLogIndex, lastLogTerm, context))
 
     def append_entries(
         self,
@@ -53,7 +53,7 @@ class PeerCalls:
         docs/wire.md describes `context`, the other reply fields and the length-prefixed form of `entries`.
         """
         params = (term, leaderId, prevLogIndex, prevLogTerm, entries, leaderCommit, context)
-        return self._from_peer("AppendEntries", params)
+        return self._handle_rpc("AppendEntries", params)
 
     def install_snapshot(
         self,
@@ -71,46 +71,52 @@ class PeerCalls:
         The reply includes `term`, the next `offset` that the follower needs, and `installed`.
         """
         params = (term, leaderId, lastIncludedIndex, lastIncludedTerm, offset, data, done, context)
-        return self._from_peer("InstallSnapshot", params)
+        return self._handle_rpc("InstallSnapshot", params)
 
     def timeout_now(self, term: int, leaderId: int, context: dict[str, Any]) -> Future[dict[str, Any]]:
         """Make this node start an election at once, to transfer leadership to it (diss. §3.10). Returns `term`."""
-        return self._from_peer("TimeoutNow", (term, leaderId, context))
+        return self._handle_rpc("TimeoutNow", (term, leaderId, context))
 
-    def _from_peer(self, method: str, params: Sequence[Any]) -> Future[dict[str, Any]]:
-        message, context = from_call(method, params, self._backend.id)
+    def _handle_rpc(self, method: str, params: Sequence[Any]) -> Future[dict[str, Any]]:
+        message, context = decode_request(method, params, self._backend.id)
         if context.cluster != self._backend.cluster_id:
             raise Fault.named(
                 "wrong_cluster", f"n{self._backend.id} belongs to another cluster than n{context.sender}"
             )
         links = self._backend.links
-        back = links.back
-        if message.sender in back and back[message.sender].is_cut:
-            raise self._cut_off(message.sender)
+        inbound = links.inbound
+        if message.sender in inbound and inbound[message.sender].is_cut:
+            raise self._cut_off_fault(message.sender)
         if message.sender == self._backend.id:
             raise Fault.named("bad_argument", f"n{message.sender} is no peer of n{self._backend.id}")
-        answer: Future[dict[str, Any]] = Future()
+        future: Future[dict[str, Any]] = Future()
 
-        def respond(reply: Message, origin: MessageMetadata) -> None:
+        def respond(reply: Message, metadata: MessageMetadata) -> None:
             assert isinstance(reply, Reply)
-            there = links.there
-            if reply.receiver in there and there[reply.receiver].is_cut:
-                self._backend.enqueue(MessageLost(reply, origin.id, "cut off"))
-                answer.set_exception(self._cut_off(reply.receiver))
+            outbound = links.outbound
+            if reply.receiver in outbound and outbound[reply.receiver].is_cut:
+                self._backend.enqueue(MessageLost(reply, metadata.id, "cut off"))
+                future.set_exception(self._cut_off_fault(reply.receiver))
             else:
-                answer.set_result(to_reply(reply, self._context(origin)))
+                future.set_result(reply_to_struct(reply, self._reply_context(metadata)))
 
-        CALLER.get().send_when_done(answer)
-        self._backend.enqueue(MessageArrived(message, origin_of(context), respond))
-        return answer
+        CURRENT_CALLER.get().send_when_done(future)
+        self._backend.enqueue(MessageArrived(message, metadata_from_context(context), respond))
+        return future
 
-    def _cut_off(self, peer: int) -> Fault:
+    def _cut_off_fault(self, peer: int) -> Fault:
         return Fault.named("cut_off", f"n{self._backend.id} is cut off from n{peer}")
 
-    def _context(self, origin: MessageMetadata) -> Context:
+    def _reply_context(self, metadata: MessageMetadata) -> MessageContext:
         own = self._backend.id, self._backend.cluster_id
-        context = Context(origin.id, origin.clock, origin.wall_ms, *own, origin.applied, origin.digest)
-        said = origin.standing
-        if said is None:
+        context = MessageContext(
+            metadata.id, metadata.clock, metadata.wall_ms, *own, metadata.applied, metadata.digest
+        )
+        status = metadata.status
+        if status is None:
             return context
-        return context._replace(machine=said.version, shortage=said.shortage, cannot_call=said.cannot_call)
+        return context._replace(
+            machine_version=status.machine_version,
+            low_disk_reason=status.low_disk_reason,
+            cannot_reach_leader=status.cannot_reach_leader,
+        )

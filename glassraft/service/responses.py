@@ -8,40 +8,40 @@ from concurrent.futures import Future
 from typing import Any
 
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.canonical import as_json
+from glassraft.jobqueue.canonical import canonical_unchecked
 from glassraft.replica.inputs import Applied, Completion, Result
 from glassraft.rpc.faults import Fault
 from glassraft.service.backend import QueueBackend
 from glassraft.storage.queue_store import QueueStore
 
-MakeAnswer = Callable[[int, dict[str, Any]], dict[str, Any]]
+ResponseBuilder = Callable[[int, dict[str, Any]], dict[str, Any]]
 """A function that builds a response from a command's log index and result. It may raise a `Fault`."""
 
 
 class CommandFuture(Future[dict[str, Any]]):
     """The future returned by a command's RPC method, which the Ready loop completes with a response or fault."""
 
-    def __init__(self, backend: QueueBackend, make: MakeAnswer) -> None:
+    def __init__(self, backend: QueueBackend, build_response: ResponseBuilder) -> None:
         super().__init__()
-        self.noted: dict[str, Any] = {}
+        self.event_fields: dict[str, Any] = {}
         """Additional fields for the event that logs this call."""
         self._backend = backend
-        self._make = make
+        self._build_response = build_response
 
     def resolve(self, result: Result) -> None:
         """Complete the future. Exceptions are passed to the client, so that they cannot stop the Ready loop."""
         try:
-            index, told = came_of(self._backend, result)
-            self.noted["index"] = index
-            if "jobs" in told:
-                self.noted["jobs"] = len(told["jobs"])
-            answer = self._make(index, told)
+            index, value = unwrap_result(self._backend, result)
+            self.event_fields["index"] = index
+            if "jobs" in value:
+                self.event_fields["jobs"] = len(value["jobs"])
+            response = self._build_response(index, value)
         except Fault as fault:
             self.set_exception(fault.with_traceback(None))  # the traceback would form a reference cycle
         except Exception as error:
             self.set_exception(error)
         else:
-            self.set_result(answer)
+            self.set_result(response)
 
 
 class TakeCompletion(Completion):
@@ -58,47 +58,50 @@ class TakeCompletion(Completion):
         self.jobs: list[dict[str, Any]] = []
 
     def resolve(self, result: Result) -> None:
-        if isinstance(result, Applied) and result.outcome.answer:
-            tokens = dict(result.outcome.answer["jobs"])
-            details = self._queue.own_reader().details([ids.from_text(job) for job in tokens])
+        if isinstance(result, Applied) and result.outcome.response:
+            tokens = dict(result.outcome.response["jobs"])
+            details = self._queue.uncommitted_reader().get_claimed_jobs(
+                [ids.from_text(job) for job in tokens]
+            )
             self.jobs = [job for job in details if job["token"] == tokens[job["id"]]]
         super().resolve(result)
 
 
-def came_of(backend: QueueBackend, result: Result | None) -> tuple[int, dict[str, Any]]:
+def unwrap_result(backend: QueueBackend, result: Result | None) -> tuple[int, dict[str, Any]]:
     """Return the log index and the state machine's result of a command, or raise the matching `Fault`."""
     if not isinstance(result, Applied):
-        raise backend.unserved(result)
+        raise backend.not_served_fault(result)
     outcome = result.outcome
-    if outcome.refusal is not None:
-        raise Fault.named(outcome.refusal.code_name, outcome.refusal.message, outcome.refusal.detail)
-    return outcome.done_at or result.index, outcome.answer or {}
+    if outcome.rejection is not None:
+        raise Fault.named(outcome.rejection.code_name, outcome.rejection.message, outcome.rejection.detail)
+    return outcome.executed_index or result.index, outcome.response or {}
 
 
 # Response builders
 
 
-def as_told(index: int, answer: dict[str, Any]) -> dict[str, Any]:
+def default_response(index: int, result: dict[str, Any]) -> dict[str, Any]:
     """Return the state machine's result, with nested lists and objects encoded as JSON strings."""
     return {
-        name: as_json(value) if isinstance(value, dict | list) else value for name, value in answer.items()
+        name: canonical_unchecked(value) if isinstance(value, dict | list) else value
+        for name, value in result.items()
     }
 
 
-def each_submitted(index: int, answer: dict[str, Any]) -> dict[str, Any]:
+def submit_many_response(index: int, result: dict[str, Any]) -> dict[str, Any]:
     """Return the response to SubmitMany: the job IDs and the log index of the command."""
-    return {**as_told(index, answer), "index": index}
+    return {**default_response(index, result), "index": index}
 
 
-def the_one_submitted(index: int, answer: dict[str, Any]) -> dict[str, Any]:
+def submit_response(index: int, result: dict[str, Any]) -> dict[str, Any]:
     """Return the response to Submit: the job ID and the log index of the command."""
-    how = {"how": answer["how"][0]} if "how" in answer else {}
-    return {"job": answer["jobs"][0], "index": index, **how}
+    key_conflict = {"how": result["how"][0]} if "how" in result else {}
+    return {"job": result["jobs"][0], "index": index, **key_conflict}
 
 
-def the_one_item(index: int, answer: dict[str, Any]) -> dict[str, Any]:
+def single_job_response(index: int, result: dict[str, Any]) -> dict[str, Any]:
     """Return the new state of the command's only job, or raise a `Fault` if the job was rejected."""
-    item = answer["jobs"][0]
+    item = result["jobs"][0]
     if not item["ok"]:
         raise Fault.named(item["why"], item["message"], {"state": item.get("state", "")})
     return {"state": item["state"]}

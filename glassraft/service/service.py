@@ -16,25 +16,25 @@ from typing import Any
 from glassraft import __version__
 from glassraft.events.writer import EventWriter
 from glassraft.replica.driver import Driver
-from glassraft.replica.job_waiters import FinishedJobs
-from glassraft.replica.link_faults import Links
+from glassraft.replica.job_waiters import JobWaiters
+from glassraft.replica.link_faults import LinkFaults
 from glassraft.replica.replica import Replica
-from glassraft.replica.state import wire_state
-from glassraft.rpc.authorization import Guard
+from glassraft.replica.state import state_response
+from glassraft.rpc.authorization import AccessPolicy
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.http_pages import Pages
 from glassraft.rpc.methods import as_fault
-from glassraft.service.administration import Administration
-from glassraft.service.backend import BYTES_AT_ONCE, Backend
-from glassraft.service.backups import Backups
+from glassraft.service.administration import AdminMethods
+from glassraft.service.backend import MAX_PAGE_BYTES, Backend
+from glassraft.service.backups import BackupMethods
 from glassraft.service.http_pages import NodePages
 from glassraft.service.queue_methods import queue_methods
-from glassraft.service.raft_methods import PeerCalls
+from glassraft.service.raft_methods import RaftMethods
 from glassraft.service.responses import CommandFuture
 from glassraft.storage.queue_store import QueueStore
-from glassraft.util.build_id import build
+from glassraft.util.build_id import compute_build_id
 
-EVENTS_AT_ONCE = 2_000
+MAX_EVENTS_PER_RESPONSE = 2_000
 
 
 class Service:
@@ -44,9 +44,9 @@ class Service:
         self,
         id: int,
         cluster_id: str,
-        links: Links | None = None,
-        founders: Mapping[str, Any] | None = None,
-        guard: Guard | None = None,
+        links: LinkFaults | None = None,
+        bootstrap_info: Mapping[str, Any] | None = None,
+        guard: AccessPolicy | None = None,
         retire: Callable[[str], None] = lambda successor: None,
     ) -> None:
         """Create the methods. They can be registered at once, but must not be called before `attach`.
@@ -56,41 +56,41 @@ class Service:
         """
         self._guard = guard
         self._retire = retire
-        self._founders = dict(founders or {})
+        self._bootstrap_info = dict(bootstrap_info or {})
         self._backend = Backend(id, cluster_id, links)
-        self.peer_calls = PeerCalls(self._backend)
+        self.raft_methods = RaftMethods(self._backend)
 
     @property
-    def finished(self) -> FinishedJobs:
-        return self._backend.finished
+    def job_waiters(self) -> JobWaiters:
+        return self._backend.job_waiters
 
-    def serve(self, replica: Replica, driver: Driver, queue: QueueStore, writer: EventWriter) -> None:
+    def attach(self, replica: Replica, driver: Driver, queue: QueueStore, writer: EventWriter) -> None:
         """Connect the methods to the node's replica, driver, queue and event writer."""
-        self._backend.serve(replica, driver, queue, writer)
+        self._backend.attach(replica, driver, queue, writer)
 
     def methods(self) -> dict[str, Callable[..., Any]]:
         """Return the methods for clients, workers and tools by RPC name. The Raft RPCs are in `raft_methods`."""
-        operator, backups = Administration(self._backend), Backups(self._backend)
-        asked = queue_methods(self._backend) | {
-            "AddServer": operator.add_server,
-            "RemoveServer": operator.remove_server,
-            "TransferLeadership": operator.transfer_leadership,
-            "SetLinks": operator.set_links,
+        admin, backups = AdminMethods(self._backend), BackupMethods(self._backend)
+        logged = queue_methods(self._backend) | {
+            "AddServer": admin.add_server,
+            "RemoveServer": admin.remove_server,
+            "TransferLeadership": admin.transfer_leadership,
+            "SetLinks": admin.set_links,
             "MakeBackup": backups.make_backup,
             "ReadBackup": backups.read_backup,
         }
         return {
-            **{name: self._recorded(name, method) for name, method in asked.items()},
+            **{name: self._with_call_logging(name, method) for name, method in logged.items()},
             "State": self.state,
             "Events": self.events,
             "Ping": self.ping,
-            "Founders": self.founders,
+            "Founders": self.get_bootstrap_info,
             "Retire": self.retire,
         }
 
-    def pages(self) -> Pages:
+    def http_pages(self) -> Pages:
         """Return the handlers for HTTP GET requests, by path."""
-        return NodePages(self._backend, self._guard).pages()
+        return NodePages(self._backend, self._guard).routes()
 
     def state(self, since: int = 0) -> dict[str, Any]:
         """Return a consistent view of this node's role, term, log, membership and replication progress.
@@ -98,7 +98,7 @@ class Service:
         `changed` in the response is true if the node has logged an event with a number greater than `since`.
         """
         try:
-            state = self._backend.seen(wire_state)
+            state = self._backend.inspect(state_response)
         except TimeoutError as error:
             raise Fault.named("busy", f"n{self._backend.id}: {error}") from None
         state["changed"] = state["seq"] > since
@@ -110,9 +110,9 @@ class Service:
 
         Pass `next` as `since` in the following call. docs/events.md describes the events.
         """
-        lines, following = self._backend.writer.since(since, EVENTS_AT_ONCE)
-        count = min(len(lines), 1 + bisect_right(list(accumulate(map(len, lines))), BYTES_AT_ONCE))
-        return {"events": f"[{','.join(lines[:count])}]", "next": following - (len(lines) - count)}
+        lines, next_seq = self._backend.writer.since(since, MAX_EVENTS_PER_RESPONSE)
+        count = min(len(lines), 1 + bisect_right(list(accumulate(map(len, lines))), MAX_PAGE_BYTES))
+        return {"events": f"[{','.join(lines[:count])}]", "next": next_seq - (len(lines) - count)}
 
     def ping(self) -> dict[str, Any]:
         """Return this node's ID, version, role, term, leader and member addresses, even if its disk is stalled."""
@@ -121,20 +121,20 @@ class Service:
             "id": self._backend.id,
             "pid": os.getpid(),
             "version": __version__,
-            "build": build(),
+            "build": compute_build_id(),
             "cluster": self._backend.cluster_id,
             "role": server.role,
             "term": server.current_term,
             "leader_id": server.leader_id or 0,
-            "nodes": self._backend.members_at(),
+            "nodes": self._backend.member_addresses(),
         }
 
-    def founders(self) -> dict[str, Any]:
+    def get_bootstrap_info(self) -> dict[str, Any]:
         """Return the initial `members`, the `seeds` of those contacted, and the SHA-256 of any `backup`.
 
         New nodes call this to bootstrap a cluster. The response is empty if this node started with existing files.
         """
-        return self._founders
+        return self._bootstrap_info
 
     def retire(self, cluster: str, successor: str) -> dict[str, Any]:
         """Stop this node permanently, because a recovered cluster at `successor` ("host:port") replaces its own.
@@ -146,30 +146,30 @@ class Service:
         self._retire(successor)
         return {}
 
-    def _recorded(self, name: str, function: Callable[..., Any]) -> Callable[..., Any]:
+    def _with_call_logging(self, name: str, function: Callable[..., Any]) -> Callable[..., Any]:
         """Wrap an RPC method so that each call is logged as an event with its duration and outcome."""
 
         @wraps(function)
-        def answer(*params: Any) -> Any:
-            began = time.perf_counter()
+        def wrapper(*params: Any) -> Any:
+            started_at = time.perf_counter()
             try:
                 value = function(*params)
             except Exception as error:
-                self._record(name, began, error)
+                self._log_call(name, started_at, error)
                 raise
             if isinstance(value, CommandFuture):
-                value.add_done_callback(partial(self._record, name, began))
+                value.add_done_callback(partial(self._log_call, name, started_at))
             else:
-                self._record(name, began)
+                self._log_call(name, started_at)
             return value
 
-        return answer
+        return wrapper
 
-    def _record(self, name: str, began: float, came: Future[Any] | Exception | None = None) -> None:
+    def _log_call(self, name: str, started_at: float, result: Future[Any] | Exception | None = None) -> None:
         """Log a finished call. `started_at` is a `perf_counter` value; `result` is its future or exception."""
-        ms = round((time.perf_counter() - began) * 1000, 3)
-        error = came.exception() if isinstance(came, Future) else came
+        ms = round((time.perf_counter() - started_at) * 1000, 3)
+        error = result.exception() if isinstance(result, Future) else result
         outcome = as_fault(name, error).name if isinstance(error, Exception) else "ok"
-        noted: dict[str, Any] = came.noted if isinstance(came, CommandFuture) else {}
+        event_fields: dict[str, Any] = result.event_fields if isinstance(result, CommandFuture) else {}
         term = self._backend.replica.server.current_term
-        self._backend.writer.write("answer", term, method=name, ms=ms, outcome=outcome, **noted)
+        self._backend.writer.write("answer", term, method=name, ms=ms, outcome=outcome, **event_fields)

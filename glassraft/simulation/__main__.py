@@ -18,21 +18,21 @@ from contextlib import AbstractContextManager
 from pathlib import Path
 
 from glassraft.errors import BadArgument
-from glassraft.simulation.coverage import table
+from glassraft.simulation.coverage import format_coverage_table
 from glassraft.simulation.exhaustive import cli as exhaustive
 from glassraft.simulation.mutants import runner
-from glassraft.simulation.mutants.raft import ZOO
-from glassraft.simulation.run import plan_of
-from glassraft.simulation.scenario import Scenario, ScenarioError, played
-from glassraft.simulation.seed_runner import Findings, Pool, dask_cluster, explore, processes
-from glassraft.simulation.shrink import Case, schedule_text, shrink, transcript
+from glassraft.simulation.mutants.raft import MUTANTS
+from glassraft.simulation.run import plan_run
+from glassraft.simulation.scenario import Scenario, ScenarioError, run_transcript
+from glassraft.simulation.seed_runner import SeedPool, SeedSummary, dask_pool, process_pool, run_seeds
+from glassraft.simulation.shrink import SimulationCase, format_schedule, format_transcript, shrink
 from glassraft.util import console, text_input
-from glassraft.util.argparse_types import at_least
-from glassraft.util.console import command_line
-from glassraft.util.dask_cluster import NoDask
+from glassraft.util.argparse_types import int_at_least
+from glassraft.util.console import quote_command
+from glassraft.util.dask_cluster import DaskUnavailable
 from glassraft.util.progress_bar import Progress
 
-SEEDS = 1_000
+DEFAULT_SEED_COUNT = 1_000
 
 
 def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
@@ -41,16 +41,20 @@ def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
         description="The whole cluster in one thread on one seed, with every property checked after every step.",
     )
     parser.add_argument(
-        "--seeds", type=at_least(1), default=SEEDS, metavar="N", help=f"how many (default {SEEDS:,})"
+        "--seeds",
+        type=int_at_least(1),
+        default=DEFAULT_SEED_COUNT,
+        metavar="N",
+        help=f"how many (default {DEFAULT_SEED_COUNT:,})",
     )
     parser.add_argument("--first", type=int, default=0, metavar="N", help="the first of them (default 0)")
-    parser.add_argument("--jobs", type=at_least(1), default=1, metavar="N", help="processes (default 1)")
+    parser.add_argument("--jobs", type=int_at_least(1), default=1, metavar="N", help="processes (default 1)")
     parser.add_argument(
         "--executor", metavar="dask://HOST:PORT", help="play the seeds on this Dask cluster instead"
     )
     parser.add_argument(
         "--failures",
-        type=at_least(1),
+        type=int_at_least(1),
         default=1,
         metavar="N",
         help="stop after so many seeds have failed (default 1)",
@@ -67,17 +71,21 @@ def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
     )
     parser.add_argument(
         "--broken",
-        choices=["all", *ZOO],
+        choices=["all", *MUTANTS],
         metavar="NAME",
         help="a rule of the zoo, or all: how soon each is caught",
     )
     parser.add_argument(
-        "--tries", type=at_least(1), default=runner.TRIES, metavar="N", help="of which the median counts"
+        "--tries",
+        type=int_at_least(1),
+        default=runner.TRIALS_PER_MUTANT,
+        metavar="N",
+        help="of which the median counts",
     )
     parser.add_argument(
         "--within",
-        type=at_least(0),
-        default=runner.WITHIN,
+        type=int_at_least(0),
+        default=runner.MAX_SEEDS_PER_TRIAL,
         metavar="N",
         help="seeds that a broken rule may survive",
     )
@@ -92,16 +100,18 @@ def parse_arguments(arguments: list[str] | None = None) -> argparse.Namespace:
     return options
 
 
-def tell_one(case: Case, record: Path | None) -> int:
+def run_single_seed(case: SimulationCase, record_dir: Path | None) -> int:
     """Run one seed and print its transcript, or write event files to `record_dir`. Return the exit status."""
     seed = case.seed
     console.print_line(f"seed {seed}: {case.settings}")
-    if record is not None and not _is_empty(record):
+    if record_dir is not None and not _prepare_record_directory(record_dir):
         return 2
-    listener = None if record is not None else lambda at, text: print(f"{at:9.4f}  {text}")
-    result = case.simulated(listener, record)
-    if record is not None:
-        print(f"event files are in {record}: {command_line('python', 'visualizer.py', '--logs', record)}")
+    listener = None if record_dir is not None else lambda at, text: print(f"{at:9.4f}  {text}")
+    result = case.run(listener, record_dir)
+    if record_dir is not None:
+        print(
+            f"event files are in {record_dir}: {quote_command('python', 'visualizer.py', '--logs', record_dir)}"
+        )
     print(f"{result.simulated_s:.1f} s simulated in {result.steps:,} steps; {len(result.history)} operations")
     if result.failure:
         print(f"seed {seed} fails {result.failure}")
@@ -110,25 +120,25 @@ def tell_one(case: Case, record: Path | None) -> int:
     return 0
 
 
-def _is_empty(folder: Path) -> bool:
+def _prepare_record_directory(directory: Path) -> bool:
     """Create the directory for event files. If it is unusable or has some already, print why and return False."""
     try:
-        folder.mkdir(parents=True, exist_ok=True)
+        directory.mkdir(parents=True, exist_ok=True)
     except OSError as error:
-        print(f"{folder} is no folder to write in: {error.strerror}", file=sys.stderr)
+        print(f"{directory} is no folder to write in: {error.strerror}", file=sys.stderr)
         return False
-    if any(folder.glob("node-*.jsonl")):
-        print(f"{folder} holds event files already: give an empty folder", file=sys.stderr)
+    if any(directory.glob("node-*.jsonl")):
+        print(f"{directory} holds event files already: give an empty folder", file=sys.stderr)
         return False
     return True
 
 
-def tell_scenario(file: Path, record: Path | None) -> int:
+def run_scenario_file(file: Path, record_dir: Path | None) -> int:
     """Run a scenario file and print its transcript. Return exit status 0, or 2 if it cannot be run."""
-    if record is not None and not _is_empty(record):
+    if record_dir is not None and not _prepare_record_directory(record_dir):
         return 2
     try:
-        blocks = played(text_input.text(file), Scenario(record))
+        blocks = run_transcript(text_input.read_text(file), Scenario(record_dir))
     except BadArgument as error:
         print(error, file=sys.stderr)
         return 2
@@ -139,88 +149,93 @@ def tell_scenario(file: Path, record: Path | None) -> int:
     return 0
 
 
-def tell_many(found: Findings, wanted: int) -> int:
+def print_seed_summary(summary: SeedSummary, requested_seeds: int) -> int:
     """Print the coverage and failures of many seeds. Return exit status 0, 1 on failure or 130 if interrupted."""
-    if not found.seeds:
-        return console.INTERRUPTED
-    print(table(found.coverage, found.seeds))
-    rate = found.seeds / found.took_s
+    if not summary.seeds:
+        return console.EXIT_INTERRUPTED
+    print(format_coverage_table(summary.coverage, summary.seeds))
+    rate = summary.seeds / summary.elapsed_s
     per_seed = (
-        f"{found.simulated_s / found.seeds:.1f} s simulated and {found.steps / found.seeds:,.0f} steps a seed"
+        f"{summary.simulated_s / summary.seeds:.1f} s simulated and {summary.steps / summary.seeds:,.0f} "
+        "steps a seed"
     )
-    print(f"\n{found.seeds:,} seeds in {found.took_s:.0f} s, {rate:.1f} a second; {per_seed}")
-    for seed, failure in sorted(found.failures.items()):
+    print(f"\n{summary.seeds:,} seeds in {summary.elapsed_s:.0f} s, {rate:.1f} a second; {per_seed}")
+    for seed, failure in sorted(summary.failures.items()):
         print(f"seed {seed} fails {failure}")
         print(f"  python -m glassraft.simulation --seed {seed}")
-    if found.failures:
-        shrunk = shrink(case_of(min(found.failures)))
+    if summary.failures:
+        shrunk = shrink(make_case(min(summary.failures)))
         print(
-            f"\nthe shortest that still fails (--shrink tells it):\n{schedule_text(shrunk)}" if shrunk else ""
+            f"\nthe shortest that still fails (--shrink tells it):\n{format_schedule(shrunk)}"
+            if shrunk
+            else ""
         )
         return 1
-    if found.seeds < wanted:
-        left = wanted - found.seeds
-        print(f"interrupted: every property held in these, and {left:,} seeds were not played")
-        return console.INTERRUPTED
+    if summary.seeds < requested_seeds:
+        remaining = requested_seeds - summary.seeds
+        print(f"interrupted: every property held in these, and {remaining:,} seeds were not played")
+        return console.EXIT_INTERRUPTED
     print("every property held")
     return 0
 
 
-def tell_shrunk(case: Case) -> int:
+def shrink_and_print(case: SimulationCase) -> int:
     """Shrink a failing case and print its transcript. Return exit status 1, or 0 if the case does not fail."""
     shrunk = shrink(case)
     if shrunk is None:
         print(f"seed {case.seed}: every property held")
         return 0
-    print(transcript(shrunk))
+    print(format_transcript(shrunk))
     return 1
 
 
-def case_of(seed: int, broken: str | None = None) -> Case:
+def make_case(seed: int, mutant_name: str | None = None) -> SimulationCase:
     """Return the settings and fault schedule of a seed, adapted to the mutant named `mutant_name` if given."""
-    if broken is not None:
-        rule = ZOO[broken]
-        return Case(seed, runner.settings_for(rule, seed), runner.schedule_for(rule, seed), rule.parts)
-    plan = plan_of(seed)
-    return Case(seed, plan.settings, plan.schedule)
+    if mutant_name is not None:
+        mutant = MUTANTS[mutant_name]
+        return SimulationCase(
+            seed, runner.settings_for(mutant, seed), runner.schedule_for(mutant, seed), mutant.components
+        )
+    plan = plan_run(seed)
+    return SimulationCase(seed, plan.settings, plan.schedule)
 
 
-def tell_broken(name: str, tries: int, within: int, jobs: int) -> int:
+def run_mutants(name: str, tries: int, max_seeds: int, jobs: int) -> int:
     """Print how many seeds it takes to detect each mutant. Return exit status 1 if any survives, otherwise 0."""
-    names = list(ZOO) if name == "all" else [name]
+    names = list(MUTANTS) if name == "all" else [name]
     with Progress("hunts", len(names) * tries) as progress:
-        rows = runner.hunt_all(names, tries, within, jobs, progress.advance)
-    print(runner.table(rows))
+        rows = runner.run_trials(names, tries, max_seeds, jobs, progress.advance)
+    print(runner.format_results(rows))
     return 0 if all(row.is_caught for row in rows) else 1
 
 
-def pool_of(options: argparse.Namespace) -> AbstractContextManager[Pool]:
+def open_seed_pool(options: argparse.Namespace) -> AbstractContextManager[SeedPool]:
     """Return a pool of Dask workers if `--executor` was given, otherwise a pool of local processes."""
-    return dask_cluster(options.executor) if options.executor else processes(options.jobs)
+    return dask_pool(options.executor) if options.executor else process_pool(options.jobs)
 
 
-@console.program
+@console.cli_entry_point
 def main(arguments: list[str] | None = None) -> int:
     options = parse_arguments(arguments)
     if options.play is not None:
-        return tell_scenario(options.play, options.record)
+        return run_scenario_file(options.play, options.record)
     if options.exhaustive:
-        return exhaustive.tell_exhaustive(options)
+        return exhaustive.run_exhaustive_search(options)
     if options.shortest is not None:
-        return exhaustive.tell_shortest(options.shortest, options.jobs)
+        return exhaustive.print_shortest_counterexample(options.shortest, options.jobs)
     if options.seed is not None and options.shrink:
-        return tell_shrunk(case_of(options.seed, options.broken))
+        return shrink_and_print(make_case(options.seed, options.broken))
     if options.seed is not None:
-        return tell_one(case_of(options.seed, options.broken), options.record)
+        return run_single_seed(make_case(options.seed, options.broken), options.record)
     if options.broken is not None:
-        return tell_broken(options.broken, options.tries, options.within, options.jobs)
+        return run_mutants(options.broken, options.tries, options.within, options.jobs)
     try:
-        with pool_of(options) as pool, Progress("seeds", options.seeds) as progress:
-            found = explore(options.first, options.seeds, pool, options.failures, progress.advance)
-    except NoDask as error:
+        with open_seed_pool(options) as pool, Progress("seeds", options.seeds) as progress:
+            summary = run_seeds(options.first, options.seeds, pool, options.failures, progress.advance)
+    except DaskUnavailable as error:
         print(error, file=sys.stderr)
         return 2
-    return tell_many(found, options.seeds)
+    return print_seed_summary(summary, options.seeds)
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ from typing import Final
 
 from glassraft.simulation.world.tunable_table import TUNABLES
 
-SITUATIONS: Final[Mapping[str, str]] = {
+PROBES: Final[Mapping[str, str]] = {
     "clusters_of_1": "clusters of one node at first",
     "clusters_of_2": "clusters of 2",
     "clusters_of_3": "clusters of 3",
@@ -162,7 +162,7 @@ SITUATIONS: Final[Mapping[str, str]] = {
     "turns": "partitions whose turn was compared with that of another one that had work, too",
     "schedules_cancelled_the_last": "firings that cancelled the last job, or told it to stop",
     "runs_with_small_bounds": "runs in which bounds of production code were small; how often each was reached:",
-    **{path: f"{bound.text} ({bound.name})" for path, bound in TUNABLES.items()},
+    **{path: f"{bound.description} ({bound.name})" for path, bound in TUNABLES.items()},
 }
 """The description of each coverage probe, by name, in the order of the report."""
 
@@ -170,15 +170,15 @@ SITUATIONS: Final[Mapping[str, str]] = {
 class Coverage(Counter[str]):
     """Hit counts by coverage probe name. Every name must be a key of `PROBES`."""
 
-    def saw(self, situation: str, times: int = 1) -> None:
-        self[situation] += times
+    def record_hit(self, probe: str, times: int = 1) -> None:
+        self[probe] += times
 
 
-def table(counts: Mapping[str, int], seeds: int) -> str:
+def format_coverage_table(counts: Mapping[str, int], seeds: int) -> str:
     """Return a table of all coverage probes with total and per-seed counts, marking those that were never hit."""
-    width = max(len(text) for text in SITUATIONS.values())
+    width = max(len(text) for text in PROBES.values())
     lines = [f"{'in ' + format(seeds, ',') + ' seeds':<{width}}       times   a seed"]
-    for name, text in SITUATIONS.items():
+    for name, text in PROBES.items():
         count = counts.get(name, 0)
         mark = "" if count else "   never"
         lines.append(f"{text:<{width}}  {count:>10,}  {count / max(seeds, 1):>7.2f}{mark}")

@@ -17,73 +17,73 @@ from glassraft._compat import current_path
 from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.raft.configuration import encode_configuration
 from glassraft.simulation import settings as all_settings
-from glassraft.simulation.actors.client_call import Answer, Call
-from glassraft.simulation.actors.clients import read_arrival
-from glassraft.simulation.checks.job_model import JobModel, with_ends_of_leases
-from glassraft.simulation.checks.linearizability import Operation, check
+from glassraft.simulation.actors.client_call import CallOutcome, ClientCall
+from glassraft.simulation.actors.clients import make_read_input
+from glassraft.simulation.checks.job_model import JobModel, with_lease_expiries
+from glassraft.simulation.checks.linearizability import Operation, find_violation
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.coverage import Coverage
 from glassraft.simulation.faults import plan as schedules
 from glassraft.simulation.faults.kinds import Drift, Jump
-from glassraft.simulation.faults.plan import Schedule
-from glassraft.simulation.settings import TASKS, MakeNode, Settings
+from glassraft.simulation.faults.plan import FaultSchedule
+from glassraft.simulation.settings import TASKS, NodeFactory, Settings
 from glassraft.simulation.world import sqlite_disks, tunables
-from glassraft.simulation.world.clock import FASTEST, SLOWEST, NodeClock
-from glassraft.simulation.world.components import REAL, Components
+from glassraft.simulation.world.clock import MAX_CLOCK_RATE, MIN_CLOCK_RATE, NodeClock
+from glassraft.simulation.world.components import REAL_COMPONENTS, Components
 from glassraft.simulation.world.node import Node
 from glassraft.simulation.world.queue_disk import QueueDisk
 from glassraft.simulation.world.snapshots import MemorySnapshots
-from glassraft.simulation.world.world import Listener, World
+from glassraft.simulation.world.world import TranscriptListener, World
 from glassraft.storage.identity import Identity
 
-LONG_EVERY: Final = 100
+LONG_RUN_PERIOD: Final = 100
 """One seed in this many runs ten times longer than the others."""
 
-FILES_EVERY: Final = 100
+FILE_RUN_PERIOD: Final = 100
 """One seed in this many uses real SQLite files instead of in-memory disks."""
 
-PERIODIC: Final = (0, 1, 3)
+JOB_SCHEDULE_COUNTS: Final = (0, 1, 3)
 """Possible values for the maximum number of periodic job schedules in a run."""
 
-MIXED: Final = 0.5
+MIXED_WORKLOAD_PROBABILITY: Final = 0.5
 """Fraction of runs that use the mixed workload, which covers all queue operations."""
 
-SMALL: Final = 0.1
+SMALL_CLUSTER_PROBABILITY: Final = 0.1
 """Fraction of runs whose cluster starts with only one or two nodes."""
 
-SPECIALISTS: Final = 0.2
+SPECIALISED_WORKERS_PROBABILITY: Final = 0.2
 """Fraction of runs in which no worker supports every task."""
 
-GATHERING: Final = 0.25
+DEFERRED_REPLICATION_PROBABILITY: Final = 0.25
 """Fraction of runs in which the leader defers replication to followers that it does not need for a majority."""
 
-BLACKOUTS: Final = 0.15
+BLACKOUT_PROBABILITY: Final = 0.15
 """Fraction of mixed-workload runs in which all nodes lose power for longer than the 10-minute retention."""
 
-EMPTIED: Final = 0.1
+DISK_WIPE_PROBABILITY: Final = 0.1
 """Fraction of runs in which one node's disk is wiped."""
 
-SEES_ENDS: Final = 0.5
+EXIT_DETECTION_PROBABILITY: Final = 0.5
 """Fraction of runs in which followers detect that the leader's process has exited."""
 
-FULL_DISKS: Final = 0.15
+FULL_DISK_PROBABILITY: Final = 0.15
 """Fraction of runs in which nodes are temporarily low on disk space."""
 
-FIRED_WITHIN_S: Final = 15.0
+SCHEDULES_FIRED_TIMEOUT_S: Final = 15.0
 """Seconds after the faults by which overdue job schedules must fire. A clock may have jumped a minute ahead."""
 
-LEADER_WITHIN_S: Final = 12.0
+LEADER_TIMEOUT_S: Final = 12.0
 """Seconds after a fault phase by which the cluster must have a leader: about ten election timeouts."""
 
-FINISHED_WITHIN_S: Final = 120.0
+JOBS_FINISHED_TIMEOUT_S: Final = 120.0
 """Seconds allowed at the end of a run for all jobs to finish, including lease expiry and retry backoff."""
 
-AGREED_WITHIN_S: Final = 10.0
-READ_WITHIN_S: Final = 2.0
-AN_ENTRY_S: Final = 0.05
+CATCH_UP_TIMEOUT_S: Final = 10.0
+READ_TIMEOUT_S: Final = 2.0
+CATCH_UP_PER_ENTRY_S: Final = 0.05
 """Extra catch-up time, in seconds, per entry that a node lacks. Some runs send only one entry per message."""
 
-CALM_S: Final = 0.7
+RECOVERY_PHASE_S: Final = 0.7
 """Seconds for which a recovery phase continues once the cluster has a leader."""
 
 
@@ -111,63 +111,65 @@ class Result:
     history: Sequence[Operation] = field(repr=False)
     steps: int
     simulated_s: float
-    schedule: Schedule = field(repr=False)
+    schedule: FaultSchedule = field(repr=False)
 
 
 @dataclass(frozen=True)
-class Plan:
+class RunPlan:
     """The settings, fault schedule and kind of disk that a seed selects by default."""
 
     settings: Settings
-    schedule: Schedule
-    on_files: bool
+    schedule: FaultSchedule
+    uses_files: bool
 
 
-def plan_of(seed: int) -> Plan:
+def plan_run(seed: int) -> RunPlan:
     """Return the settings, fault schedule and kind of disk for a seed.
 
     Each optional feature has its own random stream, so that it does not affect the seed's other choices.
     """
     random = Random(f"{seed} plan")
     settings = replace(
-        all_settings.draw(random),
-        periodic=Random(f"{seed} periodic").choice(PERIODIC),
-        mixed=Random(f"{seed} mixed").random() < MIXED,
-        sees_ends=Random(f"{seed} ends").random() < SEES_ENDS,
-        bounds=tunables.draw(Random(f"{seed} bounds")),
+        all_settings.draw_settings(random),
+        max_schedules=Random(f"{seed} periodic").choice(JOB_SCHEDULE_COUNTS),
+        mixed_workload=Random(f"{seed} mixed").random() < MIXED_WORKLOAD_PROBABILITY,
+        detects_leader_exit=Random(f"{seed} ends").random() < EXIT_DETECTION_PROBABILITY,
+        bounds=tunables.draw_overrides(Random(f"{seed} bounds")),
     )
-    small = Random(f"{seed} small")
-    if small.random() < SMALL:
-        settings = replace(settings, nodes=small.choice((1, 2)))
-    if Random(f"{seed} specialists").random() < SPECIALISTS:
-        settings = replace(settings, specialists=True, workers=len(TASKS))
-    gathering = Random(f"{seed} gathering")
-    if gathering.random() < GATHERING:
-        rest_every_s = gathering.choice((0.01, 0.05, 0.15))
+    size_random = Random(f"{seed} small")
+    if size_random.random() < SMALL_CLUSTER_PROBABILITY:
+        settings = replace(settings, nodes=size_random.choice((1, 2)))
+    if Random(f"{seed} specialists").random() < SPECIALISED_WORKERS_PROBABILITY:
+        settings = replace(settings, specialised_workers=True, workers=len(TASKS))
+    deferral_random = Random(f"{seed} gathering")
+    if deferral_random.random() < DEFERRED_REPLICATION_PROBABILITY:
+        rest_every_s = deferral_random.choice((0.01, 0.05, 0.15))
         settings = replace(settings, raft=replace(settings.raft, rest_every_s=rest_every_s))
-    on_files = seed % FILES_EVERY == FILES_EVERY - 1
-    is_long = seed % LONG_EVERY == LONG_EVERY // 2
-    schedule = schedules.draw(random, schedules.LONG if is_long else schedules.ORDINARY)
-    darkness = Random(f"{seed} blackout")
-    if settings.mixed and darkness.random() < BLACKOUTS:
-        schedule = schedules.with_blackout(schedule, darkness)
-    disaster = Random(f"{seed} emptied")
-    if not on_files and disaster.random() < EMPTIED:
-        schedule = schedules.with_emptied_disk(schedule, disaster)
-    fullness = Random(f"{seed} full disks")
-    if fullness.random() < FULL_DISKS:
-        schedule = schedules.with_full_disks(schedule, fullness)
-    return Plan(settings, schedule, on_files)
+    uses_files = seed % FILE_RUN_PERIOD == FILE_RUN_PERIOD - 1
+    is_long = seed % LONG_RUN_PERIOD == LONG_RUN_PERIOD // 2
+    schedule = schedules.draw_schedule(
+        random, schedules.LONG_RUN_PHASES_S if is_long else schedules.NORMAL_RUN_PHASES_S
+    )
+    blackout_random = Random(f"{seed} blackout")
+    if settings.mixed_workload and blackout_random.random() < BLACKOUT_PROBABILITY:
+        schedule = schedules.with_blackout(schedule, blackout_random)
+    wipe_random = Random(f"{seed} emptied")
+    if not uses_files and wipe_random.random() < DISK_WIPE_PROBABILITY:
+        schedule = schedules.with_disk_wipe(schedule, wipe_random)
+    full_disk_random = Random(f"{seed} full disks")
+    if full_disk_random.random() < FULL_DISK_PROBABILITY:
+        schedule = schedules.with_full_disks(schedule, full_disk_random)
+    return RunPlan(settings, schedule, uses_files)
 
 
 def simulate(
     seed: int,
     settings: Settings | None = None,
     *,
-    schedule: Schedule | None = None,
-    parts: Components = REAL,
+    schedule: FaultSchedule | None = None,
+    parts: Components = REAL_COMPONENTS,
     record: Path | None = None,
-    listener: Listener | None = None,
+    listener: TranscriptListener | None = None,
 ) -> Result:
     """Simulate a cluster under faults and check its invariants. The same arguments always give the same run.
 
@@ -183,39 +185,45 @@ def simulate(
         The failure (None if every property held), coverage counts, client history and fault schedule. A violated
         property or an exception in a node is returned as the failure, not raised.
     """
-    plan = plan_of(seed)
+    plan = plan_run(seed)
     settings = settings or plan.settings
     settings = replace(
         settings, bounds={current_path(path): value for path, value in settings.bounds.items()}
     )
     schedule = plan.schedule if schedule is None else schedule
     with ExitStack() as stack:
-        reached = stack.enter_context(tunables.in_force(settings.bounds))
-        make_node: MakeNode = node_in_memory
-        if plan.on_files and parts is REAL:
-            folder = sqlite_disks.run_folder()
-            stack.callback(sqlite_disks.remove, folder)
-            make_node = partial(_make_node_on_files, folder)
+        reached = stack.enter_context(tunables.apply_overrides(settings.bounds))
+        make_node: NodeFactory = make_node_in_memory
+        if plan.uses_files and parts is REAL_COMPONENTS:
+            directory = sqlite_disks.create_run_directory()
+            stack.callback(sqlite_disks.remove_run_directory, directory)
+            make_node = partial(_make_node_on_files, directory)
         world = World(seed, settings, parts, make_node, record, listener)
-        stack.callback(_put_away, world)
-        _note_kind(world, schedule, on_files=make_node is not node_in_memory)
-        failure = _play(world, schedule)
+        stack.callback(_close_nodes, world)
+        _record_run_coverage(world, schedule, uses_files=make_node is not make_node_in_memory)
+        failure = _run_and_check(world, schedule)
         world.coverage.update(reached)
         return Result(
-            seed, failure, world.coverage, world.history.whole(), world.steps, world.time.now, schedule
+            seed,
+            failure,
+            world.coverage,
+            world.history.all_operations(),
+            world.steps,
+            world.time.now,
+            schedule,
         )
 
 
-def _note_kind(world: World, schedule: Schedule, *, on_files: bool) -> None:
-    world.coverage.saw(f"clusters_of_{world.settings.nodes}")
-    world.coverage.saw("mixed_runs", world.settings.mixed)
-    world.coverage.saw("runs_of_specialists", world.settings.specialists)
-    world.coverage.saw("runs_with_small_bounds", bool(world.settings.bounds))
-    world.coverage.saw("long_runs", len(schedule) > len(schedules.ORDINARY))
-    world.coverage.saw("runs_on_files", on_files)
+def _record_run_coverage(world: World, schedule: FaultSchedule, *, uses_files: bool) -> None:
+    world.coverage.record_hit(f"clusters_of_{world.settings.nodes}")
+    world.coverage.record_hit("mixed_runs", world.settings.mixed_workload)
+    world.coverage.record_hit("runs_of_specialists", world.settings.specialised_workers)
+    world.coverage.record_hit("runs_with_small_bounds", bool(world.settings.bounds))
+    world.coverage.record_hit("long_runs", len(schedule) > len(schedules.NORMAL_RUN_PHASES_S))
+    world.coverage.record_hit("runs_on_files", uses_files)
 
 
-def node_in_memory(
+def make_node_in_memory(
     world: World,
     id: int,
     clock: NodeClock,
@@ -225,24 +233,24 @@ def node_in_memory(
     """Create a node whose disks are in memory."""
 
     def effect(name: str) -> None:
-        node.effect(name)
+        node.before_effect(name)
 
-    disk = world.parts.make_disk(effect)
-    first = encode_configuration(world.first_configuration(id), world.addresses, 0)
-    queue = QueueDisk(effect, world.parts.store, disk, first)
+    disk = world.components.make_disk(effect)
+    initial_configuration = encode_configuration(world.initial_configuration(id), world.addresses, 0)
+    queue = QueueDisk(effect, world.components.store, disk, initial_configuration)
     node = Node(world, id, clock, random, disk, queue, lambda node: make_snapshots(node, queue))
     return node
 
 
-def _make_node_on_files(folder: Path, world: World, id: int, clock: NodeClock, random: Random) -> Node:
+def _make_node_on_files(directory: Path, world: World, id: int, clock: NodeClock, random: Random) -> Node:
     """Create a node whose disks are real SQLite files in `directory`."""
 
     def effect(name: str) -> None:
-        node.effect(name)
+        node.before_effect(name)
 
-    addresses = {member: f"sim:{member}" for member in world.members}
+    addresses = {member: f"sim:{member}" for member in world.host_ids}
     identity = Identity(f"{VERSION}-", "simulation", id, addresses)
-    disk = sqlite_disks.FileDisk(folder, identity, effect, lambda: bool(node.armed))
+    disk = sqlite_disks.FileDisk(directory, identity, effect, lambda: bool(node.crash_points))
     queue = sqlite_disks.FileQueue(disk, effect)
     node = Node(
         world, id, clock, random, disk, queue, lambda node: sqlite_disks.FileSnapshots(node, disk, queue)
@@ -250,25 +258,25 @@ def _make_node_on_files(folder: Path, world: World, id: int, clock: NodeClock, r
     return node
 
 
-def _put_away(world: World) -> None:
+def _close_nodes(world: World) -> None:
     for node in world.nodes.values():
         node.close()
 
 
-def _play(world: World, schedule: Schedule) -> Failure | None:
+def _run_and_check(world: World, schedule: FaultSchedule) -> Failure | None:
     try:
-        for storm in schedule:
-            world.play(storm.faults)
-            world.run(storm.lasts_s)
+        for phase in schedule:
+            world.start_fault_phase(phase.faults)
+            world.run(phase.duration_s)
             world.heal()
-            _serves_again(world)
-        _finish(world)
+            _await_recovery(world)
+        _drain_and_verify(world)
         for call in tuple(world.open_calls):
             call.abandon()
-        world.situations.at_the_end()
+        world.probes.on_run_finished()
         _check_history(world, schedule)
-    except PropertyViolation as broken:
-        return Failure(broken.property, broken.text, world.time.now, from_outside=True)
+    except PropertyViolation as violation:
+        return Failure(violation.property, violation.details, world.time.now, from_outside=True)
     except Exception as error:
         return Failure(
             "A node stopped", f"{type(error).__name__}: {error}", world.time.now, from_outside=False
@@ -276,15 +284,15 @@ def _play(world: World, schedule: Schedule) -> Failure | None:
     return None
 
 
-def _serves_again(world: World) -> None:
+def _await_recovery(world: World) -> None:
     """Run a recovery phase, in which a leader must soon commit an entry of its own term (§5.2)."""
-    if not world.run(LEADER_WITHIN_S, lambda: _has_leader(world)):
-        raise PropertyViolation("A leader in time", f"none {LEADER_WITHIN_S:g} s after the last fault")
-    world.run(CALM_S)
+    if not world.run(LEADER_TIMEOUT_S, lambda: _has_leader(world)):
+        raise PropertyViolation("A leader in time", f"none {LEADER_TIMEOUT_S:g} s after the last fault")
+    world.run(RECOVERY_PHASE_S)
 
 
 def _has_leader(world: World) -> bool:
-    terms = [node.server.current_term for node in world.running if node.id in world.cluster]
+    terms = [node.server.current_term for node in world.running_nodes if node.id in world.current_members]
     return any(
         node.server.current_term == max(terms)
         and node.server.log.term_at(node.server.commit_index) == node.server.current_term
@@ -292,99 +300,109 @@ def _has_leader(world: World) -> bool:
     )
 
 
-def _finish(world: World) -> None:
+def _drain_and_verify(world: World) -> None:
     """Stop the workload, then check that every job finishes, a read succeeds and all nodes converge."""
     for client in world.clients:
         client.stopped = True
-    if not world.run(FIRED_WITHIN_S, lambda: _all_fired(world)):
+    if not world.run(SCHEDULES_FIRED_TIMEOUT_S, lambda: _all_schedules_fired(world)):
         raise PropertyViolation(
             "A schedule fires in time",
-            f"{world.queue_checks.schedules} are due {FIRED_WITHIN_S:g} s after the faults",
+            f"{world.queue_checks.schedules} are due {SCHEDULES_FIRED_TIMEOUT_S:g} s after the faults",
         )
-    for party in world.parties:
-        party.stopped = True
-    if not world.run(FINISHED_WITHIN_S, lambda: _all_finished(world)):
+    for admin in world.admins:
+        admin.stopped = True
+    if not world.run(JOBS_FINISHED_TIMEOUT_S, lambda: _all_jobs_finished(world)):
         raise PropertyViolation(
             "Every job is finished",
-            f"{world.queue_checks.unfinished} unfinished {FINISHED_WITHIN_S:g} s after the faults",
+            f"{world.queue_checks.unfinished_count} unfinished {JOBS_FINISHED_TIMEOUT_S:g} s after the faults",
         )
     world.finished = True
-    _catch_up(world)
-    if not _is_read(world):
+    _await_convergence(world)
+    if not _can_serve_read(world):
         raise PropertyViolation(
-            "Reads are answered", f"none within {READ_WITHIN_S:g} s after everything healed"
+            "Reads are answered", f"none within {READ_TIMEOUT_S:g} s after everything healed"
         )
-    _catch_up(world)  # A Tick may have pruned a finished job during the read.
-    for id in world.cluster:
+    _await_convergence(world)  # A Tick may have pruned a finished job during the read.
+    for id in world.current_members:
         node = world.nodes[id]
         node.commit()
-        world.queue_checks.at_the_end(node)
+        world.queue_checks.check_final_state(node)
 
 
-def _catch_up(world: World) -> None:
+def _await_convergence(world: World) -> None:
     """Run until all members have the same last log index and applied index, or raise `PropertyViolation`."""
-    within_s = AGREED_WITHIN_S + AN_ENTRY_S * _most_behind(world)
-    if not world.run(within_s, lambda: _all_agree(world)):
-        ends = {f"n{id}": world.nodes[id].machine.applied_index for id in world.cluster}
+    timeout_s = CATCH_UP_TIMEOUT_S + CATCH_UP_PER_ENTRY_S * _max_log_lag(world)
+    if not world.run(timeout_s, lambda: _have_nodes_converged(world)):
+        applied_indexes = {f"n{id}": world.nodes[id].machine.applied_index for id in world.current_members}
         raise PropertyViolation(
-            "All nodes catch up", f"they have applied {ends} {within_s:g} s after everything healed"
+            "All nodes catch up",
+            f"they have applied {applied_indexes} {timeout_s:g} s after everything healed",
         )
 
 
-def _all_fired(world: World) -> bool:
+def _all_schedules_fired(world: World) -> bool:
     newest = max(world.leaders, key=lambda node: node.server.current_term, default=None)
-    return newest is not None and world.queue_checks.are_fired(newest.up.now_ms())
+    return newest is not None and world.queue_checks.has_no_due_schedules(newest.running_replica.now_ms())
 
 
-def _all_finished(world: World) -> bool:
+def _all_jobs_finished(world: World) -> bool:
     return (
-        world.queue_checks.is_quiet
-        and not world.late_messages
+        world.queue_checks.is_drained
+        and not world.late_request_count
         and not any(client.is_submitting for client in world.clients)
-        and all(party.is_done for party in world.parties)
-        and not _may_still_be_committed(world)
+        and all(admin.is_done for admin in world.admins)
+        and not _has_uncommitted_entries(world)
     )
 
 
-def _may_still_be_committed(world: World) -> bool:
+def _has_uncommitted_entries(world: World) -> bool:
     """Return whether any log has uncommitted entries, which may create jobs even if their client has given up."""
-    return any(world.nodes[id].disk.last_index > world.checks.commit_index for id in world.cluster)
+    return any(world.nodes[id].disk.last_index > world.checks.commit_index for id in world.current_members)
 
 
-def _is_read(world: World) -> bool:
+def _can_serve_read(world: World) -> bool:
     """Issue a linearizable read and return whether it succeeds within `READ_TIMEOUT_S`."""
-    answers: list[Answer] = []
-    Call(world, world.known_nodes(), read_arrival, answers.append, changes=False, look=lambda node: True)
-    return world.run(READ_WITHIN_S, lambda: bool(answers)) and answers[0].value is True
+    responses: list[CallOutcome] = []
+    ClientCall(
+        world,
+        world.make_known_nodes(),
+        make_read_input,
+        responses.append,
+        is_write=False,
+        read=lambda node: True,
+    )
+    return world.run(READ_TIMEOUT_S, lambda: bool(responses)) and responses[0].value is True
 
 
-def _most_behind(world: World) -> int:
-    ends = [world.nodes[id].server.log.last_index for id in world.cluster]
-    return max(ends) - min(ends)
+def _max_log_lag(world: World) -> int:
+    last_indexes = [world.nodes[id].server.log.last_index for id in world.current_members]
+    return max(last_indexes) - min(last_indexes)
 
 
-def _all_agree(world: World) -> bool:
-    nodes = [world.nodes[id] for id in world.cluster]
-    ends = {(node.machine.applied_index, node.server.log.last_index) for node in nodes}
-    return len(ends) == 1
+def _have_nodes_converged(world: World) -> bool:
+    nodes = [world.nodes[id] for id in world.current_members]
+    positions = {(node.machine.applied_index, node.server.log.last_index) for node in nodes}
+    return len(positions) == 1
 
 
-def _check_history(world: World, schedule: Schedule) -> None:
+def _check_history(world: World, schedule: FaultSchedule) -> None:
     """Raise `PropertyViolation` if the client history is not linearizable.
 
     Job leases are shortened by the largest possible jump of cluster time, which is the median of the clocks and
     changes with the set of reachable nodes. If a fault sets a wall clock, a lease may expire at any time.
     """
-    kinds = {type(fault) for storm in schedule for fault in storm.faults}
-    leap_s = world.settings.clocks_apart_s + (FASTEST - SLOWEST) * world.time.now
-    leap_s = float("inf") if Jump in kinds else leap_s if Drift in kinds else world.settings.clocks_apart_s
-    history = [_shorter(operation, leap_s) for operation in world.history.whole()]
-    violation = check(with_ends_of_leases(history, FASTEST), JobModel())
+    kinds = {type(fault) for phase in schedule for fault in phase.faults}
+    max_jump_s = world.settings.clock_skew_s + (MAX_CLOCK_RATE - MIN_CLOCK_RATE) * world.time.now
+    max_jump_s = (
+        float("inf") if Jump in kinds else max_jump_s if Drift in kinds else world.settings.clock_skew_s
+    )
+    history = [_shorten_lease(operation, max_jump_s) for operation in world.history.all_operations()]
+    violation = find_violation(with_lease_expiries(history, MAX_CLOCK_RATE), JobModel())
     if violation is not None:
         raise PropertyViolation("Linearizable", str(violation))
 
 
-def _shorter(operation: Operation, leap_s: float) -> Operation:
+def _shorten_lease(operation: Operation, max_jump_s: float) -> Operation:
     if operation.kind != "take":
         return operation
-    return replace(operation, argument=max(0.0, operation.argument - leap_s))
+    return replace(operation, argument=max(0.0, operation.argument - max_jump_s))

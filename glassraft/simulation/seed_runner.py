@@ -13,20 +13,20 @@ from typing import Final
 
 from glassraft.simulation.coverage import Coverage
 from glassraft.simulation.run import Failure, simulate
-from glassraft.util.dask_cluster import NoDask, dask_client
+from glassraft.util.dask_cluster import DaskUnavailable, connect_to_dask
 
-CHUNK: Final = 10
+SEED_BATCH_SIZE: Final = 10
 """Number of seeds in each task that is submitted to the pool."""
 
-WAITING_A_PROCESS: Final = 4
+PENDING_BATCHES_PER_PROCESS: Final = 4
 """Batches submitted ahead per process: enough to keep it busy, yet few enough to stop soon after a failure."""
 
-Advance = Callable[[int], None]
+ProgressCallback = Callable[[int], None]
 """A callback that receives the number of newly completed seeds."""
 
 
 @dataclass
-class Findings:
+class SeedSummary:
     """The aggregated failures, coverage and statistics of many seeds."""
 
     seeds: int = 0
@@ -34,9 +34,9 @@ class Findings:
     coverage: Coverage = field(default_factory=Coverage)
     steps: int = 0
     simulated_s: float = 0.0
-    took_s: float = 0.0
+    elapsed_s: float = 0.0
 
-    def add(self, other: "Findings") -> None:
+    def merge(self, other: "SeedSummary") -> None:
         """Add the results of `other` to this summary, except for its elapsed time."""
         self.seeds += other.seeds
         self.failures.update(other.failures)
@@ -45,73 +45,84 @@ class Findings:
         self.simulated_s += other.simulated_s
 
 
-def play(seeds: Sequence[int]) -> Findings:
+def simulate_batch(seeds: Sequence[int]) -> SeedSummary:
     """Simulate each seed in the current process and return the aggregated results."""
-    findings = Findings()
+    summary = SeedSummary()
     for seed in seeds:
         result = simulate(seed)
         failures = {seed: result.failure} if result.failure else {}
-        findings.add(Findings(1, failures, result.coverage, result.steps, result.simulated_s))
-    return findings
+        summary.merge(SeedSummary(1, failures, result.coverage, result.steps, result.simulated_s))
+    return summary
 
 
 @dataclass(frozen=True)
-class Pool:
+class SeedPool:
     """An executor for batches of seeds, and its number of workers. None means the current process."""
 
     executor: Executor | None
-    width: int
+    worker_count: int
 
 
-def explore(first: int, count: int, pool: Pool, most_failures: int, advance: Advance) -> Findings:
+def run_seeds(
+    first: int, count: int, pool: SeedPool, max_failures: int, on_progress: ProgressCallback
+) -> SeedSummary:
     """Simulate `count` seeds starting at `first`. Stop early after `max_failures` failures or on Ctrl-C."""
-    began = time.perf_counter()
-    found = Findings()
-    chunks = (range(start, min(start + CHUNK, first + count)) for start in range(first, first + count, CHUNK))
+    started = time.perf_counter()
+    summary = SeedSummary()
+    batches = (
+        range(start, min(start + SEED_BATCH_SIZE, first + count))
+        for start in range(first, first + count, SEED_BATCH_SIZE)
+    )
     executor = pool.executor
     with suppress(KeyboardInterrupt):
-        for part in map(play, chunks) if executor is None else _at_once(chunks, executor, pool.width):
-            found.add(part)
-            advance(part.seeds)
-            if len(found.failures) >= most_failures:
+        for part in (
+            map(simulate_batch, batches)
+            if executor is None
+            else _run_in_parallel(batches, executor, pool.worker_count)
+        ):
+            summary.merge(part)
+            on_progress(part.seeds)
+            if len(summary.failures) >= max_failures:
                 break
-    found.took_s = time.perf_counter() - began
-    return found
+    summary.elapsed_s = time.perf_counter() - started
+    return summary
 
 
 @contextmanager
-def processes(jobs: int) -> Iterator[Pool]:
+def process_pool(jobs: int) -> Iterator[SeedPool]:
     """Yield a pool of `jobs` local processes. If `jobs` is 1, seeds run in the current process."""
     if jobs == 1:
-        yield Pool(None, 1)
+        yield SeedPool(None, 1)
         return
     context = multiprocessing.get_context("spawn")
-    with ProcessPoolExecutor(jobs, context, _begin) as executor:
+    with ProcessPoolExecutor(jobs, context, _init_pool_process) as executor:
         try:
-            yield Pool(executor, jobs)
+            yield SeedPool(executor, jobs)
         finally:
             executor.shutdown(cancel_futures=True)
 
 
-def _begin() -> None:
+def _init_pool_process() -> None:
     """Make a pool process ignore Ctrl-C, so that its results are still reported, and exit with its parent."""
     signal.signal(signal.SIGINT, signal.SIG_IGN)
-    threading.Thread(target=_end_with_parent, daemon=True).start()
+    threading.Thread(target=_exit_with_parent, daemon=True).start()
 
 
-def _end_with_parent() -> None:
+def _exit_with_parent() -> None:
     parent = multiprocessing.parent_process()
     if parent is not None:
         parent.join()
         os._exit(1)
 
 
-def _at_once(chunks: Iterator[range], executor: Executor, width: int) -> Iterator[Findings]:
+def _run_in_parallel(
+    batches: Iterator[range], executor: Executor, worker_count: int
+) -> Iterator[SeedSummary]:
     """Yield the summary of each batch as it completes, keeping a bounded number of batches in the executor."""
-    running: set[Future[Findings]] = set()
-    for chunk in chunks:
-        running.add(executor.submit(play, chunk))
-        if len(running) >= width * WAITING_A_PROCESS:
+    running: set[Future[SeedSummary]] = set()
+    for batch in batches:
+        running.add(executor.submit(simulate_batch, batch))
+        if len(running) >= worker_count * PENDING_BATCHES_PER_PROCESS:
             done, running = wait(running, return_when=FIRST_COMPLETED)
             yield from (future.result() for future in done)
     while running:
@@ -120,11 +131,12 @@ def _at_once(chunks: Iterator[range], executor: Executor, width: int) -> Iterato
 
 
 @contextmanager
-def dask_cluster(address: str) -> Iterator[Pool]:
-    """Yield a pool of the Dask workers at `address` (dask://host:port). Raise `NoDask` if none is available."""
-    with dask_client(address) as client:
-        width = sum(client.nthreads().values())
-        if not width:
-            raise NoDask(f"the Dask cluster at {address} has no workers")
+def dask_pool(address: str) -> Iterator[SeedPool]:
+    """Yield a pool of the Dask workers at `address` (dask://host:port). Raise `DaskUnavailable` if none is
+    available."""
+    with connect_to_dask(address) as client:
+        worker_count = sum(client.nthreads().values())
+        if not worker_count:
+            raise DaskUnavailable(f"the Dask cluster at {address} has no workers")
         with client.get_executor(pure=False) as executor:
-            yield Pool(executor, width)
+            yield SeedPool(executor, worker_count)

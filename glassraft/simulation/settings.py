@@ -9,19 +9,19 @@ from random import Random
 from typing import TYPE_CHECKING, Final
 
 from glassraft.raft.settings import Settings as RaftSettings
-from glassraft.simulation.world.tunables import Values
+from glassraft.simulation.world.tunables import TunableOverrides
 
 if TYPE_CHECKING:
     from glassraft.simulation.world.clock import NodeClock
     from glassraft.simulation.world.node import Node
     from glassraft.simulation.world.world import World
 
-SIZES: Final = (3, 3, 3, 3, 4, 5, 5, 7)
+CLUSTER_SIZES: Final = (3, 3, 3, 3, 4, 5, 5, 7)
 
 TASKS: Final = ("work", "rare")
 """Task names of simulated jobs. In runs with specialised workers, each worker supports exactly one."""
 
-MakeNode = Callable[["World", int, "NodeClock", Random], "Node"]
+NodeFactory = Callable[["World", int, "NodeClock", Random], "Node"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,42 +29,42 @@ class Settings:
     """The cluster configuration and the workload of one simulation run."""
 
     nodes: int
-    spares: int
+    standby_hosts: int
     """Number of standby hosts, which are not initial members but can be added to the cluster."""
     raft: RaftSettings
-    together: float
+    batch_probability: float
     """Probability that a node delays an input briefly to process it in a batch with others."""
-    client_widths: tuple[int, ...]
+    client_concurrency: tuple[int, ...]
     """Maximum number of concurrent calls for each client."""
-    client_gap_s: float
+    client_interval_s: float
     """Mean number of seconds between a client's calls."""
-    client_loss: float
+    client_loss_rate: float
     """Probability that a message between a client and a node is lost during a fault phase."""
-    clocks_apart_s: float
+    clock_skew_s: float
     """Maximum initial difference between the wall clocks of two nodes, in seconds."""
-    patience_s: float
+    call_timeout_s: float
     """Seconds for which a client retries a call before it gives up."""
     workers: int
-    periodic: int = 0
+    max_schedules: int = 0
     """Maximum number of periodic job schedules in the run."""
-    mixed: bool = False
+    mixed_workload: bool = False
     """Whether the run uses the mixed workload, which covers all queue operations, instead of plain jobs."""
-    specialists: bool = False
+    specialised_workers: bool = False
     """Whether the run has two workers that each support a different task."""
-    sees_ends: bool = False
+    detects_leader_exit: bool = False
     """Whether followers detect that the leader's process has exited, without waiting for an election timeout."""
-    bounds: Values = field(default_factory=dict)
+    bounds: TunableOverrides = field(default_factory=dict)
     """Production constants that are overridden for this run, by path."""
 
 
-def draw(random: Random, nodes: int | None = None) -> Settings:
+def draw_settings(random: Random, nodes: int | None = None) -> Settings:
     """Return random settings for a run. If `nodes` is given, it fixes the size of the cluster."""
-    shortest_s = random.choice((0.4, 0.5, 0.7))
+    min_timeout_s = random.choice((0.4, 0.5, 0.7))
     check_quorum = random.random() < 0.7
     raft = RaftSettings(
-        heartbeat_s=shortest_s / random.choice((2.0, 2.5, 3.0)),
-        election_shortest_s=shortest_s,
-        election_longest_s=2 * shortest_s,
+        heartbeat_s=min_timeout_s / random.choice((2.0, 2.5, 3.0)),
+        election_shortest_s=min_timeout_s,
+        election_longest_s=2 * min_timeout_s,
         batch_entries=random.choice((1, 2, 8, 512)),
         batch_bytes=random.choice((400, 1 << 20)),
         uncommitted_entries=random.choice((4, 10_000, 10_000)),
@@ -78,14 +78,14 @@ def draw(random: Random, nodes: int | None = None) -> Settings:
         snapshot_again_s=1.0,
     )
     return Settings(
-        nodes=nodes or random.choice(SIZES),
-        spares=random.choice((0, 1, 2)),
+        nodes=nodes or random.choice(CLUSTER_SIZES),
+        standby_hosts=random.choice((0, 1, 2)),
         raft=raft,
-        together=random.choice((0.0, 0.5, 0.9)),
-        client_widths=random.choice(((1, 1), (1, 2), (3,))),
-        client_gap_s=random.choice((0.3, 0.45, 0.7)),
-        client_loss=random.choice((0.0, 0.02, 0.1)),
-        clocks_apart_s=random.choice((0.05, 0.05, 4.0)),
-        patience_s=random.choice((2.0, 5.0, 15.0)),
+        batch_probability=random.choice((0.0, 0.5, 0.9)),
+        client_concurrency=random.choice(((1, 1), (1, 2), (3,))),
+        client_interval_s=random.choice((0.3, 0.45, 0.7)),
+        client_loss_rate=random.choice((0.0, 0.02, 0.1)),
+        clock_skew_s=random.choice((0.05, 0.05, 4.0)),
+        call_timeout_s=random.choice((2.0, 5.0, 15.0)),
         workers=random.choice((1, 2)),
     )

@@ -12,157 +12,159 @@ from pathlib import Path
 from typing import Final
 
 from glassraft.simulation.faults.kinds import Fault
-from glassraft.simulation.faults.plan import Schedule, Storm
+from glassraft.simulation.faults.plan import FaultPhase, FaultSchedule
 from glassraft.simulation.run import Failure, Result, simulate
 from glassraft.simulation.settings import Settings
-from glassraft.simulation.world.components import REAL, Components
-from glassraft.simulation.world.world import Listener
+from glassraft.simulation.world.components import REAL_COMPONENTS, Components
+from glassraft.simulation.world.world import TranscriptListener
 
-MOST_RUNS: Final = 400
+MAX_RUNS: Final = 400
 """Maximum number of simulation runs used to shrink one case, which usually take about a minute."""
 
 
 @dataclass(frozen=True)
-class Case:
+class SimulationCase:
     """The inputs of one simulation run: seed, settings, fault schedule and components."""
 
     seed: int
     settings: Settings
-    schedule: Schedule
-    parts: Components = field(default=REAL, repr=False)
+    schedule: FaultSchedule
+    components: Components = field(default=REAL_COMPONENTS, repr=False)
 
-    def play(self, listener: Listener | None = None) -> Failure | None:
+    def find_failure(self, listener: TranscriptListener | None = None) -> Failure | None:
         """Simulate this case and return its failure, or None if every property held."""
-        return self.simulated(listener).failure
+        return self.run(listener).failure
 
-    def simulated(self, listener: Listener | None = None, record: Path | None = None) -> Result:
+    def run(self, listener: TranscriptListener | None = None, record_dir: Path | None = None) -> Result:
         """Simulate this case and return the result. If `record_dir` is given, write event files there."""
         return simulate(
             self.seed,
             self.settings,
             schedule=self.schedule,
-            parts=self.parts,
-            record=record,
+            parts=self.components,
+            record=record_dir,
             listener=listener,
         )
 
 
 @dataclass(frozen=True)
-class Shrunk:
+class ShrinkResult:
     """The smallest failing case found, its failure, and the number of runs that the search took."""
 
-    case: Case
+    case: SimulationCase
     failure: Failure
     runs: int
 
 
-def shrink(case: Case, most_runs: int = MOST_RUNS) -> Shrunk | None:
+def shrink(case: SimulationCase, max_runs: int = MAX_RUNS) -> ShrinkResult | None:
     """Return the smallest case found that violates the same property as `case`, or None if `case` passes."""
-    failure = case.play()
+    failure = case.find_failure()
     if failure is None:
         return None
-    search = _Search(case, failure, most_runs)
-    search.shorten()
-    search.leave_out_faults()
-    for simpler in SIMPLER:
-        search.attempt(replace(search.case, settings=simpler(search.case.settings)))
-    search.leave_out_faults()
-    search.shorten()
-    return Shrunk(search.case, search.failure, search.runs)
+    search = _Shrinker(case, failure, max_runs)
+    search.drop_trailing_phases()
+    search.remove_faults()
+    for simplify in SIMPLIFICATIONS:
+        search.try_smaller_case(replace(search.case, settings=simplify(search.case.settings)))
+    search.remove_faults()
+    search.drop_trailing_phases()
+    return ShrinkResult(search.case, search.failure, search.runs)
 
 
-SIMPLER: Final[Sequence[Callable[[Settings], Settings]]] = (
+SIMPLIFICATIONS: Final[Sequence[Callable[[Settings], Settings]]] = (
     lambda settings: replace(settings, nodes=min(settings.nodes, 5)),
     lambda settings: replace(settings, nodes=min(settings.nodes, 3)),
-    lambda settings: replace(settings, client_widths=(1,)),
-    lambda settings: replace(settings, workers=1, specialists=False),
-    lambda settings: replace(settings, periodic=0),
-    lambda settings: replace(settings, client_gap_s=2 * settings.client_gap_s),
-    lambda settings: replace(settings, client_loss=0.0),
-    lambda settings: replace(settings, together=0.0),
+    lambda settings: replace(settings, client_concurrency=(1,)),
+    lambda settings: replace(settings, workers=1, specialised_workers=False),
+    lambda settings: replace(settings, max_schedules=0),
+    lambda settings: replace(settings, client_interval_s=2 * settings.client_interval_s),
+    lambda settings: replace(settings, client_loss_rate=0.0),
+    lambda settings: replace(settings, batch_probability=0.0),
 )
 """Simplifications of the settings. Each is tried once, in order, and kept if the same property still fails."""
 
 
-class _Search:
+class _Shrinker:
     """The state of a shrinking search: the smallest failing case so far and the number of runs used."""
 
-    def __init__(self, case: Case, failure: Failure, most_runs: int) -> None:
+    def __init__(self, case: SimulationCase, failure: Failure, max_runs: int) -> None:
         self.case = case
         self.failure = failure
         self.runs = 1
-        self._most_runs = most_runs
+        self._max_runs = max_runs
 
-    def attempt(self, smaller: Case) -> bool:
+    def try_smaller_case(self, smaller: SimulationCase) -> bool:
         """Adopt `smaller` as the current case if it violates the same property. Return whether it was adopted."""
-        if smaller == self.case or self.runs >= self._most_runs:
+        if smaller == self.case or self.runs >= self._max_runs:
             return False
         self.runs += 1
-        failure = smaller.play()
+        failure = smaller.find_failure()
         if failure is None or failure.property != self.failure.property:
             return False
         self.case, self.failure = smaller, failure
         return True
 
-    def shorten(self) -> None:
+    def drop_trailing_phases(self) -> None:
         """Cut the schedule to the shortest prefix of fault phases that still fails."""
         schedule = self.case.schedule
         for count in range(len(schedule)):
-            if self.attempt(replace(self.case, schedule=schedule[:count])):
+            if self.try_smaller_case(replace(self.case, schedule=schedule[:count])):
                 return
 
-    def leave_out_faults(self) -> None:
+    def remove_faults(self) -> None:
         """Remove halves, then quarters and so on of the faults until no single fault can be removed (ddmin)."""
-        pieces = 2
+        chunks = 2
         while True:
-            faults = _faults(self.case.schedule)
-            pieces = min(pieces, len(faults))
-            if not pieces or self.runs >= self._most_runs:
+            faults = _list_faults(self.case.schedule)
+            chunks = min(chunks, len(faults))
+            if not chunks or self.runs >= self._max_runs:
                 return
-            if self._leave_out_one_of(pieces, len(faults)):
-                pieces = max(2, pieces - 1)
-            elif pieces == len(faults):
+            if self._try_removing_a_chunk(chunks, len(faults)):
+                chunks = max(2, chunks - 1)
+            elif chunks == len(faults):
                 return
             else:
-                pieces *= 2
+                chunks *= 2
 
-    def _leave_out_one_of(self, pieces: int, count: int) -> bool:
-        bounds = [count * number // pieces for number in range(pieces + 1)]
+    def _try_removing_a_chunk(self, chunks: int, count: int) -> bool:
+        bounds = [count * number // chunks for number in range(chunks + 1)]
         for first, end in pairwise(bounds):
-            if self.attempt(replace(self.case, schedule=_without(self.case.schedule, first, end))):
+            if self.try_smaller_case(
+                replace(self.case, schedule=_without_faults(self.case.schedule, first, end))
+            ):
                 return True
         return False
 
 
-def _faults(schedule: Schedule) -> list[Fault]:
-    return [fault for storm in schedule for fault in storm.faults]
+def _list_faults(schedule: FaultSchedule) -> list[Fault]:
+    return [fault for phase in schedule for fault in phase.faults]
 
 
-def _without(schedule: Schedule, first: int, end: int) -> Schedule:
+def _without_faults(schedule: FaultSchedule, first: int, end: int) -> FaultSchedule:
     """Return the schedule without the faults at indexes `first` to `end - 1`. Phases keep their duration."""
-    storms = []
+    phases = []
     number = 0
-    for storm in schedule:
-        numbered = enumerate(storm.faults, number)
-        kept = tuple(fault for place, fault in numbered if not first <= place < end)
-        number += len(storm.faults)
-        storms.append(Storm(storm.lasts_s, kept))
-    return tuple(storms)
+    for phase in schedule:
+        numbered = enumerate(phase.faults, number)
+        kept = tuple(fault for index, fault in numbered if not first <= index < end)
+        number += len(phase.faults)
+        phases.append(FaultPhase(phase.duration_s, kept))
+    return tuple(phases)
 
 
-def transcript(shrunk: Shrunk) -> str:
+def format_transcript(shrunk: ShrinkResult) -> str:
     """Rerun the shrunk case and return its transcript: one line per event, then the violated property."""
     lines = [f"# seed {shrunk.case.seed}, shrunk in {shrunk.runs} runs: {shrunk.case.settings}"]
-    shrunk.case.play(lambda at, text: lines.append(f"{at:9.4f}  {text}"))
+    shrunk.case.find_failure(lambda at, text: lines.append(f"{at:9.4f}  {text}"))
     lines.append(f"broken {shrunk.failure}")
     return "\n".join(lines)
 
 
-def schedule_text(shrunk: Shrunk) -> str:
+def format_schedule(shrunk: ShrinkResult) -> str:
     """Return the shrunk case's settings, its faults (one per line) and its failure."""
     lines = [f"seed {shrunk.case.seed}: {shrunk.case.settings}"]
-    for number, storm in enumerate(shrunk.case.schedule, 1):
-        lines.append(f"storm {number}, {storm.lasts_s:g} s")
-        lines += [f"  {fault}" for fault in storm.faults]
+    for number, phase in enumerate(shrunk.case.schedule, 1):
+        lines.append(f"storm {number}, {phase.duration_s:g} s")
+        lines += [f"  {fault}" for fault in phase.faults]
     lines.append(str(shrunk.failure))
     return "\n".join(lines)

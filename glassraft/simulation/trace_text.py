@@ -23,13 +23,13 @@ from glassraft.raft.messages import (
     TimeoutNowReply,
 )
 from glassraft.raft.ready import TraceEvent
-from glassraft.replica.inputs import Applied, Confirmed, NothingReady, Result, TransferCompleted
-from glassraft.simulation.actors.membership_admin import IN_DOUBT
+from glassraft.replica.inputs import Applied, NoJobsReady, ReadConfirmed, Result, TransferCompleted
+from glassraft.simulation.actors.membership_admin import IN_DOUBT_REASONS
 
-WRITTEN_OUT: Final = 5
+MAX_ENTRIES_SHOWN: Final = 5
 """Maximum number of entries listed on a transcript line. Longer lists show only the first and last entry."""
 
-REASONS: Final = {
+REJECTION_REASONS: Final = {
     "term_is_stale": "stale term",
     "may_grant_vote": "voted for another",
     "candidate_log_is_up_to_date": "candidate's log is behind",
@@ -56,142 +56,142 @@ REASONS: Final = {
 """Transcript wording for each rejection reason code."""
 
 
-def reason_text(why: str) -> str:
+def format_reason(reason: str) -> str:
     """Return the transcript wording for a rejection reason. An unlisted code is shown with spaces for underscores."""
-    return REASONS.get(why, why.replace("_", " "))
+    return REJECTION_REASONS.get(reason, reason.replace("_", " "))
 
 
 # Entries
 
 
-def position_text(position: LogPosition) -> str:
+def format_position(position: LogPosition) -> str:
     """Format a log position as index@term."""
     return f"{position.index}@{position.term}"
 
 
-def entries_text(entries: Sequence[Entry]) -> str:
+def format_entries(entries: Sequence[Entry]) -> str:
     """Format a list of entries, showing only the first and last if there are more than `MAX_ENTRIES_SHOWN`."""
-    if len(entries) > WRITTEN_OUT:
-        return f"{entry_text(entries[0])}, ..., {entry_text(entries[-1])}"
-    return ", ".join(entry_text(entry) for entry in entries)
+    if len(entries) > MAX_ENTRIES_SHOWN:
+        return f"{format_entry(entries[0])}, ..., {format_entry(entries[-1])}"
+    return ", ".join(format_entry(entry) for entry in entries)
 
 
-def entry_text(entry: Entry) -> str:
+def format_entry(entry: Entry) -> str:
     """Format an entry as index@term followed by a summary of its command or configuration."""
-    return f"{entry.index}@{entry.term} {KINDS[entry.kind](entry.command)}"
+    return f"{entry.index}@{entry.term} {ENTRY_FORMATTERS[entry.kind](entry.command)}"
 
 
-def command_text(command: str) -> str:
+def format_command(command: str) -> str:
     """Summarise a queue command: the task names of a Submit, otherwise the operation and its worker, if any."""
-    op, arguments = commands.op_of(command), json.loads(command).get("a", {})
+    op, arguments = commands.parse_operation(command), json.loads(command).get("a", {})
     if op == "Submit":
         return "+".join(job["task"] for job in arguments["jobs"])
     return f"{op} {arguments['worker']}" if "worker" in arguments else op
 
 
-def configuration_text(command: str) -> str:
+def format_configuration(command: str) -> str:
     """Format an encoded cluster configuration as a list of its voters and learners."""
     configuration = parse_configuration(command)
-    return members_text(configuration.voters, configuration.learners)
+    return format_members(configuration.voters, configuration.learners)
 
 
-def members_text(voters: Sequence[int], learners: Sequence[int]) -> str:
+def format_members(voters: Sequence[int], learners: Sequence[int]) -> str:
     text = " ".join(f"n{id}" for id in voters)
     return f"({text}, learning: {' '.join(f'n{id}' for id in learners)})" if learners else f"({text})"
 
 
-KINDS: Final[dict[str, Callable[[str], str]]] = {
+ENTRY_FORMATTERS: Final[dict[str, Callable[[str], str]]] = {
     "noop": lambda command: "(empty)",
-    "command": command_text,
-    "configuration": configuration_text,
+    "command": format_command,
+    "configuration": format_configuration,
 }
 
 # Messages
 
 
-def _request_vote(message: RequestVote) -> str:
+def _format_request_vote(message: RequestVote) -> str:
     kind = "pre-vote" if message.pre_vote else "RequestVote"
-    return f"{kind} last={position_text(message.last_log)}"
+    return f"{kind} last={format_position(message.last_log)}"
 
 
-def _request_vote_reply(message: RequestVoteReply) -> str:
+def _format_request_vote_reply(message: RequestVoteReply) -> str:
     vote = "pre-vote" if message.pre_vote else "vote"
-    return f"{vote} granted" if message.vote_granted else f"{vote} refused, {reason_text(message.why)}"
+    return f"{vote} granted" if message.vote_granted else f"{vote} refused, {format_reason(message.why)}"
 
 
-def _append_entries(message: AppendEntries) -> str:
-    return f"AppendEntries prev={position_text(message.prev_log)} [{entries_text(message.entries)}]"
+def _format_append_entries(message: AppendEntries) -> str:
+    return f"AppendEntries prev={format_position(message.prev_log)} [{format_entries(message.entries)}]"
 
 
-def _append_entries_reply(message: AppendEntriesReply) -> str:
+def _format_append_entries_reply(message: AppendEntriesReply) -> str:
     if message.success:
         return f"ok, match={message.match_index}"
     if message.conflict_term:
         return f"refused, has term {message.conflict_term} from {message.conflict_index} on"
     if message.conflict_index:
         return f"refused, log ends at {message.conflict_index - 1}"
-    return f"refused, {reason_text(message.why)}"
+    return f"refused, {format_reason(message.why)}"
 
 
-def _install_snapshot(message: InstallSnapshot) -> str:
+def _format_install_snapshot(message: InstallSnapshot) -> str:
     piece = "from its start" if message.offset == 0 else "going on"
     end = " to its end" if message.done else ""
-    return f"InstallSnapshot last={position_text(message.snapshot.last)}, {piece}{end}"
+    return f"InstallSnapshot last={format_position(message.snapshot.last)}, {piece}{end}"
 
 
-def _install_snapshot_reply(message: InstallSnapshotReply) -> str:
+def _format_install_snapshot_reply(message: InstallSnapshotReply) -> str:
     return "has the snapshot" if message.installed else "takes the piece"
 
 
-TEXTS: Final[dict[type, Callable[[Any], str]]] = {
-    RequestVote: _request_vote,
-    RequestVoteReply: _request_vote_reply,
-    AppendEntries: _append_entries,
-    AppendEntriesReply: _append_entries_reply,
-    InstallSnapshot: _install_snapshot,
-    InstallSnapshotReply: _install_snapshot_reply,
+MESSAGE_FORMATTERS: Final[dict[type, Callable[[Any], str]]] = {
+    RequestVote: _format_request_vote,
+    RequestVoteReply: _format_request_vote_reply,
+    AppendEntries: _format_append_entries,
+    AppendEntriesReply: _format_append_entries_reply,
+    InstallSnapshot: _format_install_snapshot,
+    InstallSnapshotReply: _format_install_snapshot_reply,
     TimeoutNow: lambda message: "TimeoutNow",
     TimeoutNowReply: lambda message: "stands",
 }
 
 
-def message_text(message: Message) -> str:
+def format_message(message: Message) -> str:
     """Format a Raft message as "n1 -> n2" followed by its type and main fields."""
-    return f"n{message.sender} -> n{message.receiver} {TEXTS[type(message)](message)}"
+    return f"n{message.sender} -> n{message.receiver} {MESSAGE_FORMATTERS[type(message)](message)}"
 
 
 # Trace events
 
 
-def note_text(note: TraceEvent) -> str | None:
+def format_trace_event(event: TraceEvent) -> str | None:
     """Format a trace event for the transcript, or return None if the messages already show what happened."""
-    say = NOTES.get(note.event)
-    return say(note) if say is not None else None
+    formatter = TRACE_EVENT_FORMATTERS.get(event.event)
+    return formatter(event) if formatter is not None else None
 
 
-def _role(note: TraceEvent) -> str:
-    if note.fields["role"] == "candidate":
-        return f"stands in term {note.term}"
-    if note.fields["role"] == "leader":
-        return f"leads term {note.term}"
-    return f"steps down from {note.fields['was']} in term {note.term}"
+def _format_role_change(event: TraceEvent) -> str:
+    if event.fields["role"] == "candidate":
+        return f"stands in term {event.term}"
+    if event.fields["role"] == "leader":
+        return f"leads term {event.term}"
+    return f"steps down from {event.fields['was']} in term {event.term}"
 
 
-def _truncate(note: TraceEvent) -> str:
-    first, last = note.fields["first"], note.fields["last"]
+def _format_truncation(event: TraceEvent) -> str:
+    first, last = event.fields["first"], event.fields["last"]
     return f"removes {first}" if first == last else f"removes {first} to {last}"
 
 
-def _transfer(note: TraceEvent) -> str | None:
-    return f"hands over to n{note.fields['target']}" if note.fields["state"] == "begun" else None
+def _format_leadership_transfer(event: TraceEvent) -> str | None:
+    return f"hands over to n{event.fields['target']}" if event.fields["state"] == "begun" else None
 
 
-NOTES: Final[dict[str, Callable[[TraceEvent], str | None]]] = {
-    "role": _role,
+TRACE_EVENT_FORMATTERS: Final[dict[str, Callable[[TraceEvent], str | None]]] = {
+    "role": _format_role_change,
     "commit": lambda note: f"commits {note.fields['index']}",
-    "truncate": _truncate,
-    "membership": lambda note: f"uses {members_text(note.fields['members'], note.fields['learners'])}",
-    "transfer": _transfer,
+    "truncate": _format_truncation,
+    "membership": lambda note: f"uses {format_members(note.fields['members'], note.fields['learners'])}",
+    "transfer": _format_leadership_transfer,
     "compact": lambda note: f"begins its log at {note.fields['first']}",
     "install": lambda note: f"goes on from the snapshot of {note.fields['index']}@{note.fields['base_term']}",
 }
@@ -199,27 +199,27 @@ NOTES: Final[dict[str, Callable[[TraceEvent], str | None]]] = {
 # Results
 
 
-def answer_text(asked: str, result: Result) -> str:
+def format_result(request: str, result: Result) -> str:
     """Describe a node's response to `request`. A request that is "in doubt" may or may not take effect."""
-    if isinstance(result, Confirmed):
-        return f"answers {asked}, has applied {result.index}"
+    if isinstance(result, ReadConfirmed):
+        return f"answers {request}, has applied {result.index}"
     if isinstance(result, TransferCompleted):
-        return f"answers {asked}, n{result.leader_id} leads term {result.term}"
-    if isinstance(result, NothingReady):
-        return f"answers {asked}, no job is ready"
+        return f"answers {request}, n{result.leader_id} leads term {result.term}"
+    if isinstance(result, NoJobsReady):
+        return f"answers {request}, no job is ready"
     if isinstance(result, Applied):
-        return _applied_text(asked, result)
-    if result.why in IN_DOUBT:
-        return f"leaves {asked} in doubt, {reason_text(result.why)}"
-    return f"refuses {asked}, {reason_text(result.why)}"
+        return _format_applied_result(request, result)
+    if result.reason in IN_DOUBT_REASONS:
+        return f"leaves {request} in doubt, {format_reason(result.reason)}"
+    return f"refuses {request}, {format_reason(result.reason)}"
 
 
-def _applied_text(asked: str, result: Applied) -> str:
-    refusal = result.outcome.refusal
-    if refusal is not None:
-        return f"refuses {asked}, {reason_text(refusal.code_name)}"
-    [first, *_] = (result.outcome.answer or {}).get("jobs") or [None]
+def _format_applied_result(request: str, result: Applied) -> str:
+    rejection = result.outcome.rejection
+    if rejection is not None:
+        return f"refuses {request}, {format_reason(rejection.code_name)}"
+    [first, *_] = (result.outcome.response or {}).get("jobs") or [None]
     if isinstance(first, dict) and not first["ok"]:
-        return f"refuses {asked}, {reason_text(first['why'])}"
-    given = f", token {first[1]}" if isinstance(first, list) else ""
-    return f"answers {asked}{given}"
+        return f"refuses {request}, {format_reason(first['why'])}"
+    token_suffix = f", token {first[1]}" if isinstance(first, list) else ""
+    return f"answers {request}{token_suffix}"

@@ -20,7 +20,7 @@ from glassraft.util import host_port
 APPLICATION_ID = 0x676C7266  # "glrf", stored in the header of each file
 FORMAT_VERSION = 1
 
-OLDEST_SQLITE = (3, 37, 0)
+MIN_SQLITE_VERSION = (3, 37, 0)
 """The first SQLite version with STRICT tables. Older versions report the Raft file as corrupt."""
 
 
@@ -53,23 +53,24 @@ class Identity:
     node_id: int
     members: Mapping[int, str]
 
-    def members_text(self) -> str:
+    def encode_members(self) -> str:
         """Return the members as the canonical JSON that is stored in the Raft file."""
         return json.dumps({str(id): self.members[id] for id in sorted(self.members)}, separators=(",", ":"))
 
-    def configuration_text(self) -> str:
+    def encode_initial_configuration(self) -> str:
         """Return the initial cluster configuration, encoded like a configuration entry in the log."""
         addresses = {id: host_port.from_text(address) for id, address in self.members.items()}
         return encode_configuration(Configuration(tuple(sorted(addresses))), addresses, 0)
 
-    def has_members(self, members: Mapping[int, str]) -> bool:
+    def has_same_members(self, members: Mapping[int, str]) -> bool:
         """Return True if `members` equals this identity's members after normalising the addresses."""
         own, others = (
-            {id: host_port.plain(address) for id, address in each.items()} for each in (self.members, members)
+            {id: host_port.normalise_address(address) for id, address in each.items()}
+            for each in (self.members, members)
         )
         return own == others
 
-    def check(self, stored: "Identity", path: Path) -> None:
+    def check_matches(self, stored: "Identity", path: Path) -> None:
         """Raise `WrongFile`, with a remedy, if the `stored` identity differs from this configured one.
 
         An empty `self.cluster_id` matches any cluster ID.
@@ -84,7 +85,7 @@ class Identity:
                 "use that cluster's config.json or another data folder, or begin anew without its data (python "
                 "cluster.py --fresh)"
             )
-        if stored.members and not self.has_members(stored.members):
+        if stored.members and not self.has_same_members(stored.members):
             raise WrongFile(
                 f"{path} was made for {describe_members(stored.members)}, and now "
                 f"{describe_members(self.members)} are configured: a quorum changed by hand loses what was committed. "
@@ -104,15 +105,15 @@ def describe_members(members: Mapping[int, str]) -> str:
     return f"{len(members)} nodes (" + ", ".join(f"n{id} at {members[id]}" for id in sorted(members)) + ")"
 
 
-def members_from_text(text: str) -> dict[int, str]:
+def parse_members(text: str) -> dict[int, str]:
     """Parse the JSON produced by `Identity.encode_members`."""
     return {int(id): str(address) for id, address in json.loads(text).items()}
 
 
-def check_sqlite() -> None:
+def check_sqlite_version() -> None:
     """Raise `StorageError` if Python's SQLite library is too old for a node's files."""
-    if sqlite3.sqlite_version_info < OLDEST_SQLITE:
-        needed = ".".join(map(str, OLDEST_SQLITE))
+    if sqlite3.sqlite_version_info < MIN_SQLITE_VERSION:
+        needed = ".".join(map(str, MIN_SQLITE_VERSION))
         raise StorageError(
             f"this Python has SQLite {sqlite3.sqlite_version}, and a node needs {needed} or later: "
             "run it with a Python that has a newer one. Clients and workers need none"
@@ -124,55 +125,55 @@ def read_identity(raft_file: Path) -> Identity | None:
 
     Raises `StorageError` if the file is unreadable, and `FileInUse` if its node is running.
     """
-    check_sqlite()
+    check_sqlite_version()
     if not raft_file.exists():
         return None
-    with closing(connect(raft_file)) as connection, translated_errors(raft_file):
+    with closing(connect(raft_file)) as connection, translate_storage_errors(raft_file):
         check_header(connection, raft_file)
         return load_identity(connection, raft_file)
 
 
 def load_identity(connection: sqlite3.Connection, path: Path) -> Identity:
     """Return the identity stored in an open Raft file."""
-    row = the_row(connection, path, "SELECT cluster_id, cluster, node_id, members FROM identity")
-    (newest,) = the_row(connection, path, "SELECT max(idx) FROM membership")
-    return Identity(row[0], row[1], row[2], {} if newest else members_from_text(row[3]))
+    row = fetch_required_row(connection, path, "SELECT cluster_id, cluster, node_id, members FROM identity")
+    (newest,) = fetch_required_row(connection, path, "SELECT max(idx) FROM membership")
+    return Identity(row[0], row[1], row[2], {} if newest else parse_members(row[3]))
 
 
-def read_newest_members(raft_file: Path) -> tuple[int, dict[int, Address]]:
+def read_latest_members(raft_file: Path) -> tuple[int, dict[int, Address]]:
     """Return the log index and the member addresses of the latest configuration in a Raft file.
 
     Raises `StorageError` if the file is unreadable, and `FileInUse` if its node is running.
     """
-    check_sqlite()
-    with closing(connect(raft_file)) as connection, translated_errors(raft_file):
+    check_sqlite_version()
+    with closing(connect(raft_file)) as connection, translate_storage_errors(raft_file):
         check_header(connection, raft_file)
         query = "SELECT idx, configuration FROM membership ORDER BY idx DESC LIMIT 1"
-        index, text = the_row(connection, raft_file, query)
+        index, text = fetch_required_row(connection, raft_file, query)
     return index, parse_addresses(text)
 
 
-def read_last_position(raft_file: Path) -> tuple[int, int]:
+def read_last_log_position(raft_file: Path) -> tuple[int, int]:
     """Return the last term and index in a Raft file's log or snapshot. Raises `StorageError` or `FileInUse`."""
-    check_sqlite()
-    with closing(connect(raft_file)) as connection, translated_errors(raft_file):
+    check_sqlite_version()
+    with closing(connect(raft_file)) as connection, translate_storage_errors(raft_file):
         check_header(connection, raft_file)
         entries = "SELECT term, idx FROM log UNION ALL SELECT term, idx FROM snapshot"
-        term, index = the_row(connection, raft_file, f"{entries} ORDER BY idx DESC LIMIT 1")
+        term, index = fetch_required_row(connection, raft_file, f"{entries} ORDER BY idx DESC LIMIT 1")
     return term, index
 
 
-def the_row(connection: sqlite3.Connection, path: Path, query: str) -> tuple[Any, ...]:
+def fetch_required_row(connection: sqlite3.Connection, path: Path, query: str) -> tuple[Any, ...]:
     """Return the first row of a query that must have a result. Raises `DamagedFile` if it has none."""
     row: tuple[Any, ...] | None = connection.execute(query).fetchone()
     if row is None:
-        raise DamagedFile(f"{path} is damaged ({query} finds nothing): {WHAT_TO_DO_WITH_DAMAGE}")
+        raise DamagedFile(f"{path} is damaged ({query} finds nothing): {DAMAGED_FILE_REMEDY}")
     return row
 
 
 def connect(path: Path) -> sqlite3.Connection:
     """Open a SQLite connection in autocommit mode that may be passed between threads."""
-    with translated_errors(path):
+    with translate_storage_errors(path):
         connection = sqlite3.connect(path, isolation_level=None, check_same_thread=False, timeout=1.0)
         # Debian's SQLite overwrites deleted data with zeros, which stalls a node for seconds after a large delete.
         connection.execute("PRAGMA secure_delete = OFF")
@@ -195,27 +196,27 @@ def check_header(connection: sqlite3.Connection, path: Path) -> None:
         )
 
 
-def stamp_header(connection: sqlite3.Connection) -> None:
+def write_header(connection: sqlite3.Connection) -> None:
     """Write Glassraft's application ID and the current format version to a new database."""
     connection.execute(f"PRAGMA application_id = {APPLICATION_ID}")
     connection.execute(f"PRAGMA user_version = {FORMAT_VERSION}")
 
 
-def check_soundness(connection: sqlite3.Connection, path: Path) -> None:
+def check_integrity(connection: sqlite3.Connection, path: Path) -> None:
     """Run SQLite's `quick_check` and raise `DamagedFile` if it fails."""
-    verdict = connection.execute("PRAGMA quick_check(1)").fetchone()[0]
-    if verdict != "ok":
-        in_one_line = " ".join(verdict.split())
-        raise DamagedFile(f"{path} is damaged ({in_one_line}): {WHAT_TO_DO_WITH_DAMAGE}")
+    result = connection.execute("PRAGMA quick_check(1)").fetchone()[0]
+    if result != "ok":
+        summary = " ".join(result.split())
+        raise DamagedFile(f"{path} is damaged ({summary}): {DAMAGED_FILE_REMEDY}")
 
 
-WHAT_TO_DO_WITH_DAMAGE = (
+DAMAGED_FILE_REMEDY = (
     "keep a copy, then replace this server by a new one: python cluster.py remove, and node.py --join. An older copy"
     " of its files has forgotten what the server promised since"
 )
 
 
-class translated_errors:
+class translate_storage_errors:
     """A context manager that converts SQLite and OS errors to a `StorageError` with the file name and a remedy."""
 
     def __init__(self, path: Path) -> None:
@@ -225,32 +226,32 @@ class translated_errors:
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         if isinstance(error, OSError):
-            raise self._disk_failed(error.strerror or str(error)) from error
+            raise self._make_disk_error(error.strerror or str(error)) from error
         if not isinstance(error, sqlite3.Error):
             return
         code = getattr(error, "sqlite_errorcode", None)
         if code is None:
             return  # misuse of the sqlite3 module is a bug, not a storage error
-        if code & PRIMARY_CODE in (sqlite3.SQLITE_BUSY, sqlite3.SQLITE_LOCKED):
+        if code & PRIMARY_ERROR_CODE_MASK in (sqlite3.SQLITE_BUSY, sqlite3.SQLITE_LOCKED):
             raise FileInUse(f"{self.path} is in use by another process: stop that node first") from error
-        if code & PRIMARY_CODE in DISK_REFUSES:
-            raise self._disk_failed(str(error)) from error
-        if code & PRIMARY_CODE in DAMAGED or str(error).startswith("no such "):
-            raise DamagedFile(f"{self.path} is damaged ({error}): {WHAT_TO_DO_WITH_DAMAGE}") from error
+        if code & PRIMARY_ERROR_CODE_MASK in DISK_ERROR_CODES:
+            raise self._make_disk_error(str(error)) from error
+        if code & PRIMARY_ERROR_CODE_MASK in CORRUPTION_ERROR_CODES or str(error).startswith("no such "):
+            raise DamagedFile(f"{self.path} is damaged ({error}): {DAMAGED_FILE_REMEDY}") from error
         name = getattr(error, "sqlite_errorname", code)
         raise StorageError(
             f"{self.path}: SQLite {sqlite3.sqlite_version} could not go on: {error} ({name}). That says nothing "
             "against the file: start again"
         ) from error
 
-    def _disk_failed(self, text: str) -> DiskFailed:
+    def _make_disk_error(self, text: str) -> DiskFailed:
         return DiskFailed(f"{self.path}: {text}: check the disk's space and permissions, then start again")
 
 
-PRIMARY_CODE = 0xFF
+PRIMARY_ERROR_CODE_MASK = 0xFF
 """Mask that extracts the primary error code from an extended SQLite error code."""
 
-DISK_REFUSES = (
+DISK_ERROR_CODES = (
     sqlite3.SQLITE_CANTOPEN,
     sqlite3.SQLITE_FULL,
     sqlite3.SQLITE_IOERR,
@@ -259,7 +260,7 @@ DISK_REFUSES = (
 )
 """SQLite error codes that indicate a problem with the disk or with permissions."""
 
-DAMAGED = (
+CORRUPTION_ERROR_CODES = (
     sqlite3.SQLITE_CONSTRAINT,
     sqlite3.SQLITE_CORRUPT,
     sqlite3.SQLITE_MISMATCH,

@@ -11,8 +11,8 @@ from glassraft.raft.log import Log
 from glassraft.storage.identity import DiskFailed, Identity, WrongFile
 from glassraft.storage.queue_store import QueueStore
 from glassraft.storage.raft_store import RaftStore
-from glassraft.storage.snapshot_file import SnapshotNames, remove
-from glassraft.util.fsync import make_folder
+from glassraft.storage.snapshot_file import SnapshotPaths, remove_database
+from glassraft.util.fsync import make_directory_durably
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +28,7 @@ class NodeFiles:
         self.raft.close()
 
 
-def check_is_new(raft_file: Path) -> None:
+def check_node_is_new(raft_file: Path) -> None:
     """Raise `WrongFile` if the Raft file already exists."""
     if raft_file.exists():
         raise WrongFile(f"{raft_file} exists: a new node must not write over it. Start it without --new")
@@ -39,30 +39,30 @@ def create(raft_file: Path, queue_file: Path, identity: Identity) -> None:
 
     Raises `WrongFile` if the Raft file exists, and `DiskFailed` if the directory is not writable.
     """
-    check_is_new(raft_file)
+    check_node_is_new(raft_file)
     try:
-        make_folder(raft_file.parent)
+        make_directory_durably(raft_file.parent)
     except OSError as error:
         raise DiskFailed(f"{raft_file.parent}: {error.strerror}: choose another data folder") from error
     QueueStore.create(queue_file, identity)
     RaftStore.create(raft_file, identity, queue_file.name)
 
 
-def backup_beside(queue_file: Path) -> Path:
+def backup_path(queue_file: Path) -> Path:
     """Return the path, next to the queue file, at which a node stores a backup until it is downloaded."""
     return queue_file.with_name(f"{queue_file.name.partition('.queue.')[0]}.backup.db")
 
 
-def remove_leftovers(raft_file: Path, queue_file: str) -> None:
+def remove_stale_files(raft_file: Path, queue_file: str) -> None:
     """Delete temporary snapshots and backups, and all queue files except `queue_file`.
 
     Call this only at startup, when none of them is open.
     """
-    names = SnapshotNames(raft_file)
+    names = SnapshotPaths(raft_file)
     for pattern in ("snapshot.db", "backup.db", "incoming.*.db", "queue.db", "queue.*.db"):
         for path in raft_file.parent.glob(f"{names.stem}.{pattern}"):
             if path.name != queue_file:
-                remove(path)
+                remove_database(path)
 
 
 def open_files(raft_file: Path, identity: Identity) -> NodeFiles:
@@ -81,8 +81,10 @@ def open_files(raft_file: Path, identity: Identity) -> NodeFiles:
     try:
         log = raft.load_log()
         queue_file = raft_file.parent / raft.queue_file
-        own = raft.identity
-        stored = replace(identity, cluster_id=own.cluster_id, members=own.members or identity.members)
+        file_identity = raft.identity
+        stored = replace(
+            identity, cluster_id=file_identity.cluster_id, members=file_identity.members or identity.members
+        )
         if not queue_file.exists():
             if log.base.index:
                 raise WrongFile(
@@ -93,8 +95,8 @@ def open_files(raft_file: Path, identity: Identity) -> NodeFiles:
             QueueStore.create(queue_file, stored)
         queue = QueueStore(queue_file, stored)
         try:
-            queue.check_against(log)
-            remove_leftovers(raft_file, raft.queue_file)
+            queue.check_matches_log(log)
+            remove_stale_files(raft_file, raft.queue_file)
         except BaseException:
             queue.close()
             raise

@@ -22,26 +22,26 @@ from glassraft.storage.identity import (
     WrongFile,
     check_header,
     connect,
-    the_row,
-    translated_errors,
+    fetch_required_row,
+    translate_storage_errors,
 )
-from glassraft.storage.snapshot_file import remove
-from glassraft.storage.sqlite_files import new_database, pages_of
+from glassraft.storage.snapshot_file import remove_database
+from glassraft.storage.sqlite_files import measure_space, new_database
 from glassraft.util.fsync import sync_database
 
 CHECKPOINT_PAGES = 4_000
 
-READING_S = 10.0
+READER_DRAIN_TIMEOUT_S = 10.0
 """Seconds to wait for readers before a replaced queue file is deleted. This far exceeds any normal read."""
 
-MOST_READERS = 32
+MAX_READERS = 32
 """Maximum number of concurrent readers. SQLite retains the peak number of descriptors while the file is open."""
 
-IDLE_READERS = 8
+MAX_IDLE_READERS = 8
 """Maximum number of idle read connections to keep for reuse. Each has its own page cache."""
 
 
-class Readers:
+class ReaderPool:
     """A thread-safe pool of read-only connections to one SQLite file."""
 
     def __init__(self, path: Path) -> None:
@@ -52,10 +52,10 @@ class Readers:
         self._lock = RLock()
         self._changed = Condition(self._lock)  # only for waiting and notifying; acquire `_lock` directly
 
-    def take(self) -> sqlite3.Connection | None:
+    def acquire(self) -> sqlite3.Connection | None:
         """Return a connection for exclusive use, waiting if too many are in use, or None if the pool is closed."""
         with self._lock:
-            self._changed.wait_for(lambda: self._is_closed or self._in_use < MOST_READERS)
+            self._changed.wait_for(lambda: self._is_closed or self._in_use < MAX_READERS)
             if self._is_closed:
                 return None
             self._in_use += 1
@@ -65,21 +65,21 @@ class Readers:
             connection = connect(self.path)
             connection.execute("PRAGMA query_only = 1")
         except BaseException:
-            self._one_less()
+            self._decrement_in_use()
             raise
         return connection
 
-    def give_back(self, connection: sqlite3.Connection) -> None:
+    def release(self, connection: sqlite3.Connection) -> None:
         """Return a connection to the pool, or close it if the pool is full or closed."""
         with self._lock:
-            is_kept = len(self._idle) < IDLE_READERS and not self._is_closed
+            is_kept = len(self._idle) < MAX_IDLE_READERS and not self._is_closed
             if is_kept:
                 self._idle.append(connection)
         if not is_kept:
             connection.close()
-        self._one_less()
+        self._decrement_in_use()
 
-    def _one_less(self) -> None:
+    def _decrement_in_use(self) -> None:
         with self._lock:
             self._in_use -= 1
             self._changed.notify_all()
@@ -99,11 +99,11 @@ class Readers:
             self._changed.wait_for(lambda: not self._in_use, timeout_s)
 
 
-def cluster_of(path: Path) -> str:
+def read_cluster_id(path: Path) -> str:
     """Return the cluster ID stored in a queue file. Raises `WrongFile` or `DamagedFile` if the file is invalid."""
-    with translated_errors(path), closing(connect(path)) as connection:
+    with translate_storage_errors(path), closing(connect(path)) as connection:
         check_header(connection, path)
-        cluster_id: str = the_row(connection, path, "SELECT cluster_id FROM applied")[0]
+        cluster_id: str = fetch_required_row(connection, path, "SELECT cluster_id FROM applied")[0]
         return cluster_id
 
 
@@ -116,27 +116,28 @@ class QueueStore:
         Raises `WrongFile`, `DamagedFile` or `DiskFailed`, or `UnknownCommand` if the file needs a newer version.
         """
         self._identity = identity
-        self._left: list[tuple[Readers, sqlite3.Connection]] = []
+        self._replaced_files: list[tuple[ReaderPool, sqlite3.Connection]] = []
         self._open(path)
 
     def _open(self, path: Path) -> None:
         identity = self._identity
         self.path = path
         self.connection = connect(path)
-        self._readers = Readers(path)
-        self._owes_commit = False
+        self._readers = ReaderPool(path)
+        self._has_uncommitted_changes = False
         try:
-            with translated_errors(path):
+            with translate_storage_errors(path):
                 check_header(self.connection, path)
                 self.connection.execute("PRAGMA journal_mode = WAL")
                 self.connection.execute("PRAGMA synchronous = NORMAL")
                 self.connection.execute(f"PRAGMA wal_autocheckpoint = {CHECKPOINT_PAGES}")
-                cluster_id, node_id, format = the_row(
+                cluster_id, node_id, format = fetch_required_row(
                     self.connection, path, "SELECT cluster_id, node_id, format FROM applied"
                 )
-                if format != schema.FORMAT:
+                if format != schema.FORMAT_VERSION:
                     raise WrongFile(
-                        f"{path} has tables of format {format}, and this Glassraft reads format {schema.FORMAT}: "
+                        f"{path} has tables of format {format}, "
+                        f"and this Glassraft reads format {schema.FORMAT_VERSION}: "
                         "go on with the version that wrote it, or make a new cluster in another data folder"
                     )
                 if (cluster_id, node_id) != (identity.cluster_id, identity.node_id):
@@ -154,9 +155,11 @@ class QueueStore:
         """Create an empty queue file, and sync it and its directory."""
         with new_database(path) as connection:
             schema.create(connection, identity.cluster_id, identity.node_id)
-            connection.execute("UPDATE applied SET configuration = ?", (identity.configuration_text(),))
+            connection.execute(
+                "UPDATE applied SET configuration = ?", (identity.encode_initial_configuration(),)
+            )
 
-    def check_against(self, log: Log) -> None:
+    def check_matches_log(self, log: Log) -> None:
         """Raise `WrongFile` unless the queue's last applied entry is in `log` or is the log's base."""
         applied = LogPosition(self.machine.applied_term, self.machine.applied_index)
         if applied.index < log.base.index:
@@ -177,25 +180,25 @@ class QueueStore:
         Raises `DiskFailed`, `DamagedFile` or any error of the state machine. The file is then rolled back to the
         last commit, and the node must stop and reopen it.
         """
-        with self._all_or_nothing():
-            if not self._owes_commit:
+        with self._rollback_on_error():
+            if not self._has_uncommitted_changes:
                 self.connection.execute("BEGIN IMMEDIATE")
-                self._owes_commit = True
+                self._has_uncommitted_changes = True
             return self.machine.apply_all(
                 (entry.index, entry.term, entry.kind, entry.command) for entry in entries
             )
 
     @contextmanager
-    def _all_or_nothing(self) -> Iterator[None]:
+    def _rollback_on_error(self) -> Iterator[None]:
         """Roll back on any exception, so that a partly applied command is never committed, even during shutdown.
 
         Also raise `DiskFailed` if an error during a read has already rolled back earlier commands.
         """
-        if self._owes_commit and not self.connection.in_transaction:
+        if self._has_uncommitted_changes and not self.connection.in_transaction:
             raise DiskFailed(
                 f"{self.path} lost its last changes to an error: check the disk's space and health, and start again"
             )
-        with translated_errors(self.path):
+        with translate_storage_errors(self.path):
             try:
                 yield
             except BaseException:
@@ -208,75 +211,75 @@ class QueueStore:
 
         Many `apply` calls share one commit. A node that crashes before it applies the entries again from the log.
         """
-        if self._owes_commit:
-            with self._all_or_nothing():
+        if self._has_uncommitted_changes:
+            with self._rollback_on_error():
                 self.machine.flush()
                 self.connection.execute("COMMIT")
-                self._owes_commit = False
+                self._has_uncommitted_changes = False
 
-    def go_back(self) -> None:
+    def rollback(self) -> None:
         """Restore the file and the in-memory state to the last commit, even if `apply` was interrupted."""
-        with translated_errors(self.path):
+        with translate_storage_errors(self.path):
             self.connection.rollback()
-            self.machine.read_again()
-            self._owes_commit = False
+            self.machine.reload()
+            self._has_uncommitted_changes = False
 
     def used_bytes(self) -> int:
         """Return the size of the queue file without its free pages. Call only from the thread that applies entries."""
-        with translated_errors(self.path):
-            return pages_of(self.connection).used
+        with translate_storage_errors(self.path):
+            return measure_space(self.connection).used
 
     def free_bytes(self) -> int:
         """Return the size of the queue file's free pages. Call only from the thread that applies entries."""
-        with translated_errors(self.path):
-            return pages_of(self.connection).free
+        with translate_storage_errors(self.path):
+            return measure_space(self.connection).free
 
     def sync(self) -> None:
         """Flush all earlier commits to disk. Any thread may call this; it blocks until the disk has finished."""
-        with translated_errors(self.path):
+        with translate_storage_errors(self.path):
             sync_database(self.path)
 
-    def go_on_from(self, file: str) -> None:
+    def switch_to_file(self, file: str) -> None:
         """Switch to `file`, an installed snapshot in the same directory that supersedes the current queue file.
 
-        Active readers continue on the old file, which `remove_replaced_files` closes and deletes later.
+        Active readers continue on the old file, which `remove_old_files` closes and deletes later.
         """
         readers, connection = self._readers, self.connection
         self._open(self.path.parent / file)
         readers.close()
-        self._left.append((readers, connection))
+        self._replaced_files.append((readers, connection))
 
-    def remove_left(self) -> None:
+    def remove_old_files(self) -> None:
         """Close and delete the queue files replaced by snapshots, after waiting for their readers. Use from one
         thread.
         """
-        while self._left:
-            readers, connection = self._left.pop()
+        while self._replaced_files:
+            readers, connection = self._replaced_files.pop()
             with suppress(sqlite3.Error):  # the contents are obsolete
                 connection.close()
-            readers.wait_until_unused(READING_S)
-            remove(readers.path)
+            readers.wait_until_unused(READER_DRAIN_TIMEOUT_S)
+            remove_database(readers.path)
 
-    def own_reader(self) -> QueueReader:
+    def uncommitted_reader(self) -> QueueReader:
         """Return a reader that also sees uncommitted changes. Call only from the thread that applies entries."""
-        with self._all_or_nothing():
+        with self._rollback_on_error():
             self.machine.drain()
         return QueueReader(self.connection)
 
     @contextmanager
-    def reading(self) -> Iterator[QueueReader]:
+    def open_reader(self) -> Iterator[QueueReader]:
         """Yield a single-threaded reader of the committed queue. Readers and the writer never block each other."""
-        with translated_errors(self.path):
-            readers, connection = self._take_reader()
+        with translate_storage_errors(self.path):
+            readers, connection = self._acquire_reader()
             try:
                 yield QueueReader(connection)
             finally:
-                readers.give_back(connection)
+                readers.release(connection)
 
-    def _take_reader(self) -> tuple[Readers, sqlite3.Connection]:
+    def _acquire_reader(self) -> tuple[ReaderPool, sqlite3.Connection]:
         while True:
             readers = self._readers
-            connection = readers.take()
+            connection = readers.acquire()
             if connection is not None:
                 return readers, connection
             if readers is self._readers:  # otherwise a snapshot has just replaced the file, so retry
@@ -285,8 +288,8 @@ class QueueStore:
     def close(self) -> None:
         """Commit and close the file and all idle readers. If the commit fails, the log restores the changes."""
         self._readers.close()
-        self.remove_left()
+        self.remove_old_files()
         with suppress(DiskFailed):
             self.commit()
-        with translated_errors(self.path):
+        with translate_storage_errors(self.path):
             self.connection.close()

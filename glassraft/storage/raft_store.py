@@ -15,19 +15,19 @@ from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition
 from glassraft.raft.ready import HardState, SnapshotInstallation
 from glassraft.storage import recovery
 from glassraft.storage.identity import (
-    WHAT_TO_DO_WITH_DAMAGE,
+    DAMAGED_FILE_REMEDY,
     DamagedFile,
     Identity,
     WrongFile,
     check_header,
-    check_soundness,
-    check_sqlite,
+    check_integrity,
+    check_sqlite_version,
     connect,
+    fetch_required_row,
     load_identity,
-    the_row,
-    translated_errors,
+    translate_storage_errors,
 )
-from glassraft.storage.sqlite_files import new_database, pages_of
+from glassraft.storage.sqlite_files import measure_space, new_database
 from glassraft.util.fsync import sync_database
 
 SCHEMA = (
@@ -49,10 +49,10 @@ CHECKPOINT_PAGES = 2_000
 
 PAGE_BYTES = 4_096
 
-READ_BYTES = 4 * 1024 * 1024
+READ_BATCH_BYTES = 4 * 1024 * 1024
 """Bytes of log to read at a time for a lagging follower or state machine. This exceeds one message or batch."""
 
-CHECK_SIZE_LIMIT = 64 * 1024 * 1024
+MAX_INTEGRITY_CHECK_BYTES = 64 * 1024 * 1024
 """Maximum size of a Raft file that gets an integrity check at startup, so that the check takes about a second.
 
 Corruption in a larger file is detected when the page is read, and stops the node at that point.
@@ -67,32 +67,36 @@ class RaftStore:
 
         Raises `WrongFile`, `DamagedFile` or `DiskFailed`.
         """
-        check_sqlite()
+        check_sqlite_version()
         self.path = path
         self.connection = connect(path)
         try:
-            with translated_errors(path):
+            with translate_storage_errors(path):
                 self.connection.execute("PRAGMA locking_mode = EXCLUSIVE")
                 check_header(self.connection, path)
-                self._set_up()
+                self._configure_and_lock()
                 # A killed process may have left unsynced writes in the write-ahead log. SQLite reads them without
                 # syncing, and Raft treats everything that it loads as durable.
                 sync_database(path)
-                if path.stat().st_size <= CHECK_SIZE_LIMIT:
-                    check_soundness(self.connection, path)
+                if path.stat().st_size <= MAX_INTEGRITY_CHECK_BYTES:
+                    check_integrity(self.connection, path)
                 self.identity = load_identity(self.connection, path)
-                recovery.refuse_retired(self.connection, path, self.identity.node_id)
-                identity.check(self.identity, path)
-                hard_state = the_row(self.connection, path, "SELECT term, voted_for FROM hard_state")
+                recovery.check_not_retired(self.connection, path, self.identity.node_id)
+                identity.check_matches(self.identity, path)
+                hard_state = fetch_required_row(
+                    self.connection, path, "SELECT term, voted_for FROM hard_state"
+                )
                 self.hard_state = HardState(*hard_state)
-                self.queue_file = str(the_row(self.connection, path, "SELECT queue_file FROM snapshot")[0])
-                self.check_beginning()
-            self._lengthen_wal()
+                self.queue_file = str(
+                    fetch_required_row(self.connection, path, "SELECT queue_file FROM snapshot")[0]
+                )
+                self.check_log_start()
+            self._preallocate_wal()
         except BaseException:
             self.connection.close()
             raise
 
-    def _set_up(self) -> None:
+    def _configure_and_lock(self) -> None:
         self.connection.execute("PRAGMA journal_mode = WAL")
         self.connection.execute("PRAGMA synchronous = FULL")
         self.connection.execute(f"PRAGMA wal_autocheckpoint = {CHECKPOINT_PAGES}")
@@ -100,7 +104,7 @@ class RaftStore:
         self.connection.execute("BEGIN IMMEDIATE")
         self.connection.execute("COMMIT")
 
-    def _lengthen_wal(self) -> None:
+    def _preallocate_wal(self) -> None:
         """Grow the write-ahead log to its full size once, so that later writes overwrite it in place.
 
         Syncing a growing file also writes the file system's journal, which was measured to take twice as long. If
@@ -124,7 +128,7 @@ class RaftStore:
     @classmethod
     def create(cls, path: Path, identity: Identity, queue_file: str, base: LogPosition = EMPTY_LOG) -> None:
         """Create a Raft file whose log starts after `base`, and sync it and its directory."""
-        check_sqlite()
+        check_sqlite_version()
         if path.exists():
             raise WrongFile(
                 f"{path} exists: a new node must not write over it. Move it away, or start without --new"
@@ -134,10 +138,12 @@ class RaftStore:
                 connection.execute(statement)
             connection.execute(
                 "INSERT INTO identity VALUES (1, ?, ?, ?, ?)",
-                (identity.cluster_id, identity.cluster, identity.node_id, identity.members_text()),
+                (identity.cluster_id, identity.cluster, identity.node_id, identity.encode_members()),
             )
             connection.execute("INSERT INTO hard_state VALUES (1, ?, NULL)", (base.term,))
-            connection.execute("INSERT INTO membership VALUES (0, 0, ?)", (identity.configuration_text(),))
+            connection.execute(
+                "INSERT INTO membership VALUES (0, 0, ?)", (identity.encode_initial_configuration(),)
+            )
             connection.execute(
                 "INSERT INTO snapshot VALUES (1, ?, ?, ?)", (base.index, base.term, queue_file)
             )
@@ -147,48 +153,52 @@ class RaftStore:
     @property
     def base(self) -> LogPosition:
         """The position of the last compacted entry, after which the log starts (§7)."""
-        return LogPosition(*the_row(self.connection, self.path, "SELECT term, idx FROM snapshot"))
+        return LogPosition(*fetch_required_row(self.connection, self.path, "SELECT term, idx FROM snapshot"))
 
-    def check_beginning(self) -> None:
+    def check_log_start(self) -> None:
         """Raise `DamagedFile` unless the first log entry directly follows the last compacted entry."""
         first = self.connection.execute("SELECT min(idx) FROM log").fetchone()[0]
         base = self.base.index
         if first is not None and first != base + 1:
             raise DamagedFile(
                 f"{self.path} is damaged (its log begins at {first}, after {base} was compacted): "
-                f"{WHAT_TO_DO_WITH_DAMAGE}"
+                f"{DAMAGED_FILE_REMEDY}"
             )
 
     def load_log(self) -> Log:
         """Return a `Log` that holds the term boundaries and newest entries in memory and reads the rest on demand."""
-        with translated_errors(self.path):
+        with translate_storage_errors(self.path):
             base = self.base
             last_index = self.connection.execute("SELECT max(idx) FROM log").fetchone()[0] or base.index
             terms = self.connection.execute("SELECT term, first_idx FROM terms ORDER BY term").fetchall()
         return Log(
-            base=base, terms=terms, tail=self._tail(last_index), last_index=last_index, read=self.read_some
+            base=base,
+            terms=terms,
+            tail=self._read_log_tail(last_index),
+            last_index=last_index,
+            read=self.read_batch,
         )
 
-    def load_history(self) -> list[tuple[int, Configuration]]:
+    def load_configurations(self) -> list[tuple[int, Configuration]]:
         """Return the stored cluster configurations as (log index, configuration) pairs, oldest first."""
-        return [(index, parse_configuration(text)) for index, text in self._membership()]
+        return [(index, parse_configuration(text)) for index, text in self._read_membership_rows()]
 
     def load_addresses(self) -> dict[int, Address]:
         """Return the latest address of every server that appears in a stored configuration."""
         addresses: dict[int, Address] = {}
-        for _, text in self._membership():
+        for _, text in self._read_membership_rows():
             addresses.update(parse_addresses(text))
         return addresses
 
-    def _membership(self) -> list[tuple[int, str]]:
-        with translated_errors(self.path):
+    def _read_membership_rows(self) -> list[tuple[int, str]]:
+        with translate_storage_errors(self.path):
             return self.connection.execute(
                 "SELECT idx, configuration FROM membership ORDER BY idx"
             ).fetchall()
 
-    def _tail(self, last_index: int) -> list[Entry]:
+    def _read_log_tail(self, last_index: int) -> list[Entry]:
         size, first = 0, last_index + 1
-        with translated_errors(self.path):
+        with translate_storage_errors(self.path):
             rows = self.connection.execute("SELECT idx, length(command) FROM log ORDER BY idx DESC")
             for index, length in rows:
                 size += length
@@ -200,24 +210,24 @@ class RaftStore:
 
     def read(self, first: int, last: int) -> list[Entry]:
         """Return the log entries from index `first` to `last`, inclusive."""
-        with translated_errors(self.path):
-            return [Entry(*row) for row in self._rows(first, last)]
+        with translate_storage_errors(self.path):
+            return [Entry(*row) for row in self._select_entries(first, last)]
 
-    def read_some(self, first: int, last: int) -> list[Entry]:
+    def read_batch(self, first: int, last: int) -> list[Entry]:
         """Return the entries from `first` to `last`, but stop once they add up to `READ_BATCH_BYTES`."""
         entries: list[Entry] = []
         size = 0
-        with translated_errors(self.path):
-            rows = self._rows(first, last)
+        with translate_storage_errors(self.path):
+            rows = self._select_entries(first, last)
             for row in rows:
                 entries.append(Entry(*row))
                 size += len(entries[-1].command)
-                if size >= READ_BYTES:
+                if size >= READ_BATCH_BYTES:
                     break
             rows.close()
         return entries
 
-    def _rows(self, first: int, last: int) -> sqlite3.Cursor:
+    def _select_entries(self, first: int, last: int) -> sqlite3.Cursor:
         query = "SELECT idx, term, kind, command FROM log WHERE idx BETWEEN ? AND ? ORDER BY idx"
         return self.connection.execute(query, (first, last))
 
@@ -228,9 +238,9 @@ class RaftStore:
 
         def write() -> None:
             self._write_state(hard_state, truncate_from)
-            self._insert(entries)
+            self._insert_entries(entries)
 
-        self._durably(write)
+        self._run_transaction(write)
         if hard_state is not None:
             self.hard_state = hard_state
 
@@ -255,24 +265,24 @@ class RaftStore:
             if not installation.keeps_log:
                 for table in ("log", "terms", "membership"):
                     execute(f"DELETE FROM {table}")
-            self._cut_below(snapshot.last)
+            self._discard_log_prefix(snapshot.last)
             execute("DELETE FROM membership WHERE idx <= ?", (snapshot.last.index,))
             execute("INSERT INTO membership VALUES (?, 0, ?)", (snapshot.configuration_index, configuration))
             execute("UPDATE snapshot SET queue_file = ?", (queue_file,))
-            self._insert(entries)
+            self._insert_entries(entries)
 
-        self._durably(write)
+        self._run_transaction(write)
         if hard_state is not None:
             self.hard_state = hard_state
         self.queue_file = queue_file
 
     def retire(self, successor: str) -> None:
         """Record that the cluster at `successor` replaced this node's cluster. The file cannot be reopened."""
-        self._durably(lambda: recovery.retire(self.connection, successor))
+        self._run_transaction(lambda: recovery.mark_retired(self.connection, successor))
 
-    def go_on_alone(self, identity: Identity, base: LogPosition, queue_file: str) -> None:
+    def force_new_cluster(self, identity: Identity, base: LogPosition, queue_file: str) -> None:
         """Atomically make this node the only member of a new cluster whose log starts after `base`."""
-        self._durably(lambda: recovery.go_on_alone(self.connection, identity, base, queue_file))
+        self._run_transaction(lambda: recovery.force_new_cluster(self.connection, identity, base, queue_file))
 
     def _write_state(self, hard_state: HardState | None, truncate_from: int | None) -> None:
         execute = self.connection.execute
@@ -283,9 +293,9 @@ class RaftStore:
             execute("DELETE FROM terms WHERE first_idx >= ?", (truncate_from,))
             execute("DELETE FROM membership WHERE idx >= ?", (truncate_from,))
 
-    def _durably(self, write: Callable[[], None]) -> None:
+    def _run_transaction(self, write: Callable[[], None]) -> None:
         """Run `write` in one synced transaction, and roll back if it fails."""
-        with translated_errors(self.path):
+        with translate_storage_errors(self.path):
             self.connection.execute("BEGIN IMMEDIATE")
             try:
                 write()
@@ -295,7 +305,7 @@ class RaftStore:
                     self.connection.execute("ROLLBACK")
                 raise
 
-    def _insert(self, entries: Sequence[Entry]) -> None:
+    def _insert_entries(self, entries: Sequence[Entry]) -> None:
         previous_term = 0
         for entry in entries:
             if entry.term != previous_term:
@@ -319,9 +329,9 @@ class RaftStore:
 
         On `DiskFailed`, nothing was written.
         """
-        self._durably(lambda: self._cut_below(base))
+        self._run_transaction(lambda: self._discard_log_prefix(base))
 
-    def _cut_below(self, base: LogPosition) -> None:
+    def _discard_log_prefix(self, base: LogPosition) -> None:
         execute = self.connection.execute
         execute("UPDATE snapshot SET idx = ?, term = ?", (base.index, base.term))
         execute("DELETE FROM log WHERE idx <= ?", (base.index,))
@@ -340,14 +350,14 @@ class RaftStore:
 
     def free_bytes(self) -> int:
         """Return the size of the Raft file's free pages. Call only from the thread that calls `save`."""
-        with translated_errors(self.path):
-            return pages_of(self.connection).free
+        with translate_storage_errors(self.path):
+            return measure_space(self.connection).free
 
-    def persisted(self, last_log: LogPosition) -> Persisted:
+    def persisted_input(self, last_log: LogPosition) -> Persisted:
         """Return the `Persisted` input that notifies `Server` of a completed `save`."""
         return Persisted(self.hard_state, last_log)
 
     def close(self) -> None:
         """Close the Raft file. Every completed `save` is already durable."""
-        with translated_errors(self.path):
+        with translate_storage_errors(self.path):
             self.connection.close()

@@ -9,15 +9,15 @@ from contextlib import closing
 from pathlib import Path
 from typing import Any, Final, NamedTuple
 
-from glassraft.jobqueue.machine.restoring import Beginning, go_on
+from glassraft.jobqueue.machine.restoring import RestoreParameters, adopt_survivor_queue
 from glassraft.raft.configuration import parse_addresses
 from glassraft.raft.messages import LogPosition
 from glassraft.storage import snapshot_file
-from glassraft.storage.identity import Identity, WrongFile, connect, translated_errors
-from glassraft.storage.snapshot_file import SnapshotNames
+from glassraft.storage.identity import Identity, WrongFile, connect, translate_storage_errors
+from glassraft.storage.snapshot_file import SnapshotPaths
 from glassraft.util import host_port
 
-TABLES: Final = (
+RECOVERY_SCHEMA: Final = (
     "CREATE TABLE IF NOT EXISTS retired (successor TEXT NOT NULL) STRICT",
     "CREATE TABLE IF NOT EXISTS left_behind (cluster_id TEXT NOT NULL, node_id INTEGER NOT NULL,"
     " address TEXT NOT NULL) STRICT",
@@ -25,7 +25,7 @@ TABLES: Final = (
 """The tables that record a forced recovery. They are created only in Raft files that need them."""
 
 
-class LeftBehind(NamedTuple):
+class AbandonedNode(NamedTuple):
     """A node excluded by a forced recovery. It may restart without knowing that its cluster was replaced."""
 
     cluster_id: str
@@ -33,20 +33,20 @@ class LeftBehind(NamedTuple):
     address: str
 
 
-def retire(connection: sqlite3.Connection, successor: str) -> None:
+def mark_retired(connection: sqlite3.Connection, successor: str) -> None:
     """Mark the Raft file as retired in favour of the cluster at `successor`. Call within a transaction."""
     _make_tables(connection)
     connection.execute("INSERT INTO retired VALUES (?)", (successor,))
 
 
-def refuse_retired(connection: sqlite3.Connection, path: Path, node_id: int) -> None:
+def check_not_retired(connection: sqlite3.Connection, path: Path, node_id: int) -> None:
     """Raise `WrongFile` if the node was retired because a recovered cluster replaced its own."""
-    found = _rows(connection, "retired", "SELECT successor FROM retired")
+    found = _query_if_table_exists(connection, "retired", "SELECT successor FROM retired")
     if found:
-        raise WrongFile(f"{path} is retired: {what_to_do_when_retired(node_id, found[0][0])}")
+        raise WrongFile(f"{path} is retired: {format_retirement_message(node_id, found[0][0])}")
 
 
-def what_to_do_when_retired(node_id: int, successor: str) -> str:
+def format_retirement_message(node_id: int, successor: str) -> str:
     """Return the message that explains why a node is retired and how it can join the new cluster."""
     return (
         f"a majority of its cluster was given up for lost, and {successor} went on as a new cluster. Move the files of "
@@ -55,64 +55,73 @@ def what_to_do_when_retired(node_id: int, successor: str) -> str:
     )
 
 
-def left_behind(connection: sqlite3.Connection) -> list[LeftBehind]:
+def read_abandoned_nodes(connection: sqlite3.Connection) -> list[AbandonedNode]:
     """Return the members of the old cluster that were excluded when this node was recovered."""
-    rows = _rows(connection, "left_behind", "SELECT cluster_id, node_id, address FROM left_behind")
-    return [LeftBehind(*row) for row in rows]
+    rows = _query_if_table_exists(
+        connection, "left_behind", "SELECT cluster_id, node_id, address FROM left_behind"
+    )
+    return [AbandonedNode(*row) for row in rows]
 
 
 def copy_queue(
-    queue_file: Path, names: SnapshotNames, identity: Identity, at_ms: int
+    queue_file: Path, names: SnapshotPaths, identity: Identity, at_ms: int
 ) -> tuple[LogPosition, str]:
     """Copy a survivor's queue file for the new cluster. The queue must have applied the whole log.
 
     Return the new log's base and the copy's file name. A restart deletes the copy until the Raft file refers to it.
     """
-    copy = names.made
-    snapshot_file.make(queue_file, copy)
-    with translated_errors(copy), closing(connect(copy)) as connection:
+    copy = names.outgoing
+    snapshot_file.create(queue_file, copy)
+    with translate_storage_errors(copy), closing(connect(copy)) as connection:
         connection.execute("PRAGMA synchronous = FULL")
         connection.execute("BEGIN")
-        go_on(
-            connection, Beginning(identity.cluster_id, identity.configuration_text(), at_ms), identity.node_id
+        adopt_survivor_queue(
+            connection,
+            RestoreParameters(identity.cluster_id, identity.encode_initial_configuration(), at_ms),
+            identity.node_id,
         )
         connection.execute("COMMIT")
         base = snapshot_file.last_applied(connection, copy)
     target = names.installed(base.index)
-    snapshot_file.put_in_place(copy, target)
+    snapshot_file.rename_durably(copy, target)
     return base, target.name
 
 
-def go_on_alone(
+def force_new_cluster(
     connection: sqlite3.Connection, identity: Identity, base: LogPosition, queue_file: str
 ) -> None:
     """Rewrite the Raft file for a new single-node cluster and record the old members. Call within a transaction."""
     execute = connection.execute
     _make_tables(connection)
-    (old,) = execute("SELECT cluster_id FROM identity").fetchone()
+    (old_cluster_id,) = execute("SELECT cluster_id FROM identity").fetchone()
     (members,) = execute("SELECT configuration FROM membership ORDER BY idx DESC LIMIT 1").fetchone()
     connection.executemany(
         "INSERT INTO left_behind VALUES (?, ?, ?)",
         [
-            (old, id, host_port.to_text(*address))
+            (old_cluster_id, id, host_port.to_text(*address))
             for id, address in parse_addresses(members).items()
             if id != identity.node_id
         ],
     )
     for table in ("log", "terms", "membership"):
         execute(f"DELETE FROM {table}")
-    execute("UPDATE identity SET cluster_id = ?, members = ?", (identity.cluster_id, identity.members_text()))
+    execute(
+        "UPDATE identity SET cluster_id = ?, members = ?", (identity.cluster_id, identity.encode_members())
+    )
     execute("UPDATE hard_state SET voted_for = NULL")
     # The index is not 0, so that the old member list in config.json is ignored for the new cluster.
-    execute("INSERT INTO membership VALUES (?, ?, ?)", (base.index, base.term, identity.configuration_text()))
+    execute(
+        "INSERT INTO membership VALUES (?, ?, ?)",
+        (base.index, base.term, identity.encode_initial_configuration()),
+    )
     execute("UPDATE snapshot SET idx = ?, term = ?, queue_file = ?", (base.index, base.term, queue_file))
 
 
 def _make_tables(connection: sqlite3.Connection) -> None:
-    for statement in TABLES:
+    for statement in RECOVERY_SCHEMA:
         connection.execute(statement)
 
 
-def _rows(connection: sqlite3.Connection, table: str, query: str) -> list[Any]:
-    is_there = connection.execute("SELECT 1 FROM sqlite_master WHERE name = ?", (table,)).fetchone()
-    return connection.execute(query).fetchall() if is_there else []
+def _query_if_table_exists(connection: sqlite3.Connection, table: str, query: str) -> list[Any]:
+    exists = connection.execute("SELECT 1 FROM sqlite_master WHERE name = ?", (table,)).fetchone()
+    return connection.execute(query).fetchall() if exists else []

@@ -20,20 +20,20 @@ from glassraft.storage.identity import (
     Identity,
     check_header,
     connect,
-    the_row,
-    translated_errors,
+    fetch_required_row,
+    translate_storage_errors,
 )
-from glassraft.storage.sqlite_files import pages_of
-from glassraft.util.fsync import sync_file, sync_folder
+from glassraft.storage.sqlite_files import measure_space
+from glassraft.util.fsync import sync_directory, sync_file
 
-LEFT_FREE_BYTES = 64 * 1024 * 1024
+MIN_FREE_DISK_BYTES = 64 * 1024 * 1024
 """Disk space that must remain free after a snapshot is written, because the node stops if its own writes fail."""
 
-READ_BYTES = 1024 * 1024
+HASH_CHUNK_BYTES = 1024 * 1024
 
 
 @dataclass(frozen=True, slots=True)
-class MadeSnapshot:
+class CreatedSnapshot:
     """A locally created snapshot's last included entry, size in bytes and SHA-256."""
 
     last: LogPosition
@@ -42,7 +42,7 @@ class MadeSnapshot:
 
 
 @dataclass(frozen=True, slots=True)
-class SnapshotNames:
+class SnapshotPaths:
     """The paths of a node's snapshot files, which are in the same directory as its Raft file."""
 
     raft_file: Path
@@ -52,50 +52,52 @@ class SnapshotNames:
         """The common prefix of the node's file names, such as "node-1"."""
         return self.raft_file.name.removesuffix(".raft.db")
 
-    def _beside(self, ending: str) -> Path:
-        return self.raft_file.with_name(f"{self.stem}.{ending}.db")
+    def _sibling_path(self, suffix: str) -> Path:
+        return self.raft_file.with_name(f"{self.stem}.{suffix}.db")
 
     @property
-    def made(self) -> Path:
+    def outgoing(self) -> Path:
         """The path of the snapshot that is sent to followers."""
-        return self._beside("snapshot")
+        return self._sibling_path("snapshot")
 
     def incoming(self, number: int) -> Path:
         """Return the path for the `number`th snapshot received since the node started."""
-        return self._beside(f"incoming.{number}")
+        return self._sibling_path(f"incoming.{number}")
 
     def installed(self, index: int) -> Path:
         """Return the path of the queue file installed from a snapshot whose last included index is `index`."""
-        return self._beside(f"queue.{index}")
+        return self._sibling_path(f"queue.{index}")
 
 
-def make(queue_file: Path, target: Path) -> MadeSnapshot:
+def create(queue_file: Path, target: Path) -> CreatedSnapshot:
     """Copy the committed contents of `queue_file` to `target` without blocking the writer.
 
     Raises `DiskFailed` or `DamagedFile`, in which case `target` is deleted.
     """
-    remove(target)
+    remove_database(target)
     try:
-        with translated_errors(queue_file), closing(connect(queue_file)) as connection:
-            look_for_room(pages_of(connection).used, target)
+        with translate_storage_errors(queue_file), closing(connect(queue_file)) as connection:
+            check_free_space(measure_space(connection).used, target)
             connection.execute("VACUUM INTO ?", (str(target),))
-        with translated_errors(target):
+        with translate_storage_errors(target):
             with closing(connect(target)) as connection:
                 last = last_applied(connection, target)
-            return MadeSnapshot(last, target.stat().st_size, sha256_of(target))
+            return CreatedSnapshot(last, target.stat().st_size, hash_file(target))
     except BaseException:
-        remove(target)
+        remove_database(target)
         raise
 
 
 def last_applied(connection: sqlite3.Connection, path: Path) -> LogPosition:
     """Return the term and index of the last entry applied to a queue file."""
-    return LogPosition(*the_row(connection, path, "SELECT applied_term, applied_index FROM applied"))
+    return LogPosition(
+        *fetch_required_row(connection, path, "SELECT applied_term, applied_index FROM applied")
+    )
 
 
-def look_for_room(size: int, target: Path) -> None:
+def check_free_space(size: int, target: Path) -> None:
     """Raise `DiskFailed` if writing `size` bytes to `target` would leave too little free disk space."""
-    free, needed = shutil.disk_usage(target.parent).free, size + LEFT_FREE_BYTES
+    free, needed = shutil.disk_usage(target.parent).free, size + MIN_FREE_DISK_BYTES
     if free < needed:
         raise DiskFailed(
             f"a copy of {size:,} bytes needs {needed:,} free on the disk of {target}, which has {free:,}: "
@@ -105,25 +107,25 @@ def look_for_room(size: int, target: Path) -> None:
 
 def read_chunk(path: Path, offset: int, size: int) -> bytes:
     """Return up to `size` bytes of a file, starting at `offset`. Raises `DiskFailed`."""
-    with translated_errors(path), path.open("rb") as file:
+    with translate_storage_errors(path), path.open("rb") as file:
         file.seek(offset)
         return file.read(size)
 
 
 def write_chunk(path: Path, offset: int, data: bytes) -> None:
     """Write a snapshot chunk at `offset`. The file is not synced until `verify`. Raises `DiskFailed`."""
-    with translated_errors(path), path.open("r+b" if offset else "wb") as file:
+    with translate_storage_errors(path), path.open("r+b" if offset else "wb") as file:
         file.seek(offset)
         file.write(data)
 
 
-def check(path: Path, snapshot: SnapshotMeta, identity: Identity) -> str:
+def verify(path: Path, snapshot: SnapshotMeta, identity: Identity) -> str:
     """Verify a received snapshot file against its metadata, assign it to this node, and sync it.
 
     Return the snapshot's encoded cluster configuration. Raises `DamagedFile` or `DiskFailed`.
     """
-    with translated_errors(path):
-        if path.stat().st_size != snapshot.size or sha256_of(path) != snapshot.sha256:
+    with translate_storage_errors(path):
+        if path.stat().st_size != snapshot.size or hash_file(path) != snapshot.sha256:
             raise DamagedFile(f"{path} is not the snapshot {snapshot.id}: its size or its SHA-256 differs")
         with closing(connect(path)) as connection:
             configuration = _check_contents(connection, path, snapshot, identity)
@@ -138,10 +140,10 @@ def _check_contents(
     connection: sqlite3.Connection, path: Path, snapshot: SnapshotMeta, identity: Identity
 ) -> str:
     check_header(connection, path)
-    verdict = connection.execute("PRAGMA integrity_check(1)").fetchone()[0]
-    if verdict != "ok":
-        raise DamagedFile(f"{path}, the snapshot {snapshot.id}, is damaged: {verdict}")
-    term, index, cluster_id, configuration = the_row(
+    result = connection.execute("PRAGMA integrity_check(1)").fetchone()[0]
+    if result != "ok":
+        raise DamagedFile(f"{path}, the snapshot {snapshot.id}, is damaged: {result}")
+    term, index, cluster_id, configuration = fetch_required_row(
         connection, path, "SELECT applied_term, applied_index, cluster_id, configuration FROM applied"
     )
     if (LogPosition(term, index), cluster_id) != (snapshot.last, identity.cluster_id):
@@ -157,24 +159,24 @@ def _check_contents(
     raise DamagedFile(f"{path}, the snapshot {snapshot.id}, has another configuration: {text[:200]}")
 
 
-def put_in_place(path: Path, target: Path) -> None:
+def rename_durably(path: Path, target: Path) -> None:
     """Rename a verified snapshot to `target` and sync the directory. The file must not be open."""
-    with translated_errors(path):
+    with translate_storage_errors(path):
         path.replace(target)
-        sync_folder(target.parent)
+        sync_directory(target.parent)
 
 
-def remove(path: Path) -> None:
+def remove_database(path: Path) -> None:
     """Delete a queue or snapshot file and SQLite's auxiliary files, ignoring errors."""
     for suffix in ("", "-wal", "-shm", "-journal"):
         with suppress(OSError):  # missing, or still open on Windows; the next start deletes it
             path.with_name(path.name + suffix).unlink()
 
 
-def sha256_of(path: Path) -> str:
+def hash_file(path: Path) -> str:
     """Return the SHA-256 of a file's contents as a hexadecimal string."""
     digest = hashlib.sha256()
     with path.open("rb") as file:
-        while data := file.read(READ_BYTES):
+        while data := file.read(HASH_CHUNK_BYTES):
             digest.update(data)
     return digest.hexdigest()

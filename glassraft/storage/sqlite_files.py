@@ -10,8 +10,8 @@ from contextlib import closing, contextmanager
 from pathlib import Path
 from typing import NamedTuple
 
-from glassraft.storage.identity import connect, stamp_header, translated_errors
-from glassraft.util.fsync import sync_folder
+from glassraft.storage.identity import connect, translate_storage_errors, write_header
+from glassraft.util.fsync import sync_directory
 
 
 @contextmanager
@@ -22,30 +22,30 @@ def new_database(path: Path) -> Iterator[sqlite3.Connection]:
     the new database. Raises `DiskFailed`.
     """
     unfinished = path.with_name(path.name + ".new")
-    with translated_errors(path):
+    with translate_storage_errors(path):
         for leftover in path.parent.glob(path.name + "*"):
             leftover.unlink()
         with closing(connect(unfinished)) as connection:
             connection.execute("PRAGMA synchronous = FULL")
             connection.execute("BEGIN")
             yield connection
-            stamp_header(connection)
+            write_header(connection)
             connection.execute("COMMIT")
         unfinished.replace(path)
-        sync_folder(path.parent)
+        sync_directory(path.parent)
 
 
-class Pages(NamedTuple):
+class SpaceUsage(NamedTuple):
     """The bytes in a SQLite file's used pages and in its free pages."""
 
     used: int
     free: int
 
 
-def pages_of(connection: sqlite3.Connection) -> Pages:
+def measure_space(connection: sqlite3.Connection) -> SpaceUsage:
     """Return the used and free bytes of a database, including the connection's uncommitted writes."""
     pages, free, size = (
         connection.execute(f"PRAGMA {name}").fetchone()[0]
         for name in ("page_count", "freelist_count", "page_size")
     )
-    return Pages((pages - free) * size, free * size)
+    return SpaceUsage((pages - free) * size, free * size)

@@ -8,23 +8,23 @@ runs temporary clusters. restarter.py, reporter.py and stop_signals.py support c
 from glassraft.supervisor.leader_probe import (
     Leader,
     LeaderWatch,
-    Picture,
+    PollResult,
     ask_state,
     find_leader,
     wait_for_leader,
 )
 from glassraft.supervisor.process import Exit, ManagedProcess, Status, SupervisorError
 from glassraft.supervisor.stop_signals import StopSignals
-from glassraft.supervisor.supervisor import Action, Possible, Supervisor
+from glassraft.supervisor.supervisor import Action, ActionCheck, Supervisor
 
 __all__ = [
     "Action",
+    "ActionCheck",
     "Exit",
     "Leader",
     "LeaderWatch",
     "ManagedProcess",
-    "Picture",
-    "Possible",
+    "PollResult",
     "Status",
     "StopSignals",
     "Supervisor",

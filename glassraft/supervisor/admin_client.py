@@ -11,64 +11,78 @@ from typing import Any, Literal
 
 from glassraft.errors import GlassraftError, NoQuorum, OutcomeUnknown
 from glassraft.rpc.client import ConnectionFailed, call_once
-from glassraft.rpc.client_credentials import OPEN, Access
+from glassraft.rpc.client_credentials import NO_CREDENTIALS, ClientCredentials
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.leader_client import LeaderClient
 
-ADD_WAIT_S = 60.0
+ADD_SERVER_WAIT_S = 60.0
 """Seconds that one AddServer request may wait for the new server to catch up."""
 
 TRANSFER_WAIT_S = 10.0
 """Seconds that a TransferLeadership request may wait for a new leader."""
 
-AGAIN_S = 0.2
+RETRY_INTERVAL_S = 0.2
 CONTACT_TIMEOUT_S = 2.0
 
 Address = tuple[str, int]
 
 
-def cluster_of(
-    contact: Address, timeout_s: float, access: Access = OPEN, say: Callable[[str], None] = lambda text: None
+def fetch_cluster_id(
+    contact: Address,
+    timeout_s: float,
+    access: ClientCredentials = NO_CREDENTIALS,
+    report: Callable[[str], None] = lambda text: None,
 ) -> str:
     """Return the cluster ID of the node at `contact`, retrying until the timeout and then raising `GlassraftError`.
 
     Each distinct error is passed to `report` once, because some errors need an operator's attention.
     """
-    deadline, said = time.monotonic() + timeout_s, set[str]()
+    deadline, reported = time.monotonic() + timeout_s, set[str]()
     while True:
         try:
             return str(call_once(contact, "Ping", timeout_s=CONTACT_TIMEOUT_S, access=access)["cluster"])
         except GlassraftError as error:
             if time.monotonic() >= deadline:
                 raise
-            if str(error) not in said:
-                said.add(str(error))
-                say(f"it asks again to be added: {error}")
-            time.sleep(AGAIN_S)
+            if str(error) not in reported:
+                reported.add(str(error))
+                report(f"it asks again to be added: {error}")
+            time.sleep(RETRY_INTERVAL_S)
 
 
 def add_server(
-    calls: LeaderClient,
+    client: LeaderClient,
     id: int,
     address: Address,
     timeout_s: float,
-    say: Callable[[str], None] = lambda text: None,
+    report: Callable[[str], None] = lambda text: None,
 ) -> None:
     """Add a server and wait until it is a voter, passing delays to `report`. Errors are as for `remove_server`."""
-    _ask("already_member", calls, "AddServer", id, *address, timeout_s=timeout_s, wait_s=ADD_WAIT_S, say=say)
+    _change_membership(
+        "already_member",
+        client,
+        "AddServer",
+        id,
+        *address,
+        timeout_s=timeout_s,
+        wait_s=ADD_SERVER_WAIT_S,
+        report=report,
+    )
 
 
-def remove_server(calls: LeaderClient, id: int, timeout_s: float) -> None:
+def remove_server(client: LeaderClient, id: int, timeout_s: float) -> None:
     """Remove a server and wait for the commit. Raise `Fault` if rejected, or `OutcomeUnknown` if in doubt."""
-    _ask("not_member", calls, "RemoveServer", id, timeout_s=timeout_s, wait_s=0.0, say=lambda text: None)
+    _change_membership(
+        "not_member", client, "RemoveServer", id, timeout_s=timeout_s, wait_s=0.0, report=lambda text: None
+    )
 
 
-def make_leader(calls: LeaderClient, id: int = 0) -> int:
+def transfer_leadership(client: LeaderClient, id: int = 0) -> int:
     """Transfer leadership to server `id`, or to the most up-to-date follower if `id` is 0 (diss. §3.10).
 
     Return the new leader's ID, which in rare cases is not the target. Raise `Fault` if the transfer is rejected.
     """
-    return int(calls.call("TransferLeadership", id, wait_s=TRANSFER_WAIT_S)["leader_id"])
+    return int(client.call("TransferLeadership", id, wait_s=TRANSFER_WAIT_S)["leader_id"])
 
 
 def set_links(
@@ -79,7 +93,7 @@ def set_links(
     one_way: bool = False,
     delay_ms: int = 0,
     loss: int = 0,
-    access: Access = OPEN,
+    access: ClientCredentials = NO_CREDENTIALS,
 ) -> None:
     """Cut, degrade or restore the links between pairs of nodes. Both ends are notified, but either can cut a link.
 
@@ -87,31 +101,31 @@ def set_links(
     messages from the first node of a pair to the second are affected. Raise `GlassraftError` if neither end of a
     link responds, or if an unresponsive node might keep a link cut.
     """
-    there, back = ("to", "from") if one_way else ("both", "both")
-    told: dict[tuple[int, str], list[int]] = {}
+    forward, reverse = ("to", "from") if one_way else ("both", "both")
+    requests: dict[tuple[int, str], list[int]] = {}
     peers: dict[int, list[int]] = {}
     links = list(links)
-    ends = [(one, other, there) for one, other in links] + [(other, one, back) for one, other in links]
+    ends = [(one, other, forward) for one, other in links] + [(other, one, reverse) for one, other in links]
     for id, peer, direction in ends:
-        told.setdefault((id, direction), []).append(peer)
+        requests.setdefault((id, direction), []).append(peer)
         peers.setdefault(id, []).append(peer)
-    met = {
-        id: _set_links(access, addresses[id], json.dumps(ids), cut, direction, delay_ms, loss)
-        for (id, direction), ids in told.items()
+    outcomes = {
+        id: _send_set_links(access, addresses[id], json.dumps(ids), cut, direction, delay_ms, loss)
+        for (id, direction), ids in requests.items()
         if id in addresses
     }
-    silent = [f"n{id}" for id, answer in met.items() if answer == "silent"]
+    silent = [f"n{id}" for id, outcome in outcomes.items() if outcome == "silent"]
     if silent and not cut:
         raise GlassraftError(
             f"{' and '.join(silent)} did not answer, and may keep links cut: try again once it does"
         )
     for id, others in peers.items():
-        if all(met.get(end) != "told" for end in (id, *others)):
+        if all(outcomes.get(end) != "told" for end in (id, *others)):
             raise GlassraftError(f"neither n{id} nor who is on the other side answers")
 
 
-def _set_links(
-    access: Access, address: Address, *params: str | bool | int
+def _send_set_links(
+    access: ClientCredentials, address: Address, *params: str | bool | int
 ) -> Literal["told", "silent", "gone"]:
     """Send SetLinks to one node, and return whether it acknowledged, did not reply or was unreachable."""
     try:
@@ -121,39 +135,41 @@ def _set_links(
     return "told"
 
 
-def members_of(calls: LeaderClient) -> tuple[int, dict[int, tuple[str, bool]]]:
+def fetch_members(client: LeaderClient) -> tuple[int, dict[int, tuple[str, bool]]]:
     """Return the leader's ID and its view of the members, as {id: ("host:port", is_voter)}."""
-    state = _state_of_leader(calls)
+    state = _fetch_leader_state(client)
     addresses = state["addresses"]
     members = sorted(state["members"] + state["learners"])
     return state["id"], {id: (addresses.get(str(id), "?"), id in state["members"]) for id in members}
 
 
-def settled_members(calls: LeaderClient, timeout_s: float) -> set[int]:
+def wait_for_stable_members(client: LeaderClient, timeout_s: float) -> set[int]:
     """Wait until no membership change is pending and return the member IDs. Raise `GlassraftError` on timeout."""
     deadline = time.monotonic() + timeout_s
-    while (state := _state_of_leader(calls)).get("members_are_changing"):
+    while (state := _fetch_leader_state(client)).get("members_are_changing"):
         if time.monotonic() >= deadline:
             raise GlassraftError("the cluster's members are changing: try again once that is done")
-        time.sleep(AGAIN_S)
+        time.sleep(RETRY_INTERVAL_S)
     return {*state["members"], *state["learners"]}
 
 
-def _state_of_leader(calls: LeaderClient) -> dict[str, Any]:
-    calls.call("Stats", changes=False)  # only the leader serves Stats, so this call locates it
-    assert calls.known.leader is not None
-    state: dict[str, Any] = calls.connection(calls.known.leader).call("State", timeout_s=CONTACT_TIMEOUT_S)
+def _fetch_leader_state(client: LeaderClient) -> dict[str, Any]:
+    client.call("Stats", changes=False)  # only the leader serves Stats, so this call locates it
+    assert client.known_nodes.leader is not None
+    state: dict[str, Any] = client.connection(client.known_nodes.leader).call(
+        "State", timeout_s=CONTACT_TIMEOUT_S
+    )
     return state
 
 
-def _ask(
-    done_already: str,
-    calls: LeaderClient,
+def _change_membership(
+    already_done_fault: str,
+    client: LeaderClient,
     method: str,
     *params: Any,
     timeout_s: float,
     wait_s: float,
-    say: Callable[[str], None],
+    report: Callable[[str], None],
 ) -> None:
     """Send a membership change, retrying temporary failures until the timeout.
 
@@ -161,28 +177,28 @@ def _ask(
     `OutcomeUnknown`, because the earlier attempt may have taken effect.
     """
     deadline = time.monotonic() + timeout_s
-    doubt: OutcomeUnknown | None = None
+    lost_response: OutcomeUnknown | None = None
     while True:
         failure: GlassraftError
-        may_pass = True
+        is_retryable = True
         try:
-            calls.call(method, *params, wait_s=wait_s)
+            client.call(method, *params, wait_s=wait_s)
             return
         except OutcomeUnknown as error:
-            failure = doubt = error
+            failure = lost_response = error
         except NoQuorum as error:
-            failure = doubt or error
+            failure = lost_response or error
         except Fault as fault:
-            if fault.name == done_already and doubt:
+            if fault.name == already_done_fault and lost_response:
                 return
             failure = fault
-            if doubt:
+            if lost_response:
                 failure = OutcomeUnknown(
                     f"the outcome of {method} is not known: an answer was lost, and now {fault.message}"
                 )
-            may_pass = fault.name in ("change_under_way", "not_caught_up")
+            is_retryable = fault.name in ("change_under_way", "not_caught_up")
             if fault.name == "not_caught_up":
-                say(fault.message)
-        if not may_pass or time.monotonic() >= deadline:
+                report(fault.message)
+        if not is_retryable or time.monotonic() >= deadline:
             raise failure
-        time.sleep(AGAIN_S)
+        time.sleep(RETRY_INTERVAL_S)

@@ -23,13 +23,13 @@ from typing import IO
 CAN_PAUSE = hasattr(signal, "SIGSTOP")
 """True if the operating system can pause and resume a process."""
 
-KEPT_LINES = 40
+MAX_STDERR_LINES = 40
 """Number of stderr lines kept per child, enough for a traceback and its context."""
 
-MAX_LINE = 2000
+MAX_LINE_BYTES = 2000
 """Maximum length of an output line in bytes. Longer lines are split."""
 
-READERS_GRACE_S = 1.0
+OUTPUT_DRAIN_TIMEOUT_S = 1.0
 """Seconds to wait for a child's remaining output after it has exited."""
 
 
@@ -65,13 +65,13 @@ class Child:
         self._popen = popen
         self._on_line = on_line
         self._on_exit = on_exit
-        self._errors: collections.deque[str] = collections.deque(maxlen=KEPT_LINES)
-        self._collecting = threading.Lock()
+        self._stderr_lines: collections.deque[str] = collections.deque(maxlen=MAX_STDERR_LINES)
+        self._reap_lock = threading.Lock()
         self._readers = [
-            threading.Thread(target=self._read, args=work, name=f"{name}-reader", daemon=True)
-            for work in ((popen.stdout, on_line), (popen.stderr, self._errors.append))
+            threading.Thread(target=self._read_lines, args=work, name=f"{name}-reader", daemon=True)
+            for work in ((popen.stdout, on_line), (popen.stderr, self._stderr_lines.append))
         ]
-        self._watcher = threading.Thread(target=self._watch, name=f"{name}-watcher", daemon=True)
+        self._watcher = threading.Thread(target=self._watch_for_exit, name=f"{name}-watcher", daemon=True)
         for thread in (*self._readers, self._watcher):
             thread.start()
 
@@ -84,59 +84,59 @@ class Child:
         """The exit status, the negated signal number if a signal killed the process, or None while it runs."""
         return self._popen.returncode
 
-    def last_errors(self) -> tuple[str, ...]:
+    def stderr_tail(self) -> tuple[str, ...]:
         """Return the most recent lines of the process's stderr."""
-        return tuple(self._errors)
+        return tuple(self._stderr_lines)
 
     def kill(self) -> None:
         """Kill the process immediately, together with its process group."""
         if sys.platform == "win32":
             self._popen.kill()
         else:
-            self._signal(signal.SIGKILL, os.killpg)
+            self._send_signal(signal.SIGKILL, os.killpg)
 
-    def ask_to_stop(self) -> None:
+    def request_stop(self) -> None:
         """Ask the process to exit cleanly. A paused process must be resumed before it can do so."""
         if sys.platform == "win32":
             self._close_stdin()
         else:
-            self._signal(signal.SIGTERM)
+            self._send_signal(signal.SIGTERM)
 
     def pause(self) -> None:
         """Pause the process with SIGSTOP. This does nothing on Windows."""
         if sys.platform != "win32":
-            self._signal(signal.SIGSTOP)
+            self._send_signal(signal.SIGSTOP)
 
     def resume(self) -> None:
         """Resume the process with SIGCONT. This does nothing on Windows."""
         if sys.platform != "win32":
-            self._signal(signal.SIGCONT)
+            self._send_signal(signal.SIGCONT)
 
     def wait(self, timeout_s: float | None = None) -> bool:
         """Wait until the process has exited and `on_exit` has returned. Return False on timeout."""
         self._watcher.join(timeout_s)
         return not self._watcher.is_alive()
 
-    def _read(self, pipe: IO[bytes], take: Callable[[str], object]) -> None:
+    def _read_lines(self, pipe: IO[bytes], on_line: Callable[[str], object]) -> None:
         with pipe:
-            while line := pipe.readline(MAX_LINE):
+            while line := pipe.readline(MAX_LINE_BYTES):
                 text = line.decode("utf-8", "replace").rstrip()
                 if text:
-                    take(text)
+                    on_line(text)
 
-    def _watch(self) -> None:
-        if self._wait_for_end():
+    def _watch_for_exit(self) -> None:
+        if self._wait_without_reaping():
             self.kill()  # kill whatever the dead child left in its process group
-            with self._collecting:
+            with self._reap_lock:
                 self._popen.wait()
         else:
             self._popen.wait()
         for reader in self._readers:
-            reader.join(READERS_GRACE_S)
+            reader.join(OUTPUT_DRAIN_TIMEOUT_S)
         self._close_stdin()
         self._on_exit(self)
 
-    def _wait_for_end(self) -> bool:
+    def _wait_without_reaping(self) -> bool:
         """Wait for the process to exit without reaping it, so that its PID cannot be reused.
 
         Return False if the platform has no `waitid`, or if the system has already reaped the process.
@@ -147,8 +147,8 @@ class Child:
                 return True
         return False
 
-    def _signal(self, number: int, send: Callable[[int, int], None] = os.kill) -> None:
-        with self._collecting:
+    def _send_signal(self, number: int, send: Callable[[int, int], None] = os.kill) -> None:
+        with self._reap_lock:
             if self._popen.returncode is None:
                 # macOS raises PermissionError if only a zombie remains in the group.
                 with contextlib.suppress(ProcessLookupError, PermissionError):

@@ -11,17 +11,17 @@ from collections.abc import Callable, Collection, Mapping, Set
 from dataclasses import dataclass, replace
 from typing import Any
 
-from glassraft.auth.credentials import own_access
+from glassraft.auth.credentials import load_user_credentials
 from glassraft.config import Config
 from glassraft.errors import GlassraftError
 from glassraft.rpc.client import Connection, call_once
 from glassraft.util import host_port
 
-ASK_TIMEOUT_S = 0.5
+RPC_TIMEOUT_S = 0.5
 """Seconds to wait for a node's status, which is many times what a busy node needs."""
 
-ASK_INTERVAL_S = 0.1
-LEARN_INTERVAL_S = 1.0
+POLL_INTERVAL_S = 0.1
+VOTER_REFRESH_INTERVAL_S = 1.0
 """Seconds between requests for the leader's list of voters, which changes only when an operator acts."""
 
 
@@ -34,7 +34,7 @@ class Leader:
 
 
 @dataclass(frozen=True, slots=True)
-class Picture:
+class PollResult:
     """The result of polling the voters: the leader with the highest term, the number that responded, and their total.
 
     A leader may have lost its majority without knowing it, so `leader` alone does not imply availability.
@@ -50,7 +50,7 @@ class Picture:
         return self.voters // 2 + 1
 
 
-def ask_state(config: Config, node_id: int, timeout_s: float = ASK_TIMEOUT_S) -> dict[str, Any]:
+def ask_state(config: Config, node_id: int, timeout_s: float = RPC_TIMEOUT_S) -> dict[str, Any]:
     """Return a node's response to the State RPC, using a new connection.
 
     Args:
@@ -63,8 +63,8 @@ def ask_state(config: Config, node_id: int, timeout_s: float = ASK_TIMEOUT_S) ->
         GlassraftError: The node did not respond or rejected the request.
     """
     node = config.node(node_id)
-    place, access = (node.host, node.port), own_access(config)
-    state: dict[str, Any] = call_once(place, "State", 0, timeout_s=timeout_s, access=access)
+    address, access = (node.host, node.port), load_user_credentials(config)
+    state: dict[str, Any] = call_once(address, "State", 0, timeout_s=timeout_s, access=access)
     return state
 
 
@@ -74,8 +74,8 @@ def find_leader(config: Config) -> Leader | None:
     Raises:
         ConfigError: The credentials cannot be loaded.
     """
-    with contextlib.closing(_Voters(config)) as voters:
-        return _ask(voters.connections.values()).leader
+    with contextlib.closing(_VoterConnections(config)) as voters:
+        return _poll_voters(voters.connections.values()).leader
 
 
 def wait_for_leader(config: Config, timeout_s: float, *, other_than: int = 0, after_term: int = 0) -> Leader:
@@ -92,14 +92,14 @@ def wait_for_leader(config: Config, timeout_s: float, *, other_than: int = 0, af
         GlassraftError: The timeout expired first.
     """
     deadline = time.monotonic() + timeout_s
-    with contextlib.closing(_Voters(config)) as voters:
+    with contextlib.closing(_VoterConnections(config)) as voters:
         while True:
-            leader = _ask(voters.connections.values()).leader
+            leader = _poll_voters(voters.connections.values()).leader
             if leader is not None and leader.id != other_than and leader.term > after_term:
                 return leader
             if time.monotonic() > deadline:
                 raise GlassraftError(f"no leader within {timeout_s:g} s")
-            time.sleep(ASK_INTERVAL_S / 2)
+            time.sleep(POLL_INTERVAL_S / 2)
 
 
 class LeaderWatch:
@@ -119,94 +119,98 @@ class LeaderWatch:
     def __init__(
         self,
         config: Config,
-        on_change: Callable[[Picture], None],
+        on_change: Callable[[PollResult], None],
         on_trouble: Callable[[str], None] = lambda text: None,
         *,
         patience_s: float | None = None,
     ) -> None:
         self._config = config
         self._on_change = on_change
-        self._on_trouble = on_trouble
-        self._patience_s = 2 * config.timings.election_timeout_s[1] if patience_s is None else patience_s
-        self._ended = threading.Event()
+        self._on_health_warning = on_trouble
+        self._leaderless_grace_s = (
+            2 * config.timings.election_timeout_s[1] if patience_s is None else patience_s
+        )
+        self._stopped = threading.Event()
         self._thread = threading.Thread(target=self._run, name="leader-watch", daemon=True)
         self._thread.start()
 
     def close(self) -> None:
         """Stop the polling thread and wait for it. No callback runs after this returns."""
-        self._ended.set()
+        self._stopped.set()
         self._thread.join()
 
     def _run(self) -> None:
-        told: Leader | None = None
+        reported: Leader | None = None
         seen_at = time.monotonic()
-        warned_of: Set[str] = frozenset()
-        with contextlib.closing(_Voters(self._config)) as voters:
-            while not self._ended.wait(ASK_INTERVAL_S):
-                picture = _ask(voters.connections.values())
-                leads = picture.leader if picture.answering >= picture.majority else None
-                if leads is not None:
+        reported_topics: Set[str] = frozenset()
+        with contextlib.closing(_VoterConnections(self._config)) as voters:
+            while not self._stopped.wait(POLL_INTERVAL_S):
+                poll = _poll_voters(voters.connections.values())
+                leader = poll.leader if poll.answering >= poll.majority else None
+                if leader is not None:
                     seen_at = time.monotonic()
-                    voters.learn(leads.id)
-                    for about in voters.troubles.keys() - warned_of:
-                        self._on_trouble(voters.troubles[about])
-                    warned_of = voters.troubles.keys()
-                elif time.monotonic() - seen_at < self._patience_s:
+                    voters.refresh_from_leader(leader.id)
+                    for topic in voters.health_warnings.keys() - reported_topics:
+                        self._on_health_warning(voters.health_warnings[topic])
+                    reported_topics = voters.health_warnings.keys()
+                elif time.monotonic() - seen_at < self._leaderless_grace_s:
                     continue
-                if leads != told and not self._ended.is_set():
-                    told = leads
-                    self._on_change(replace(picture, leader=leads))
+                if leader != reported and not self._stopped.is_set():
+                    reported = leader
+                    self._on_change(replace(poll, leader=leader))
 
 
-class _Voters:
+class _VoterConnections:
     """Connections to all voters, keyed by node ID."""
 
     def __init__(self, config: Config) -> None:
-        self._access = own_access(config)
-        self.connections = {node.id: self._connection(node.host, node.port) for node in config.nodes}
-        self.troubles: Mapping[str, str] = {}
+        self._access = load_user_credentials(config)
+        self.connections = {node.id: self._make_connection(node.host, node.port) for node in config.nodes}
+        self.health_warnings: Mapping[str, str] = {}
         """The leader's health warnings, keyed by topic."""
-        self._learnt_at = float("-inf")
+        self._refreshed_at = float("-inf")
 
-    def learn(self, leader: int) -> None:
+    def refresh_from_leader(self, leader: int) -> None:
         """Update the voter connections and health warnings from the leader, at most once per refresh interval."""
-        if time.monotonic() - self._learnt_at < LEARN_INTERVAL_S:
+        if time.monotonic() - self._refreshed_at < VOTER_REFRESH_INTERVAL_S:
             return
-        self._learnt_at = time.monotonic()
+        self._refreshed_at = time.monotonic()
         try:
-            state = self.connections[leader].call("State", 0, timeout_s=ASK_TIMEOUT_S)
+            state = self.connections[leader].call("State", 0, timeout_s=RPC_TIMEOUT_S)
         except GlassraftError:
             return  # retried at the next refresh
-        self.troubles = state["troubles"]
+        self.health_warnings = state["troubles"]
         for id in state["members"]:
             if id not in self.connections:
-                self.connections[id] = self._connection(*host_port.from_text(state["addresses"][str(id)]))
-        for gone in self.connections.keys() - set(state["members"]):
-            self.connections.pop(gone).close()
+                self.connections[id] = self._make_connection(
+                    *host_port.from_text(state["addresses"][str(id)])
+                )
+        for removed in self.connections.keys() - set(state["members"]):
+            self.connections.pop(removed).close()
 
     def close(self) -> None:
         for connection in self.connections.values():
             connection.close()
 
-    def _connection(self, host: str, port: int) -> Connection:
-        return Connection(host, port, connect_timeout_s=ASK_TIMEOUT_S, access=self._access)
+    def _make_connection(self, host: str, port: int) -> Connection:
+        return Connection(host, port, connect_timeout_s=RPC_TIMEOUT_S, access=self._access)
 
 
-def _ask(connections: Collection[Connection]) -> Picture:
+def _poll_voters(connections: Collection[Connection]) -> PollResult:
     """Ping all voters, then collect their replies until a shared deadline."""
-    asked = []
+    pending = []
     for connection in connections:
         with contextlib.suppress(GlassraftError):
             connection.connect()
             connection.send("Ping", ())
-            asked.append(connection)
-    deadline = time.monotonic() + ASK_TIMEOUT_S
-    answers: list[dict[str, Any]] = []
-    for connection in asked:
+            pending.append(connection)
+    deadline = time.monotonic() + RPC_TIMEOUT_S
+    replies: list[dict[str, Any]] = []
+    for connection in pending:
         try:
-            answers.append(connection.receive(max(deadline - time.monotonic(), 0.001)))
+            replies.append(connection.receive(max(deadline - time.monotonic(), 0.001)))
         except GlassraftError:
             connection.close()  # a late reply must not be mistaken for the next one
-    leaders = [Leader(answer["id"], answer["term"]) for answer in answers if answer["role"] == "leader"]
+    leaders = [Leader(reply["id"], reply["term"]) for reply in replies if reply["role"] == "leader"]
     newest = max(leaders, key=lambda leader: leader.term, default=None)
-    return Picture(newest, len(answers), len(connections))
+    return PollResult(newest, len(replies), len(connections))

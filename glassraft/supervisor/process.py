@@ -13,15 +13,23 @@ from glassraft.errors import GlassraftError
 from glassraft.supervisor.child import CAN_PAUSE, Child, Spawner
 
 Status = Literal["starting", "running", "paused", "killed", "exited"]
-Ending = Literal["killed", "stopped"]
+RequestedExit = Literal["killed", "stopped"]
 
 STOP_GRACE_S = 5.0
 """Seconds that a process is given to stop cleanly before it is killed."""
 
-SIGNALS = {1: "SIGHUP", 2: "SIGINT", 6: "SIGABRT", 9: "SIGKILL", 11: "SIGSEGV", 13: "SIGPIPE", 15: "SIGTERM"}
+SIGNAL_NAMES = {
+    1: "SIGHUP",
+    2: "SIGINT",
+    6: "SIGABRT",
+    9: "SIGKILL",
+    11: "SIGSEGV",
+    13: "SIGPIPE",
+    15: "SIGTERM",
+}
 
 
-KILLED = (-9, 1)
+KILLED_RETURN_CODES = (-9, 1)
 """Return codes of a killed process: SIGKILL on POSIX, and TerminateProcess on Windows."""
 
 
@@ -43,7 +51,7 @@ class Exit:
     name: str
     pid: int
     returncode: int
-    ending: Ending | None
+    ending: RequestedExit | None
     reason: str
     last_errors: tuple[str, ...]
     again_s: float | None = None
@@ -73,13 +81,13 @@ class ManagedProcess:
     ) -> None:
         self.name = name
         self._spawner = spawner
-        self._ready_line = ready
+        self._ready_pattern = ready
         self._on_exit = on_exit
         self._on_line = on_line
-        self._changed = threading.Condition()
+        self._status_changed = threading.Condition()
         self._child: Child | None = None
         self._status: Status = "exited"
-        self._ending: Ending | None = None
+        self._requested_exit: RequestedExit | None = None
         self._ready = False
         self.last_exit: Exit | None = None
         self.was_ever_ready = False
@@ -103,7 +111,7 @@ class ManagedProcess:
     def last_errors(self) -> tuple[str, ...]:
         """Return the last lines of stderr from the current or most recent run."""
         child = self._child
-        return child.last_errors() if child is not None else ()
+        return child.stderr_tail() if child is not None else ()
 
     def start(self, command: Sequence[str]) -> None:
         """Start the process with `command`, without waiting until it is ready.
@@ -111,18 +119,18 @@ class ManagedProcess:
         Raises:
             SupervisorError: The process is already alive, or the command cannot be run.
         """
-        with self._changed:
+        with self._status_changed:
             if self.alive:
                 raise SupervisorError(f"{self.name} runs already (pid {self.pid}); kill or stop it first")
-            self._status, self._ending, self._ready = "starting", None, False
+            self._status, self._requested_exit, self._ready = "starting", None, False
             try:
                 popen = self._spawner.spawn(command)
             except OSError as error:
                 self._status = "exited"
                 raise SupervisorError(f"{self.name} cannot be started: {error}") from error
-            self._child = Child(popen, self.name, on_line=self._take_line, on_exit=self._take_exit)
-            if self._ready_line is None:
-                self._become_ready()
+            self._child = Child(popen, self.name, on_line=self._handle_output_line, on_exit=self._handle_exit)
+            if self._ready_pattern is None:
+                self._mark_ready()
 
     def kill(self) -> None:
         """Kill the process (SIGKILL or TerminateProcess) and wait until it has exited.
@@ -130,7 +138,7 @@ class ManagedProcess:
         Raises:
             SupervisorError: The process is not alive.
         """
-        self._end("killed", Child.kill).wait()
+        self._request_exit("killed", Child.kill).wait()
 
     def ask_to_stop(self) -> None:
         """Ask the process to exit cleanly, resuming it if it is paused, and return without waiting.
@@ -138,8 +146,8 @@ class ManagedProcess:
         Raises:
             SupervisorError: The process is not alive.
         """
-        with self._changed:
-            self._end("stopped", Child.ask_to_stop)
+        with self._status_changed:
+            self._request_exit("stopped", Child.request_stop)
             if self._status == "paused":
                 self.resume()
 
@@ -165,12 +173,12 @@ class ManagedProcess:
             SupervisorError: The process is not alive or is already paused, or the platform has no SIGSTOP.
         """
         if not CAN_PAUSE:
-            raise SupervisorError(NO_PAUSE)
-        with self._changed:
+            raise SupervisorError(PAUSE_UNSUPPORTED_MESSAGE)
+        with self._status_changed:
             if self._status == "paused":
                 raise SupervisorError(f"{self.name} is paused already")
-            self._living().pause()
-            self._set("paused")
+            self._require_live_child().pause()
+            self._set_status("paused")
 
     def resume(self) -> None:
         """Resume the paused process with SIGCONT.
@@ -178,77 +186,77 @@ class ManagedProcess:
         Raises:
             SupervisorError: The process is not paused.
         """
-        with self._changed:
+        with self._status_changed:
             if self._status != "paused":
                 raise SupervisorError(f"{self.name} is not paused")
-            self._living().resume()
-            self._set("running" if self._ready else "starting")
+            self._require_live_child().resume()
+            self._set_status("running" if self._ready else "starting")
 
     def wait_ready(self, timeout_s: float) -> bool:
         """Wait until the process is ready. Return False if it exits first or `timeout_s` seconds pass."""
-        with self._changed:
-            self._changed.wait_for(lambda: self._status != "starting", timeout_s)
+        with self._status_changed:
+            self._status_changed.wait_for(lambda: self._status != "starting", timeout_s)
             return self._status in ("running", "paused")
 
     def wait_gone(self, timeout_s: float) -> bool:
         """Wait until the process has exited. Return False if `timeout_s` seconds pass first."""
-        with self._changed:
-            return self._changed.wait_for(lambda: not self.alive, timeout_s)
+        with self._status_changed:
+            return self._status_changed.wait_for(lambda: not self.alive, timeout_s)
 
-    def _living(self) -> Child:
+    def _require_live_child(self) -> Child:
         if self._child is None or not self.alive:
             raise SupervisorError(f"{self.name} is not running")
         return self._child
 
-    def _end(self, ending: Ending, how: Callable[[Child], None]) -> Child:
-        with self._changed:
-            child = self._living()
+    def _request_exit(self, requested: RequestedExit, action: Callable[[Child], None]) -> Child:
+        with self._status_changed:
+            child = self._require_live_child()
             # A kill takes precedence over a stop request, in either order.
-            self._ending = "killed" if self._ending == "killed" else ending
-            how(child)
+            self._requested_exit = "killed" if self._requested_exit == "killed" else requested
+            action(child)
             return child
 
-    def _take_line(self, line: str) -> None:
-        if self._ready_line is not None and self._ready_line.match(line):
-            with self._changed:
-                self._become_ready()
+    def _handle_output_line(self, line: str) -> None:
+        if self._ready_pattern is not None and self._ready_pattern.match(line):
+            with self._status_changed:
+                self._mark_ready()
         else:
             self._on_line(self.name, line)
 
-    def _become_ready(self) -> None:
+    def _mark_ready(self) -> None:
         self._ready = self.was_ever_ready = True
         if self._status == "starting":
-            self._set("running")
+            self._set_status("running")
 
-    def _take_exit(self, child: Child) -> None:
-        with self._changed:
+    def _handle_exit(self, child: Child) -> None:
+        with self._status_changed:
             returncode = child.returncode if child.returncode is not None else 0
-            ending = self._ending
-            if ending == "killed" and returncode not in KILLED:
-                ending = None  # it exited on its own just before the kill
-            errors = child.last_errors()
-            reason = reason_of(returncode, ending, errors)
-            end = Exit(self.name, child.pid, returncode, ending, reason, errors)
-            self.last_exit = end
-            self._set("killed" if ending == "killed" else "exited")
-        self._on_exit(end)
+            requested = self._requested_exit
+            if requested == "killed" and returncode not in KILLED_RETURN_CODES:
+                requested = None  # it exited on its own just before the kill
+            errors = child.stderr_tail()
+            reason = describe_exit(returncode, requested, errors)
+            exit_info = Exit(self.name, child.pid, returncode, requested, reason, errors)
+            self.last_exit = exit_info
+            self._set_status("killed" if requested == "killed" else "exited")
+        self._on_exit(exit_info)
 
-    def _set(self, status: Status) -> None:
+    def _set_status(self, status: Status) -> None:
         self._status = status
-        self._changed.notify_all()
+        self._status_changed.notify_all()
 
 
-NO_PAUSE = "this operating system cannot pause a process (it has no SIGSTOP)"
+PAUSE_UNSUPPORTED_MESSAGE = "this operating system cannot pause a process (it has no SIGSTOP)"
 
 
-def reason_of(returncode: int, ending: Ending | None, errors: Sequence[str]) -> str:
+def describe_exit(returncode: int, requested: RequestedExit | None, errors: Sequence[str]) -> str:
     """Describe why a process exited, including its last line of stderr if it failed."""
-    if ending == "killed":
+    if requested == "killed":
         return "killed"
     if returncode == 0:
-        return "stopped" if ending == "stopped" else "exit status 0"
+        return "stopped" if requested == "stopped" else "exit status 0"
     if returncode < 0:
-        name = SIGNALS.get(-returncode)
+        name = SIGNAL_NAMES.get(-returncode)
         return f"killed by signal {-returncode}" + (f" ({name})" if name else "")
     # Windows reports a crash as a large status code that is conventionally written in hexadecimal.
     status = f"{returncode:#010x}" if returncode > 0xFFFF else str(returncode)

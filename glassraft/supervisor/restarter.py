@@ -10,9 +10,9 @@ from contextlib import suppress
 
 from glassraft.supervisor.process import Exit, ManagedProcess, SupervisorError
 
-FIRST_DELAY_S = 0.5
-LONGEST_DELAY_S = 30.0
-STEADY_S = 60.0
+INITIAL_RESTART_DELAY_S = 0.5
+MAX_RESTART_DELAY_S = 30.0
+BACKOFF_RESET_AFTER_S = 60.0
 """Seconds that a process must run before its restart delay is reset."""
 
 
@@ -20,67 +20,67 @@ class Restarter:
     """A process and the timer that restarts it after an unexpected exit. All methods are thread-safe."""
 
     def __init__(
-        self, process: ManagedProcess, command: Sequence[str], first_delay_s: float = FIRST_DELAY_S
+        self, process: ManagedProcess, command: Sequence[str], first_delay_s: float = INITIAL_RESTART_DELAY_S
     ) -> None:
         self.process = process
         self.first_delay_s = first_delay_s
         self._command = command
         self._lock = threading.Lock()
         self._timer: threading.Timer | None = None
-        self._wanted = False
+        self._should_run = False
         self._delay_s = 0.0
         self._started_at = 0.0
 
     def start(self) -> None:
         """Start the process and enable automatic restarts. Raise `SupervisorError` if it cannot be started."""
         with self._lock:
-            self._wanted = True
+            self._should_run = True
             self._start()
 
-    def ended(self, end: Exit) -> float | None:
+    def handle_exit(self, exit_info: Exit) -> float | None:
         """Schedule a restart and return its delay in seconds. Return None if the exit was requested."""
         with self._lock:
-            if not self._wanted or end.ending is not None:
+            if not self._should_run or exit_info.ending is not None:
                 return None
-            self._plan()
+            self._schedule_restart()
             return self._delay_s
 
     def stop(self, grace_s: float) -> None:
         """Disable restarts, ask the process to exit, and kill it after `grace_s` seconds."""
-        self._give_up()
+        self._disable_restarts()
         self.process.stop(grace_s)
 
     def kill(self) -> None:
         """Disable restarts and kill the process."""
-        self._give_up()
+        self._disable_restarts()
         with suppress(SupervisorError):  # it has already exited
             self.process.kill()
 
-    def _give_up(self) -> None:
+    def _disable_restarts(self) -> None:
         with self._lock:
-            self._wanted = False
+            self._should_run = False
             timer, self._timer = self._timer, None
         if timer is not None:
             timer.cancel()
             timer.join()
 
-    def _plan(self) -> None:
-        steady = time.monotonic() - self._started_at > STEADY_S
-        first = steady or not self._delay_s
-        self._delay_s = self.first_delay_s if first else min(self._delay_s * 2, LONGEST_DELAY_S)
-        self._timer = threading.Timer(self._delay_s, self._again)
+    def _schedule_restart(self) -> None:
+        was_stable = time.monotonic() - self._started_at > BACKOFF_RESET_AFTER_S
+        first = was_stable or not self._delay_s
+        self._delay_s = self.first_delay_s if first else min(self._delay_s * 2, MAX_RESTART_DELAY_S)
+        self._timer = threading.Timer(self._delay_s, self._restart)
         self._timer.name = f"{self.process.name}-keeper"
         self._timer.daemon = True
         self._timer.start()
 
-    def _again(self) -> None:
+    def _restart(self) -> None:
         with self._lock:
-            if not self._wanted:
+            if not self._should_run:
                 return
             try:
                 self._start()
             except SupervisorError:
-                self._plan()
+                self._schedule_restart()
 
     def _start(self) -> None:
         self._started_at = time.monotonic()

@@ -9,9 +9,9 @@ import sys
 from collections.abc import Iterator
 from queue import Empty, SimpleQueue
 
-from glassraft.util.hangup import hangup
+from glassraft.util.hangup import hangup_signals
 
-POLL_S = 0.1
+POLL_INTERVAL_S = 0.1
 
 
 class StopSignals:
@@ -25,20 +25,20 @@ class StopSignals:
         """
         self.came = False
         """True once `wait` has received a stop signal."""
-        self._came: SimpleQueue[int] = SimpleQueue()
-        self._interrupts = False
-        numbers = [signal.SIGINT, signal.SIGTERM, *hangup()]
+        self._pending_signals: SimpleQueue[int] = SimpleQueue()
+        self._should_interrupt = False
+        numbers = [signal.SIGINT, signal.SIGTERM, *hangup_signals()]
         if sys.platform == "win32":
             numbers.append(signal.SIGBREAK)
         else:  # the parent may have left SIGCHLD ignored, which would discard the children's exit statuses
             signal.signal(signal.SIGCHLD, signal.SIG_DFL)
         for number in numbers:
-            signal.signal(number, self._take)
+            signal.signal(number, self._handle_signal)
 
     def wait(self) -> bool:
         """Return True if a stop signal arrives within 0.1 seconds. On Windows, an untimed wait would miss it."""
         try:
-            self._came.get(timeout=POLL_S)
+            self._pending_signals.get(timeout=POLL_INTERVAL_S)
             self.came = True
             return True
         except Empty:
@@ -51,16 +51,16 @@ class StopSignals:
         Raises:
             KeyboardInterrupt: A stop signal is already pending, or arrives during the block.
         """
-        self._interrupts = True
+        self._should_interrupt = True
         try:
-            if not self._came.empty():
+            if not self._pending_signals.empty():
                 raise KeyboardInterrupt
             yield
         finally:
-            self._interrupts = False
+            self._should_interrupt = False
 
-    def _take(self, number: int, _frame: object) -> None:
-        if self._interrupts:
-            self._interrupts = False
+    def _handle_signal(self, number: int, _frame: object) -> None:
+        if self._should_interrupt:
+            self._should_interrupt = False
             raise KeyboardInterrupt
-        self._came.put(number)
+        self._pending_signals.put(number)

@@ -15,28 +15,35 @@ from typing import Literal
 
 from glassraft.config import Config, NodeAddress
 from glassraft.supervisor.child import CAN_PAUSE, Spawner
-from glassraft.supervisor.process import NO_PAUSE, STOP_GRACE_S, Exit, ManagedProcess, Status, SupervisorError
+from glassraft.supervisor.process import (
+    PAUSE_UNSUPPORTED_MESSAGE,
+    STOP_GRACE_S,
+    Exit,
+    ManagedProcess,
+    Status,
+    SupervisorError,
+)
 from glassraft.supervisor.restarter import Restarter
-from glassraft.util.paths import PROGRAMS
+from glassraft.util.paths import SCRIPTS_DIR
 
 Action = Literal["start", "kill", "pause", "resume", "restart", "stop"]
-Command = Callable[[int], Sequence[str]]
+NodeCommandFactory = Callable[[int], Sequence[str]]
 
-COPIED_A_SECOND = 5_000_000
+BACKUP_COPY_BYTES_PER_S = 5_000_000
 """Assumed rate, in bytes per second, at which nodes that share a disk copy a backup."""
 
-SERVES = re.compile(r"n\d+ serves ")
+NODE_READY_PATTERN = re.compile(r"n\d+ serves ")
 """Pattern of the line that a node prints when it is ready to serve."""
 
 
-def jobs_command(command: str, tasks: Sequence[str]) -> list[str]:
+def build_jobs_command(command: str, tasks: Sequence[str]) -> list[str]:
     """Return the command line for a jobs.py subcommand that also loads the given task modules."""
-    named = [word for module in tasks for word in ("--tasks", module)]
-    return [sys.executable, str(PROGRAMS / "jobs.py"), command, *named]
+    task_options = [argument for module in tasks for argument in ("--tasks", module)]
+    return [sys.executable, str(SCRIPTS_DIR / "jobs.py"), command, *task_options]
 
 
 @dataclass(frozen=True, slots=True)
-class Possible:
+class ActionCheck:
     """The result of `Supervisor.can`. It is truthy if the action is possible, and otherwise has a `reason`."""
 
     reason: str = ""
@@ -56,7 +63,7 @@ class Supervisor:
         self,
         config: Config,
         *,
-        node_command: Command | None = None,
+        node_command: NodeCommandFactory | None = None,
         worker_command: Sequence[str] | None = None,
         tasks: Sequence[str] = (),
         backup: Path | None = None,
@@ -75,20 +82,20 @@ class Supervisor:
             on_line: Called with a process's name and each line of its output.
         """
         self.config = config
-        self._tell_exit = on_exit
-        self._node_command = node_command or self._usual_node_command
+        self._on_exit = on_exit
+        self._node_command = node_command or self._default_node_command
         self._spawner = Spawner("spawner")
         self._closed = False
         self._backup = backup
-        self._founders: set[int] = set()
-        self._joins: dict[int, NodeAddress] = {}
+        self._initial_members: set[int] = set()
+        self._join_contacts: dict[int, NodeAddress] = {}
         self._make_process = partial(
-            ManagedProcess, spawner=self._spawner, ready=SERVES, on_exit=on_exit, on_line=on_line
+            ManagedProcess, spawner=self._spawner, ready=NODE_READY_PATTERN, on_exit=on_exit, on_line=on_line
         )
         self._nodes = {node.id: self._make_process(node.name) for node in config.nodes}
         self.worker = Restarter(
-            ManagedProcess("worker", self._spawner, on_exit=self._worker_exited, on_line=on_line),
-            worker_command or self._usual_worker_command(tasks),
+            ManagedProcess("worker", self._spawner, on_exit=self._handle_worker_exit, on_line=on_line),
+            worker_command or self._default_worker_command(tasks),
         )
 
     def __enter__(self) -> "Supervisor":
@@ -100,7 +107,7 @@ class Supervisor:
     @property
     def copying_s(self) -> float:
         """Seconds that the nodes may need to copy the backup on a slow disk, or 0 without a backup."""
-        return 0.0 if self._backup is None else self._backup.stat().st_size / COPIED_A_SECOND
+        return 0.0 if self._backup is None else self._backup.stat().st_size / BACKUP_COPY_BYTES_PER_S
 
     def node(self, node_id: int) -> ManagedProcess:
         """Return the process of a node.
@@ -131,7 +138,7 @@ class Supervisor:
         if self._closed:
             raise SupervisorError(f"{process.name} cannot be started: the cluster is stopping")
         if is_new:
-            self._founders.add(node_id)
+            self._initial_members.add(node_id)
         process.start(self._node_command(node_id))
 
     def join(self, node: NodeAddress, contact: int) -> None:
@@ -146,7 +153,7 @@ class Supervisor:
             self.config = self.config.with_members(
                 {**self.config.addresses(), node.id: (node.host, node.port)}
             )
-        self._joins[node.id] = self.config.node(contact)
+        self._join_contacts[node.id] = self.config.node(contact)
         self.start(node.id)
 
     def start_all(self, *, is_new: bool = False) -> None:
@@ -209,7 +216,7 @@ class Supervisor:
             self.node(node_id).stop()
         self.start(node_id)
 
-    def can(self, action: Action, node_id: int) -> Possible:
+    def can(self, action: Action, node_id: int) -> ActionCheck:
         """Return whether an action is possible in a node's current state, with the reason if it is not.
 
         Raises:
@@ -217,18 +224,18 @@ class Supervisor:
         """
         process = self.node(node_id)
         if self._closed:
-            return Possible("the cluster is stopping")
+            return ActionCheck("the cluster is stopping")
         if action in ("pause", "resume") and not CAN_PAUSE:
-            return Possible(NO_PAUSE)
+            return ActionCheck(PAUSE_UNSUPPORTED_MESSAGE)
         if action == "resume" and process.status != "paused":
-            return Possible(f"{process.name} is not paused")
+            return ActionCheck(f"{process.name} is not paused")
         if action == "pause" and process.status == "paused":
-            return Possible(f"{process.name} is paused already")
+            return ActionCheck(f"{process.name} is paused already")
         if action == "start" and process.alive:
-            return Possible(f"{process.name} runs already")
+            return ActionCheck(f"{process.name} runs already")
         if action not in ("start", "restart") and not process.alive:
-            return Possible(f"{process.name} is not running")
-        return Possible()
+            return ActionCheck(f"{process.name} is not running")
+        return ActionCheck()
 
     def stop_all(self, grace_s: float = STOP_GRACE_S) -> None:
         """Stop the worker and then all nodes. Each of the two steps waits `grace_s` seconds before it kills."""
@@ -254,22 +261,29 @@ class Supervisor:
         self.stop_all()
         self._spawner.close()
 
-    def _worker_exited(self, end: Exit) -> None:
-        self._tell_exit(replace(end, again_s=self.worker.ended(end)))
+    def _handle_worker_exit(self, exit_info: Exit) -> None:
+        self._on_exit(replace(exit_info, again_s=self.worker.handle_exit(exit_info)))
 
-    def _usual_node_command(self, node_id: int) -> list[str]:
-        command = [sys.executable, str(PROGRAMS / "node.py"), "--id", str(node_id)]
+    def _default_node_command(self, node_id: int) -> list[str]:
+        command = [sys.executable, str(SCRIPTS_DIR / "node.py"), "--id", str(node_id)]
         command += ["--config", str(self.config.path), "--supervised"]
         # A node that exited before it ever served has made no votes or acknowledgements, so it may bootstrap again.
-        begins = not self.node(node_id).was_ever_ready and not self.config.raft_file(node_id).exists()
-        if begins and node_id in self._founders:
+        is_first_start = not self.node(node_id).was_ever_ready and not self.config.raft_file(node_id).exists()
+        if is_first_start and node_id in self._initial_members:
             command.append("--new")
             if self._backup is not None:
                 command += ["--from", str(self._backup)]
-        if node_id in self._joins:
+        if node_id in self._join_contacts:
             node = self.config.node(node_id)
-            command += ["--join", str(self._joins[node_id]), "--host", node.host, "--port", str(node.port)]
+            command += [
+                "--join",
+                str(self._join_contacts[node_id]),
+                "--host",
+                node.host,
+                "--port",
+                str(node.port),
+            ]
         return command
 
-    def _usual_worker_command(self, tasks: Sequence[str]) -> list[str]:
-        return [*jobs_command("worker", tasks), "--supervised", "--config", str(self.config.path)]
+    def _default_worker_command(self, tasks: Sequence[str]) -> list[str]:
+        return [*build_jobs_command("worker", tasks), "--supervised", "--config", str(self.config.path)]

@@ -13,13 +13,13 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Final, ParamSpec, Protocol, TypeVar, overload
 
 from glassraft.errors import BadArgument, NoJob, ResultsGone
-from glassraft.jobqueue.fields import MAX_NOTE
+from glassraft.jobqueue.fields import MAX_PROGRESS_NOTE_LENGTH
 from glassraft.jobqueue.states import SUCCEEDED
 from glassraft.rpc.faults import Fault
-from glassraft.tasks.default_queue import default_queue, offering
+from glassraft.tasks.default_queue import default_queue, use_worker_queue
 from glassraft.tasks.job import Progress
-from glassraft.tasks.job_specs import spec_of
-from glassraft.tasks.tracing import traced
+from glassraft.tasks.job_specs import build_job_spec
+from glassraft.tasks.tracing import add_trace_context
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
@@ -30,37 +30,37 @@ P = ParamSpec("P")
 R = TypeVar("R")
 
 
-class Channel(Protocol):
+class WorkerChannel(Protocol):
     """The link between a running task and its worker. Any thread of the task may use it."""
 
     @property
     def queue(self) -> "JobQueue | None":
         """The worker's queue client, if it is in this process. The task uses it if no default queue is set."""
 
-    def is_told_to_stop(self) -> bool:
+    def is_stop_requested(self) -> bool:
         """Return True if the worker has asked the task to stop."""
 
-    def tell(self, progress: Progress) -> None:
+    def report_progress(self, progress: Progress) -> None:
         """Record the job's progress without blocking. The worker sends only the latest value."""
 
-    def wait(self, is_waiting: bool) -> None:
+    def set_waiting(self, is_waiting: bool) -> None:
         """Record, without blocking, whether the task is waiting for other jobs, so that its slot can be lent."""
 
 
-class NoChannel:
+class NullChannel:
     """A worker channel that discards all reports and never requests a stop."""
 
     queue: "JobQueue | None" = None
 
-    def is_told_to_stop(self) -> bool:
+    def is_stop_requested(self) -> bool:
         return False
 
-    def tell(self, progress: Progress) -> None: ...
+    def report_progress(self, progress: Progress) -> None: ...
 
-    def wait(self, is_waiting: bool) -> None: ...
+    def set_waiting(self, is_waiting: bool) -> None: ...
 
 
-NO_CHANNEL: Final = NoChannel()
+NULL_CHANNEL: Final = NullChannel()
 
 
 @dataclass(frozen=True, slots=True)
@@ -89,12 +89,12 @@ class CurrentJob:
     timeout: float | None
     failures: int = 0
     after: Sequence[str] = ()
-    _channel: Channel = field(default=NO_CHANNEL, repr=False)
-    _on_success: list[Mapping[str, Any]] = field(default_factory=list, repr=False)
-    _awaited: set[str] = field(default_factory=set, repr=False)
+    _channel: WorkerChannel = field(default=NULL_CHANNEL, repr=False)
+    _follow_up_jobs: list[Mapping[str, Any]] = field(default_factory=list, repr=False)
+    _awaited_jobs: set[str] = field(default_factory=set, repr=False)
 
     @classmethod
-    def of(cls, job: Mapping[str, Any], channel: Channel) -> "CurrentJob":
+    def of(cls, job: Mapping[str, Any], channel: WorkerChannel) -> "CurrentJob":
         """Create the context of a claimed job. Tasks use `current_job` instead.
 
         Args:
@@ -107,8 +107,8 @@ class CurrentJob:
             job["queue"],
             job["attempt"],
             job["token"],
-            _seconds(job.get("deadline_ms")),
-            _seconds(job["timeout_ms"]),
+            _ms_to_seconds(job.get("deadline_ms")),
+            _ms_to_seconds(job["timeout_ms"]),
             job.get("failures", 0),
             tuple(job.get("after", ())),
             channel,
@@ -135,7 +135,7 @@ class CurrentJob:
         Raises:
             BadArgument: `task` is not a task or a name, or the arguments do not fit the task's signature.
         """
-        self._on_success.extend(traced([spec_of(task, args, kwargs)]))
+        self._follow_up_jobs.extend(add_trace_context([build_job_spec(task, args, kwargs)]))
 
     @overload
     def submit(self, task: "Submittable[P, R]", /, *args: P.args, **kwargs: P.kwargs) -> "Job[R]": ...
@@ -158,7 +158,7 @@ class CurrentJob:
             Fault: `stale_token` if this attempt is no longer current, or any fault of `JobQueue.submit`.
             NoQueue: Neither a default queue nor the worker's queue is available.
         """
-        [job] = default_queue().submit_many([spec_of(task, args, kwargs)], by=(self.id, self.token))
+        [job] = default_queue().submit_many([build_job_spec(task, args, kwargs)], by=(self.id, self.token))
         return job
 
     def results(self) -> "Mapping[str, Any]":
@@ -171,7 +171,7 @@ class CurrentJob:
             ResultsGone: Some of a batch's succeeded jobs have been pruned or purged.
             NoQueue: Neither a default queue nor the worker's queue is available.
         """
-        return results_of(self.after, default_queue()) if self.after else {}
+        return fetch_dependency_results(self.after, default_queue()) if self.after else {}
 
     def cancelled(self) -> bool:
         """Return True if the task should stop, for example because its job was cancelled.
@@ -179,7 +179,7 @@ class CurrentJob:
         After a cancellation, the task can still return a result until the cluster's `cancel_grace` (normally 30
         seconds) has passed. Then the attempt is ended.
         """
-        return self._channel.is_told_to_stop()
+        return self._channel.is_stop_requested()
 
     def progress(self, fraction: float | None = None, note: str = "") -> None:
         """Report the job's progress, which clients read from `Job.progress`.
@@ -197,15 +197,15 @@ class CurrentJob:
             raise BadArgument(f"a job's progress is a number from 0 to 1, not {fraction!r}")
         if not isinstance(note, str):
             raise BadArgument(f"a progress note is text, not {note!r}")
-        self._channel.tell(Progress(fraction, note[:MAX_NOTE]))
+        self._channel.report_progress(Progress(fraction, note[:MAX_PROGRESS_NOTE_LENGTH]))
 
 
-def _seconds(ms: int | None) -> float | None:
+def _ms_to_seconds(ms: int | None) -> float | None:
     return None if ms is None else ms / 1_000
 
 
-_of_process: CurrentJob | None = None
-_of_context: ContextVar[CurrentJob | None] = ContextVar("current job", default=None)
+_process_job: CurrentJob | None = None
+_context_job: ContextVar[CurrentJob | None] = ContextVar("current job", default=None)
 
 
 def current_job() -> CurrentJob:
@@ -225,73 +225,73 @@ def current_job() -> CurrentJob:
     Raises:
         NoJob: No job is running, for example because the task was called directly instead of being submitted.
     """
-    current = _current()
+    current = _find_current_job()
     if current is None:
         raise NoJob("no job is being run here: this function was called, not submitted")
     return current
 
 
-def _current() -> CurrentJob | None:
-    return _of_context.get() or _of_process  # Threads that a task starts fall back to the process-wide job.
+def _find_current_job() -> CurrentJob | None:
+    return _context_job.get() or _process_job  # Threads that a task starts fall back to the process-wide job.
 
 
 @contextmanager
-def running(
-    job: Mapping[str, Any], channel: Channel = NO_CHANNEL, *, whole_process: bool = False
+def job_context(
+    job: Mapping[str, Any], channel: WorkerChannel = NULL_CHANNEL, *, whole_process: bool = False
 ) -> Iterator[CurrentJob]:
     """Make `job` the current job within the block: in this context, or in all threads if `whole_process` is set."""
-    global _of_process
-    mine = CurrentJob.of(job, channel)
-    before = _of_context.set(mine)
+    global _process_job
+    current = CurrentJob.of(job, channel)
+    token = _context_job.set(current)
     if whole_process:
-        _of_process = mine
+        _process_job = current
     try:
-        with offering(channel.queue):
-            yield mine
+        with use_worker_queue(channel.queue):
+            yield current
     finally:
-        _of_context.reset(before)
+        _context_job.reset(token)
         if whole_process:
-            _of_process = None
+            _process_job = None
 
 
-def awaited_first(jobs: Iterable[str]) -> Sequence[str]:
+def record_awaited_jobs(jobs: Iterable[str]) -> Sequence[str]:
     """Record that the current job awaits `jobs`, and return those it had not awaited before (none outside a job)."""
-    mine = _current()
-    if mine is None:
+    current = _find_current_job()
+    if current is None:
         return ()
-    new = [job for job in jobs if job not in mine._awaited]
-    mine._awaited.update(new)
-    if new and _holds_a_loop_up():
+    new = [job for job in jobs if job not in current._awaited_jobs]
+    current._awaited_jobs.update(new)
+    if new and _is_in_event_loop():
         logging.getLogger("glassraft.worker").warning(
             "%s %s waits for another job in its event loop, and no other async job of this process goes on meanwhile: "
             "await the result of an AsyncJobQueue, or asyncio.to_thread(job.result)",
-            *(mine.id, mine.task),
+            *(current.id, current.task),
         )
     return new
 
 
-def _holds_a_loop_up() -> bool:
+def _is_in_event_loop() -> bool:
     asyncio = sys.modules.get("asyncio")
     return asyncio is not None and asyncio._get_running_loop() is not None
 
 
 @contextmanager
-def lending() -> Iterator[None]:
+def lend_slot() -> Iterator[None]:
     """Mark the current job, if any, as waiting within the block, so that its worker can run another job in its slot."""
-    mine = _current()
-    if mine is None:
+    current = _find_current_job()
+    if current is None:
         yield
         return
-    mine._channel.wait(True)
+    current._channel.set_waiting(True)
     try:
         yield
     finally:
-        mine._channel.wait(False)
+        current._channel.set_waiting(False)
 
 
-def jobs_on_success(job: CurrentJob) -> tuple[Mapping[str, Any], ...]:
+def get_follow_up_jobs(job: CurrentJob) -> tuple[Mapping[str, Any], ...]:
     """Return the job specs that the task passed to `submit_on_success`."""
-    return tuple(job._on_success)
+    return tuple(job._follow_up_jobs)
 
 
 class JobLogFilter(logging.Filter):
@@ -312,30 +312,34 @@ class JobLogFilter(logging.Filter):
         Args:
             record: The record to annotate. The job is taken from the calling thread.
         """
-        current = _current()
+        current = _find_current_job()
         record.job, record.task, record.attempt, record.tried = (
             (current.id, current.task, current.attempt, current.failures + 1) if current else ("-", "-", 0, 0)
         )
         return True
 
 
-def results_of(earlier: Sequence[str], queue: "JobQueue") -> dict[str, Any]:
+def fetch_dependency_results(dependencies: Sequence[str], queue: "JobQueue") -> dict[str, Any]:
     """Return, by job ID, the results of the succeeded jobs among the given jobs and batches.
 
     Raise `ResultsGone` if part of a batch has been pruned, so that partial results are not mistaken for complete.
     """
     try:
-        finished = queue.wait(earlier, 0.0)
+        finished = queue.wait(dependencies, 0.0)
     except Fault as error:
         if error.name != "not_found":
             raise
-        if len(earlier) > 1:  # At least one ID is a batch or a deleted job, so fetch them one by one.
-            return {id: result for each in earlier for id, result in results_of([each], queue).items()}
-        finished = queue.wait(_members(earlier[0], queue), 0.0)
+        if len(dependencies) > 1:  # At least one ID is a batch or a deleted job, so fetch them one by one.
+            return {
+                id: result
+                for each in dependencies
+                for id, result in fetch_dependency_results([each], queue).items()
+            }
+        finished = queue.wait(_list_succeeded_jobs(dependencies[0], queue), 0.0)
     return {id: outcome["result"] for id, outcome in finished.items() if "result" in outcome}
 
 
-def _members(batch: str, queue: "JobQueue") -> list[str]:
+def _list_succeeded_jobs(batch: str, queue: "JobQueue") -> list[str]:
     """Return the IDs of a batch's succeeded jobs in submission order, or an empty list if there is no such batch."""
     jobs: list[str] = []
     after = ""
@@ -345,7 +349,7 @@ def _members(batch: str, queue: "JobQueue") -> list[str]:
         after = page["next"]
         if not after:
             break
-    succeeded = _succeeded(batch, queue)
+    succeeded = _count_succeeded_jobs(batch, queue)
     if len(jobs) < succeeded:
         raise ResultsGone(
             f"of the {succeeded:,} jobs of batch {batch} that have succeeded, {len(jobs):,} are left: the others were "
@@ -354,7 +358,7 @@ def _members(batch: str, queue: "JobQueue") -> list[str]:
     return jobs[::-1]
 
 
-def _succeeded(batch: str, queue: "JobQueue") -> int:
+def _count_succeeded_jobs(batch: str, queue: "JobQueue") -> int:
     try:
         return int(queue.get_batch(batch)["counts"][SUCCEEDED])
     except Fault as error:

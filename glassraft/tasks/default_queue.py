@@ -14,9 +14,9 @@ from glassraft.errors import NoQueue
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
 
-_queue: "JobQueue | None" = None
-_offered: "Callable[[], JobQueue] | None" = None
-_of_run: "ContextVar[JobQueue | None]" = ContextVar("queue of the worker", default=None)
+_configured_queue: "JobQueue | None" = None
+_fallback_factory: "Callable[[], JobQueue] | None" = None
+_worker_queue: "ContextVar[JobQueue | None]" = ContextVar("queue of the worker", default=None)
 
 
 def configure(queue: "JobQueue | None") -> None:
@@ -28,8 +28,8 @@ def configure(queue: "JobQueue | None") -> None:
     Args:
         queue: The client to use, or None to clear the default.
     """
-    global _queue
-    _queue = queue
+    global _configured_queue
+    _configured_queue = queue
 
 
 @contextmanager
@@ -41,36 +41,36 @@ def using(queue: "JobQueue") -> "Iterator[JobQueue]":
     Args:
         queue: The client to use. It is also the value of the `with` statement.
     """
-    before = _queue
+    previous = _configured_queue
     configure(queue)
     try:
         yield queue
     finally:
-        configure(before)
+        configure(previous)
 
 
-def offer(make: "Callable[[], JobQueue] | None") -> None:
+def set_fallback_factory(factory: "Callable[[], JobQueue] | None") -> None:
     """Set a process-wide function that supplies the queue for each submission if none is configured."""
-    global _offered
-    _offered = make
+    global _fallback_factory
+    _fallback_factory = factory
 
 
 @contextmanager
-def offering(queue: "JobQueue | None") -> Iterator[None]:
+def use_worker_queue(queue: "JobQueue | None") -> Iterator[None]:
     """Use a worker's queue in the current context if none is configured. A process can have several workers."""
-    before = _of_run.set(queue)
+    token = _worker_queue.set(queue)
     try:
         yield
     finally:
-        _of_run.reset(before)
+        _worker_queue.reset(token)
 
 
 def default_queue() -> "JobQueue":
     """Return the configured queue, or else the worker's queue. Raise `NoQueue` if there is neither."""
-    found = _queue or _of_run.get() or (_offered and _offered())
-    if not found:
+    queue = _configured_queue or _worker_queue.get() or (_fallback_factory and _fallback_factory())
+    if not queue:
         raise NoQueue(
             'no queue is named for tasks: glassraft.configure(JobQueue("config.json")) once, where the program'
             " begins; or name it here, as in queue.submit(task, ...)"
         )
-    return found
+    return queue

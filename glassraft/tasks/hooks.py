@@ -34,7 +34,7 @@ class Hooks:
 NO_HOOKS: Final = Hooks()
 
 
-class HookedRun:
+class HookContext:
     """A context manager that calls the hooks around one run of a task."""
 
     def __init__(self, hooks: Hooks, job: CurrentJob) -> None:
@@ -45,34 +45,36 @@ class HookedRun:
     def __enter__(self) -> None:
         if self._hooks.around is not None:
             try:
-                made = self._hooks.around(self._job)
-                made.__enter__()
-                self._around = made  # Set only after a successful `__enter__`.
+                context = self._hooks.around(self._job)
+                context.__enter__()
+                self._around = context  # Set only after a successful `__enter__`.
             except Exception:
                 LOG.exception("the hook around failed before %s %s", self._job.id, self._job.task)
-        _call("before", self._hooks.before, self._job)
+        _call_hook("before", self._hooks.before, self._job)
 
     def __exit__(
         self,
-        kind: type[BaseException] | None,
+        error_type: type[BaseException] | None,
         error: BaseException | None,
         traceback: TracebackType | None,
     ) -> None:
         if error is not None and not isinstance(error, Snooze | Cancel):
-            _call("on_failure", self._hooks.on_failure, self._job, error)
-        _call("after", self._hooks.after, self._job)
+            _call_hook("on_failure", self._hooks.on_failure, self._job, error)
+        _call_hook("after", self._hooks.after, self._job)
         if self._around is not None:
             try:
-                self._around.__exit__(kind, error, traceback)  # The hook cannot suppress the job's failure.
+                self._around.__exit__(
+                    error_type, error, traceback
+                )  # The hook cannot suppress the job's failure.
             except Exception as raised:
                 if raised is not error:  # A @contextmanager re-raises the task's exception.
                     LOG.exception("the hook around failed after %s %s", self._job.id, self._job.task)
 
 
-def _call(name: str, hook: Callable[..., object] | None, job: CurrentJob, *more: object) -> None:
+def _call_hook(name: str, hook: Callable[..., object] | None, job: CurrentJob, *args: object) -> None:
     if hook is None:
         return
     try:
-        hook(job, *more)
+        hook(job, *args)
     except Exception:
         LOG.exception("the hook %s failed for %s %s", name, job.id, job.task)

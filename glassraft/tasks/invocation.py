@@ -17,16 +17,16 @@ from dataclasses import dataclass
 from typing import Any
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.fields import payload
+from glassraft.jobqueue.fields import encode_payload
 from glassraft.tasks import current, tracing
-from glassraft.tasks.current import NO_CHANNEL, Channel, CurrentJob
-from glassraft.tasks.hooks import NO_HOOKS, HookedRun, Hooks
+from glassraft.tasks.current import NULL_CHANNEL, CurrentJob, WorkerChannel
+from glassraft.tasks.hooks import NO_HOOKS, HookContext, Hooks
 from glassraft.tasks.outcomes import Cancel, GiveUp, Snooze
 from glassraft.tasks.registry import TASKS, Task
 
 
 @dataclass(frozen=True, slots=True)
-class Done:
+class AttemptOutcome:
     """The outcome of one attempt, in a form that can be sent between processes. `result` is canonical JSON."""
 
     ok: bool
@@ -41,72 +41,80 @@ class Done:
     """Seconds for which the task asked to snooze, with the reason in `error`, or None."""
     cancel: bool = False
     """Whether the task asked to cancel its job, with the reason in `error`."""
-    is_unknown: bool = False
+    is_unknown_task: bool = False
     """Whether the task is not registered in the process that was to run it."""
 
 
-class _CannotBeKept(BadArgument):
+class _InvalidResult(BadArgument):
     """A task's return value is not JSON-serializable or is too large."""
 
 
-def call(
+def run_task(
     job: Mapping[str, Any],
-    channel: Channel = NO_CHANNEL,
+    channel: WorkerChannel = NULL_CHANNEL,
     hooks: Hooks = NO_HOOKS,
     *,
     whole_process: bool = False,
-) -> Done:
+) -> AttemptOutcome:
     """Run a claimed job's task in the calling thread. Set `whole_process` if no other job runs in this process."""
     task = TASKS.get(job["task"])
     if task is None:
-        return _unknown(job)
-    with current.running(job, channel, whole_process=whole_process) as mine:
+        return _unknown_task_outcome(job)
+    with current.job_context(job, channel, whole_process=whole_process) as context:
         try:
-            with HookedRun(Hooks(around=tracing.around(job)), mine), HookedRun(hooks, mine):
-                with _copies_end():
+            with (
+                HookContext(Hooks(around=tracing.make_tracing_hook(job)), context),
+                HookContext(hooks, context),
+            ):
+                with _exit_forked_children():
                     result = task.function(*job["args"], **job["kwargs"])
                     if inspect.iscoroutine(result):
-                        result = _awaited(result)
-                return _kept(mine, result)
+                        result = _run_coroutine(result)
+                return _outcome_from_result(context, result)
         except BaseException as error:
-            return _ended_by(task, error)
+            return _outcome_from_error(task, error)
         finally:
             # A missing or closed stdout must not change the job's outcome.
             with suppress(Exception):
                 sys.stdout.flush()
 
 
-async def call_async(job: Mapping[str, Any], channel: Channel = NO_CHANNEL, hooks: Hooks = NO_HOOKS) -> Done:
+async def run_task_async(
+    job: Mapping[str, Any], channel: WorkerChannel = NULL_CHANNEL, hooks: Hooks = NO_HOOKS
+) -> AttemptOutcome:
     """Run a claimed job's `async def` task in the current event loop."""
     task = TASKS.get(job["task"])
     if task is None:
-        return _unknown(job)
-    with current.running(job, channel) as mine:
+        return _unknown_task_outcome(job)
+    with current.job_context(job, channel) as context:
         try:
-            with HookedRun(Hooks(around=tracing.around(job)), mine), HookedRun(hooks, mine):
-                with _copies_end():
+            with (
+                HookContext(Hooks(around=tracing.make_tracing_hook(job)), context),
+                HookContext(hooks, context),
+            ):
+                with _exit_forked_children():
                     result = await task.function(*job["args"], **job["kwargs"])
-                return _kept(mine, result)
+                return _outcome_from_result(context, result)
         except BaseException as error:
-            return _ended_by(task, error)
+            return _outcome_from_error(task, error)
 
 
-def sendable(done: Done) -> Done:
+def ensure_picklable(outcome: AttemptOutcome) -> AttemptOutcome:
     """Return the outcome, or a permanent failure if its follow-up jobs cannot be pickled (a lambda, for example)."""
     try:
-        pickle.dumps(done.submit, pickle.HIGHEST_PROTOCOL)
+        pickle.dumps(outcome.submit, pickle.HIGHEST_PROTOCOL)
     except Exception as error:  # Custom pickling code can raise any exception.
-        return Done(False, error=f"what it hands on cannot be sent: {error}", retry=False)
-    return done
+        return AttemptOutcome(False, error=f"what it hands on cannot be sent: {error}", retry=False)
+    return outcome
 
 
 @contextmanager
-def _copies_end() -> Iterator[None]:
+def _exit_forked_children() -> Iterator[None]:
     """Exit a process that the task forked if it returns from the task, with the status that Python would use.
 
     Such a process shares its parent's connections, and would otherwise report this job and run later ones.
     """
-    own, status = os.getpid(), 0
+    original_pid, status = os.getpid(), 0
     try:
         yield
     except SystemExit as error:
@@ -114,22 +122,24 @@ def _copies_end() -> Iterator[None]:
         raise
     except BaseException:
         status = 1
-        if os.getpid() != own:
+        if os.getpid() != original_pid:
             traceback.print_exc()
         raise
     finally:
-        if os.getpid() != own:
+        if os.getpid() != original_pid:
             for output in (sys.stdout, sys.stderr):
                 with suppress(Exception):
                     output.flush()
             os._exit(status)
 
 
-def _unknown(job: Mapping[str, Any]) -> Done:
-    return Done(False, error=f"no task {job['task']!r} is known here", retry=False, is_unknown=True)
+def _unknown_task_outcome(job: Mapping[str, Any]) -> AttemptOutcome:
+    return AttemptOutcome(
+        False, error=f"no task {job['task']!r} is known here", retry=False, is_unknown_task=True
+    )
 
 
-def _awaited(coroutine: Any) -> Any:
+def _run_coroutine(coroutine: Any) -> Any:
     """Run a coroutine to completion in a new event loop and return its result."""
     import asyncio  # Imported lazily because only async tasks need it.
 
@@ -142,26 +152,26 @@ def _awaited(coroutine: Any) -> Any:
         return thread.submit(copy_context().run, asyncio.run, coroutine).result()
 
 
-def _kept(job: CurrentJob, result: Any) -> Done:
+def _outcome_from_result(job: CurrentJob, result: Any) -> AttemptOutcome:
     """Convert a task's return value to a successful outcome. Raise a returned `Snooze`, `Cancel` or `GiveUp`."""
     if isinstance(result, Snooze | Cancel | GiveUp):
         raise result
     try:
-        text = payload(result, "result")
+        encoded = encode_payload(result, "result")
     except BadArgument as error:
-        raise _CannotBeKept(f"{job.task} returned what cannot be kept: {error}") from None
-    return Done(True, text, submit=current.jobs_on_success(job))
+        raise _InvalidResult(f"{job.task} returned what cannot be kept: {error}") from None
+    return AttemptOutcome(True, encoded, submit=current.get_follow_up_jobs(job))
 
 
-def _ended_by(task: Task[..., Any], error: BaseException) -> Done:
+def _outcome_from_error(task: Task[..., Any], error: BaseException) -> AttemptOutcome:
     match error:
         case Snooze():
-            return Done(False, error=str(error), snooze_s=error.seconds)
+            return AttemptOutcome(False, error=str(error), snooze_s=error.seconds)
         case Cancel():
-            return Done(False, error=str(error), cancel=True)
-        case _CannotBeKept():  # A retry would repeat the work and return the same value.
-            return Done(False, error=str(error), retry=False)
+            return AttemptOutcome(False, error=str(error), cancel=True)
+        case _InvalidResult():  # A retry would repeat the work and return the same value.
+            return AttemptOutcome(False, error=str(error), retry=False)
     frames = error.__traceback__.tb_next if error.__traceback__ else None  # Omit this module's frame.
-    text = "".join(traceback.format_exception(type(error), error, frames))
-    said = "".join(traceback.format_exception_only(type(error), error)).strip()
-    return Done(False, error=said, traceback=text, retry=task.may_retry(error))
+    formatted = "".join(traceback.format_exception(type(error), error, frames))
+    message = "".join(traceback.format_exception_only(type(error), error)).strip()
+    return AttemptOutcome(False, error=message, traceback=formatted, retry=task.may_retry(error))

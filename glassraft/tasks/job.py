@@ -26,11 +26,11 @@ class Progress(NamedTuple):
     note: str
 
 
-def progress_of(shown: Mapping[str, Any]) -> Progress | None:
+def parse_job_progress(details: Mapping[str, Any]) -> Progress | None:
     """Extract the progress from a job's details, or return None if the job has reported none."""
-    if "fraction" not in shown and "note" not in shown:
+    if "fraction" not in details and "note" not in details:
         return None
-    return Progress(shown.get("fraction"), shown.get("note", ""))
+    return Progress(details.get("fraction"), details.get("note", ""))
 
 
 class JobId(str):
@@ -101,7 +101,7 @@ class Job(JobId, Generic[R_co]):
     @property
     def progress(self) -> Progress | None:
         """The progress that the job last reported, or None. Each access queries the queue."""
-        return progress_of(self.refresh())
+        return parse_job_progress(self.refresh())
 
     def refresh(self) -> dict[str, Any]:
         """Fetch the job's current details and history, as `JobQueue.get` does."""

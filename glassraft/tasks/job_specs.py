@@ -10,10 +10,15 @@ from typing import Any, Final, TypeAlias
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical import canonical
-from glassraft.jobqueue.commands.commands import MAX_LINKS
+from glassraft.jobqueue.commands.commands import MAX_DEPENDENCIES_PER_COMMAND
 from glassraft.jobqueue.commands.job_options import JOB_OPTIONS
-from glassraft.jobqueue.fields import LIMITS
-from glassraft.jobqueue.times import instant, refuse_date, seconds, to_come
+from glassraft.jobqueue.fields import DEFAULT_LIMITS
+from glassraft.jobqueue.times import (
+    check_not_too_old,
+    parse_duration,
+    parse_timestamp,
+    reject_yyyymmdd_integer,
+)
 
 Duration: TypeAlias = float | str | timedelta
 """A duration: seconds, a string such as `"10m"` or `"1h30m"`, or a `timedelta`."""
@@ -23,53 +28,66 @@ Instant: TypeAlias = float | str | datetime
 JobSpec: TypeAlias = Mapping[str, Any] | Sequence[Any]
 """A job to submit: a mapping of `task`, `args`, `kwargs` and options, `(name, args)`, or `(name, args, kwargs)`."""
 
-_PLAIN: Final = (
+_UNCONVERTED_OPTIONS: Final = (
     *("task", "args", "kwargs", "queue", "priority", "max_attempts"),
     *("key", "on_conflict", "after", "on_dependency", "tags", "batch", "partition", "trace"),
 )
-_INSTANTS: Final = ("at", "deadline")
-_SECONDS: Final = ("delay", "at", "deadline", "start_within", "timeout", "lease", "retention", "unique_for")
+_INSTANT_OPTIONS: Final = ("at", "deadline")
+_TIME_OPTIONS: Final = (
+    "delay",
+    "at",
+    "deadline",
+    "start_within",
+    "timeout",
+    "lease",
+    "retention",
+    "unique_for",
+)
 
 
-def in_ms(duration: Duration) -> int:
+def duration_to_ms(duration: Duration) -> int:
     """Convert a duration to whole milliseconds. Raise `BadArgument` if it is invalid."""
     if isinstance(duration, str):
-        duration = seconds(duration)
-    return _ms(duration.total_seconds() if isinstance(duration, timedelta) else duration, "a timedelta")
+        duration = parse_duration(duration)
+    return _seconds_to_ms(
+        duration.total_seconds() if isinstance(duration, timedelta) else duration, "a timedelta"
+    )
 
 
-def instant_ms(moment: Instant) -> int:
+def instant_to_ms(value: Instant) -> int:
     """Convert a point in time to milliseconds since the epoch. Raise `BadArgument` if it is invalid."""
-    if isinstance(moment, str):
-        moment = instant(moment)
-    if isinstance(moment, datetime):
+    if isinstance(value, str):
+        value = parse_timestamp(value)
+    if isinstance(value, datetime):
         try:
-            moment = moment.timestamp()
+            value = value.timestamp()
         except (ValueError, OverflowError, OSError) as error:  # For example, datetime.max east of Greenwich.
-            raise BadArgument(f"{moment} is no time that can be kept: {error}") from None
-    return _ms(moment, "a datetime")
+            raise BadArgument(f"{value} is no time that can be kept: {error}") from None
+    return _seconds_to_ms(value, "a datetime")
 
 
-def _ms(seconds: float, other: str) -> int:
+def _seconds_to_ms(seconds: float, alternative_type: str) -> int:
     if type(seconds) not in (int, float) or not 0 <= seconds < 1e12:
-        raise BadArgument(f"a time must be a number of seconds from 0, or {other}, not {seconds!r}")
+        raise BadArgument(
+            f"a time must be a number of seconds from 0, or {alternative_type}, not {seconds!r}"
+        )
     return round(seconds * 1_000)
 
 
-def time_ms(name: str, value: Any) -> int:
+def time_option_to_ms(name: str, value: Any) -> int:
     """Convert the duration or time in option `name` to milliseconds. A `BadArgument` includes the option's name."""
     try:
-        if name not in _INSTANTS:
-            return in_ms(value)
+        if name not in _INSTANT_OPTIONS:
+            return duration_to_ms(value)
         if isinstance(value, str):
-            value = to_come(instant(value))
-        refuse_date(value)
-        return instant_ms(value)
+            value = check_not_too_old(parse_timestamp(value))
+        reject_yyyymmdd_integer(value)
+        return instant_to_ms(value)
     except BadArgument as error:
         raise BadArgument(f"{name}: {error}") from None
 
 
-def _backoff(parts: Mapping[str, Any]) -> dict[str, Any]:
+def _backoff_to_wire(parts: Mapping[str, Any]) -> dict[str, Any]:
     if not isinstance(parts, Mapping):
         raise BadArgument(f"a backoff has parts, as in {{'base': 2}}, and is not {str(parts)[:60]!r}")
     if any(part in parts for part in ("base_ms", "cap_ms", "delays_ms")):
@@ -77,128 +95,135 @@ def _backoff(parts: Mapping[str, Any]) -> dict[str, Any]:
     unknown = set(parts) - {"base", "factor", "cap", "delays"}
     if unknown:
         raise BadArgument(f"backoff has no part {min(unknown)!r}; those known are base, factor, cap, delays")
-    ms: dict[str, Any] = {f"{part}_ms": in_ms(parts[part]) for part in ("base", "cap") if part in parts}
+    ms: dict[str, Any] = {
+        f"{part}_ms": duration_to_ms(parts[part]) for part in ("base", "cap") if part in parts
+    }
     if "delays" in parts:
         if not isinstance(parts["delays"], list | tuple):
             raise BadArgument(
                 f"backoff's delays must be a list of seconds, not {str(parts['delays'])[:60]!r}"
             )
-        ms["delays_ms"] = [in_ms(each) for each in parts["delays"]]
-    return ms | ({"factor": _ms(parts["factor"], "a factor")} if "factor" in parts else {})
+        ms["delays_ms"] = [duration_to_ms(each) for each in parts["delays"]]
+    return ms | ({"factor": _seconds_to_ms(parts["factor"], "a factor")} if "factor" in parts else {})
 
 
-def _on_dead(value: Any) -> Any:
+def _on_dead_to_wire(value: Any) -> Any:
     """Convert an `on_dead` value (a task, task name or job spec) to wire format, including the task's options."""
     if isinstance(value, str):
-        name, general = value, OPTIONS_OF_TASKS.get(value, {})
+        name, defaults = value, TASK_DEFAULT_OPTIONS.get(value, {})
     elif hasattr(value, "job_options"):
-        name, general = value.name, value.job_options
+        name, defaults = value.name, value.job_options
     else:
         try:
-            return as_wire(as_mapping(value))
+            return job_to_wire(normalise_job_spec(value))
         except BadArgument as error:
             raise BadArgument(f"on_dead: {error}") from None
     # An `on_dead` job cannot have these options, so drop them from the task's defaults.
-    possible = {
-        option: each for option, each in general.items() if option not in ("on_dependency", "on_dead")
+    allowed = {
+        option: each for option, each in defaults.items() if option not in ("on_dependency", "on_dead")
     }
-    wire = as_wire(over(possible, {"task": name}))
+    wire = job_to_wire(merge_options(allowed, {"task": name}))
     return wire if len(wire) > 1 else name
 
 
-OPTIONS_OF_TASKS: Final[dict[str, Mapping[str, Any]]] = {}
+TASK_DEFAULT_OPTIONS: Final[dict[str, Mapping[str, Any]]] = {}
 """Default job options of each registered task, by task name. `@task` adds the entries."""
 
-_INSTEAD: Final = {"at": "delay", "delay": "at", "deadline": "start_within", "start_within": "deadline"}
-ABOUT_A_KEY: Final = ("unique_for", "on_conflict")
+_MUTUALLY_EXCLUSIVE_OPTIONS: Final = {
+    "at": "delay",
+    "delay": "at",
+    "deadline": "start_within",
+    "start_within": "deadline",
+}
+OPTIONS_REQUIRING_KEY: Final = ("unique_for", "on_conflict")
 
 
-def over(general: Mapping[str, Any], own: Mapping[str, Any]) -> dict[str, Any]:
+def merge_options(defaults: Mapping[str, Any], overrides: Mapping[str, Any]) -> dict[str, Any]:
     """Merge a job's options over its task's defaults, dropping defaults that conflict or need a missing `key`."""
-    job = {**general, **own}
-    for option, instead in _INSTEAD.items():
-        if option in own and instead not in own:
-            job.pop(instead, None)
+    job = {**defaults, **overrides}
+    for option, alternative in _MUTUALLY_EXCLUSIVE_OPTIONS.items():
+        if option in overrides and alternative not in overrides:
+            job.pop(alternative, None)
     if job.get("key") is None:
-        for option in ABOUT_A_KEY:
-            if option not in own:
+        for option in OPTIONS_REQUIRING_KEY:
+            if option not in overrides:
                 job.pop(option, None)
     return job
 
 
-def spec_of(task: Any, args: Sequence[Any], given: Mapping[str, Any]) -> Mapping[str, Any]:
+def build_job_spec(task: Any, args: Sequence[Any], keywords: Mapping[str, Any]) -> Mapping[str, Any]:
     """Build a job spec from the arguments of `submit`. For a task name, `keywords` holds `kwargs` and job options."""
     if isinstance(task, str):
-        if args and "args" in given:
+        if args and "args" in keywords:
             raise BadArgument(
                 f"task {task!r}: its arguments stand behind the name, or in args=[...], and not in both"
             )
-        return as_mapping({"task": task, "args": args, **given})
+        return normalise_job_spec({"task": task, "args": args, **keywords})
     if isinstance(task, Mapping) and "task" in task:
         raise BadArgument("a job that is written out already goes to submit_many([...])")
     if not hasattr(task, "spec"):
         raise BadArgument(
             f"{task!r} is no task: put @task before its function, or name one that a worker knows"
         )
-    spec: Mapping[str, Any] = task.spec(*args, **given)
+    spec: Mapping[str, Any] = task.spec(*args, **keywords)
     return spec
 
 
-def job_text(job: Mapping[str, Any]) -> str:
+def encode_job(job: Mapping[str, Any]) -> str:
     """Encode a job spec as wire-format JSON. Raise `BadArgument`, naming any argument that is not serializable."""
-    wire = as_wire(job)
+    wire = job_to_wire(job)
     try:
         return canonical(wire)
     except BadArgument:
-        _check_arguments(wire)
+        _check_arguments_serializable(wire)
         raise
 
 
-def _check_arguments(job: Mapping[str, Any]) -> None:
+def _check_arguments_serializable(job: Mapping[str, Any]) -> None:
     args, kwargs = job.get("args"), job.get("kwargs")
-    by_place = enumerate(args, 1) if isinstance(args, list | tuple) else ()
+    positional = enumerate(args, 1) if isinstance(args, list | tuple) else ()
     by_name = kwargs.items() if isinstance(kwargs, Mapping) else ()
-    for name, value in (*by_place, *by_name):
+    for name, value in (*positional, *by_name):
         try:
             canonical(value)
         except BadArgument as error:
             raise BadArgument(f"task {job.get('task')!r}, argument {name}: {error}") from None
 
 
-def as_wire(job: Mapping[str, Any]) -> dict[str, Any]:
+def job_to_wire(job: Mapping[str, Any]) -> dict[str, Any]:
     """Convert a job spec to wire format, omitting None values. Range checks are left to the nodes."""
     wire: dict[str, Any] = {}
     for name, value in job.items():
         if value is None:
             continue
-        if name in _PLAIN:
+        if name in _UNCONVERTED_OPTIONS:
             wire[name] = value
-        elif name in _SECONDS:
-            wire[f"{name}_ms"] = time_ms(name, value)
+        elif name in _TIME_OPTIONS:
+            wire[f"{name}_ms"] = time_option_to_ms(name, value)
         elif name == "backoff":
-            wire[name] = _backoff(value)
+            wire[name] = _backoff_to_wire(value)
         elif name == "on_dead":
-            wire[name] = _on_dead(value)
+            wire[name] = _on_dead_to_wire(value)
         elif name in JOB_OPTIONS:  # A wire-format name, whose value is already in milliseconds.
             wire[name] = value
         else:
-            known = ", ".join((*_PLAIN, *_SECONDS, "backoff", "on_dead"))
+            known = ", ".join((*_UNCONVERTED_OPTIONS, *_TIME_OPTIONS, "backoff", "on_dead"))
             raise BadArgument(f"a job has no option {name!r}; those known are {known}")
     return wire
 
 
-def earlier(job: Mapping[str, Any]) -> Sequence[Any]:
+def get_dependencies(job: Mapping[str, Any]) -> Sequence[Any]:
     """Return the IDs and positions in a job's `after` option. A malformed value is left for the nodes to reject."""
     after = job.get("after")
     return after if isinstance(after, list | tuple) else ()
 
 
-def has_positions(job: Mapping[str, Any]) -> bool:
+def has_positional_dependencies(job: Mapping[str, Any]) -> bool:
     """Return True if the job's `after` option refers to other jobs by their position in the same command."""
-    return any(isinstance(each, int) for each in earlier(job))
+    return any(isinstance(each, int) for each in get_dependencies(job))
 
 
-def as_mapping(job: JobSpec) -> Mapping[str, Any]:
+def normalise_job_spec(job: JobSpec) -> Mapping[str, Any]:
     """Convert any form of job spec to a mapping, adding the task's default options if it is registered here."""
     if not isinstance(job, Mapping):
         if hasattr(job, "spec"):
@@ -208,34 +233,41 @@ def as_mapping(job: JobSpec) -> Mapping[str, Any]:
             raise BadArgument(f"a job is a dict, (task, args) or (task, args, kwargs), not {str(job)[:60]!r}")
         job = dict(zip(("task", "args", "kwargs"), job, strict=False))
     name = job.get("task")
-    general = OPTIONS_OF_TASKS.get(name) if isinstance(name, str) else None
-    return over(general, job) if general else job
+    defaults = TASK_DEFAULT_OPTIONS.get(name) if isinstance(name, str) else None
+    return merge_options(defaults, job) if defaults else job
 
 
-_ESCAPED: Final = {'"': 1, "\\": 1, "&": 4, "<": 4, ">": 4}
+_ESCAPE_OVERHEAD: Final = {'"': 1, "\\": 1, "&": 4, "<": 4, ">": 4}
 
 
-def _size(text: str) -> int:
+def _estimate_wire_size(text: str) -> int:
     """Estimate an upper bound on a job's size in a command, allowing for JSON-in-JSON and XML escaping."""
-    more = sum(weight * text.count(mark) for mark, weight in _ESCAPED.items() if mark in text)
-    return len(text) + more + 100
+    overhead = sum(
+        weight * text.count(character) for character, weight in _ESCAPE_OVERHEAD.items() if character in text
+    )
+    return len(text) + overhead + 100
 
 
-def split(texts: Iterable[str], links: Iterable[int] = repeat(0)) -> Iterator[Sequence[str]]:
+def split_into_commands(
+    items: Iterable[str], dependency_counts: Iterable[int] = repeat(0)
+) -> Iterator[Sequence[str]]:
     """Split JSON-encoded items into groups that each fit into one command.
 
     `dependency_counts` has one number per item. An oversized item forms its own group, for the nodes to reject.
     """
     command: list[str] = []
-    size = linked = 0
-    for text, link in zip(texts, links, strict=False):
-        more = _size(text)
-        is_full = len(command) == LIMITS.max_items or linked + link > MAX_LINKS
-        if command and (is_full or size + more > LIMITS.max_command_bytes):
+    size = total_dependencies = 0
+    for item, dependencies in zip(items, dependency_counts, strict=False):
+        item_size = _estimate_wire_size(item)
+        is_full = (
+            len(command) == DEFAULT_LIMITS.max_items
+            or total_dependencies + dependencies > MAX_DEPENDENCIES_PER_COMMAND
+        )
+        if command and (is_full or size + item_size > DEFAULT_LIMITS.max_command_bytes):
             yield command
-            command, size, linked = [], 0, 0
-        command.append(text)
-        size += more
-        linked += link
+            command, size, total_dependencies = [], 0, 0
+        command.append(item)
+        size += item_size
+        total_dependencies += dependencies
     if command:
         yield command

@@ -6,7 +6,7 @@ invocation.py converts them to outcomes.
 
 from numbers import Real
 
-from glassraft.tasks.job_specs import Duration, in_ms
+from glassraft.tasks.job_specs import Duration, duration_to_ms
 
 
 class Snooze(Exception):
@@ -36,7 +36,7 @@ class Snooze(Exception):
         # Validate here, so that an invalid delay fails the task instead of the code that reports it.
         if isinstance(seconds, Real):
             seconds = 0.0 if seconds < 0 else float(seconds)
-        self.seconds = in_ms(seconds) / 1_000
+        self.seconds = duration_to_ms(seconds) / 1_000
         super().__init__(reason or f"snoozed for {self.seconds:g} s")
 
 

@@ -17,10 +17,10 @@ from glassraft.errors import BadArgument, ResultsGone
 from glassraft.jobqueue.fields import check_name
 from glassraft.tasks.default_queue import default_queue
 from glassraft.tasks.job import Job
-from glassraft.tasks.job_specs import OPTIONS_OF_TASKS
+from glassraft.tasks.job_specs import TASK_DEFAULT_OPTIONS
 from glassraft.tasks.options import CallOptions, TaskOptions, check_options
 from glassraft.tasks.outcomes import GiveUp
-from glassraft.tasks.source_location import PROGRAM, place_of
+from glassraft.tasks.source_location import MAIN_MODULE_NAMES, find_registration_location
 
 P = ParamSpec("P")
 R = TypeVar("R")
@@ -29,7 +29,7 @@ Errors: TypeAlias = type[BaseException] | Iterable[type[BaseException]]
 """An exception class, or an iterable of exception classes."""
 
 
-def signature_of(function: Callable[..., Any]) -> inspect.Signature:
+def get_signature(function: Callable[..., Any]) -> inspect.Signature:
     """Return a function's signature, even if its annotations use names imported only for type checking."""
     try:
         return inspect.signature(function)
@@ -54,7 +54,7 @@ class Submittable(Generic[P, R]):
         self.name = name
         self.function = function
         self.job_options = job_options
-        self._known_signature: inspect.Signature | None = None
+        self._cached_signature: inspect.Signature | None = None
 
     def submit(self, /, *args: P.args, **kwargs: P.kwargs) -> Job[R]:
         """Submit a job that calls the task to the default queue (see `configure`), and return the job.
@@ -95,15 +95,15 @@ class Submittable(Generic[P, R]):
         merged = {**self.job_options, **options}
         check_options(self.name, merged)
         other = Submittable(self.name, self.function, merged)
-        other._known_signature = self._signature
+        other._cached_signature = self._signature
         return other
 
     @property
     def _signature(self) -> inspect.Signature:
         """The function's signature, cached so that it is not computed for every job."""
-        if self._known_signature is None:
-            self._known_signature = signature_of(self.function)
-        return self._known_signature
+        if self._cached_signature is None:
+            self._cached_signature = get_signature(self.function)
+        return self._cached_signature
 
     @property
     def call(self) -> str:
@@ -180,9 +180,9 @@ class Task(Submittable[P, R]):
             BadArgument: `retry_on` or `give_up_on` contains something other than exception classes.
         """
         super().__init__(name, function, job_options)
-        self.place = place_of(function)
-        self.retry_on = None if retry_on is None else _classes("retry_on", retry_on)
-        self.give_up_on = _classes("give_up_on", give_up_on)
+        self.place = find_registration_location(function)
+        self.retry_on = None if retry_on is None else _flatten_exception_classes("retry_on", retry_on)
+        self.give_up_on = _flatten_exception_classes("give_up_on", give_up_on)
         self.is_async = inspect.iscoroutinefunction(function)
         functools.update_wrapper(self, function)
 
@@ -199,8 +199,8 @@ class Task(Submittable[P, R]):
         found: object = sys.modules.get(self.__module__)
         for part in name.split("."):
             found = getattr(found, part, None)
-        is_sent_whole = self.__module__ in PROGRAM and "cloudpickle" in sys.modules
-        return name if found is self and not is_sent_whole else super().__reduce_ex__(protocol)
+        is_pickled_by_value = self.__module__ in MAIN_MODULE_NAMES and "cloudpickle" in sys.modules
+        return name if found is self and not is_pickled_by_value else super().__reduce_ex__(protocol)
 
     def may_retry(self, error: BaseException) -> bool:
         """Return True if an exception allows a retry under the task's `retry_on` and `give_up_on`.
@@ -213,12 +213,12 @@ class Task(Submittable[P, R]):
         return self.retry_on is None or isinstance(error, self.retry_on)
 
 
-def _classes(option: str, errors: object) -> tuple[type[BaseException], ...]:
+def _flatten_exception_classes(option: str, errors: object) -> tuple[type[BaseException], ...]:
     """Flatten `errors` into a tuple of exception classes. Raise `BadArgument` now rather than later in a worker."""
     if isinstance(errors, type) and issubclass(errors, BaseException):
         return (errors,)
     if isinstance(errors, Iterable) and not isinstance(errors, str):
-        return tuple(each for some in errors for each in _classes(option, some))
+        return tuple(each for item in errors for each in _flatten_exception_classes(option, item))
     raise BadArgument(f"{option} takes classes of exceptions, such as (ValueError, OSError), not {errors!r}")
 
 
@@ -227,7 +227,7 @@ _tasks: Final[dict[str, Task[..., Any]]] = {}
 TASKS: Final[Mapping[str, Task[..., Any]]] = MappingProxyType(_tasks)
 """A read-only mapping of all tasks registered in this process, by name."""
 
-NAMED: Final[dict[str, None]] = {}
+EXPLICIT_TASK_MODULES: Final[dict[str, None]] = {}
 """Task modules that the user listed, in order. They are imported first, since one may set up what others need."""
 
 
@@ -288,50 +288,51 @@ def task(
             raise BadArgument(
                 f"@task stands before a function, and its name is given so: @task(name={function!r})"
             )
-        named = check_name(name or getattr(function, "__name__", ""), "a task's name")
-        check_options(named, options)
-        made = Task(named, function, MappingProxyType(options), retry_on, give_up_on)
-        if named in _tasks and not _is_made_again(made):
+        task_name = check_name(name or getattr(function, "__name__", ""), "a task's name")
+        check_options(task_name, options)
+        new_task = Task(task_name, function, MappingProxyType(options), retry_on, give_up_on)
+        if task_name in _tasks and not _is_redefinition(new_task):
             raise BadArgument(
-                f"two tasks are named {named!r}, at {_tasks[named].place} and at {made.place}: give one another "
+                f"two tasks are named {task_name!r}, "
+                f"at {_tasks[task_name].place} and at {new_task.place}: give one another "
                 "name, @task(name=...); where a decorator made both functions, functools.wraps keeps their names"
             )
-        _tasks[named] = made
-        OPTIONS_OF_TASKS[named] = made.job_options
-        return made
+        _tasks[task_name] = new_task
+        TASK_DEFAULT_OPTIONS[task_name] = new_task.job_options
+        return new_task
 
     return register if function is None else register(function)
 
 
-def _is_made_again(task: Task[..., Any]) -> bool:
+def _is_redefinition(task: Task[..., Any]) -> bool:
     """Return True if the task is a redefinition of the registered task with its name, and may replace it."""
-    known = _tasks[task.name]
-    if known.function is task.function or task.place.is_run_again(known.place):
+    registered = _tasks[task.name]
+    if registered.function is task.function or task.place.is_same_source_rerun(registered.place):
         return True
-    if getattr(known.function, "__code__", None) is not getattr(task.function, "__code__", task):
+    if getattr(registered.function, "__code__", None) is not getattr(task.function, "__code__", task):
         return False
-    if _do_the_same(known, task):
+    if _have_same_captures(registered, task):
         return True
     if task.place.module == task.function.__module__:
         return False
     # A nested function was defined again, as in a parametrised test. Replacing the old task is safe only if it is
     # no longer referenced, because otherwise submitting it would run the new function.
-    others = weakref.ref(known)
-    del known, _tasks[task.name]
-    if others() is not None:
+    old_task_ref = weakref.ref(registered)
+    del registered, _tasks[task.name]
+    if old_task_ref() is not None:
         gc.collect()  # A task that submits itself is in a reference cycle.
-    held = others()
-    if held is not None:
-        _tasks[task.name] = held
-    return held is None
+    old_task = old_task_ref()
+    if old_task is not None:
+        _tasks[task.name] = old_task
+    return old_task is None
 
 
-def _do_the_same(known: Task[..., Any], task: Task[..., Any]) -> bool:
+def _have_same_captures(registered: Task[..., Any], task: Task[..., Any]) -> bool:
     """Return True if two tasks with the same code capture identical objects, as when each test rebuilds an app."""
-    return [*map(id, _held_by(known))] == [*map(id, _held_by(task))]
+    return [*map(id, _iter_captured_objects(registered))] == [*map(id, _iter_captured_objects(task))]
 
 
-def _held_by(task: Task[..., Any]) -> Iterator[object]:
+def _iter_captured_objects(task: Task[..., Any]) -> Iterator[object]:
     """Yield a task function's bound object, defaults and closure values, with None for the task itself."""
     function: Any = task.function
     yield getattr(function, "__self__", None)
@@ -353,8 +354,13 @@ def modules_of(tasks: Iterable[Task[..., Any]]) -> list[str]:
     Args:
         tasks: The tasks that the other process needs.
     """
-    named = {name for task in tasks for name in (task.place.module, getattr(task.function, "__module__", ""))}
-    return [*filter(sys.modules.__contains__, NAMED), *sorted(named - {"", *PROGRAM, *NAMED})]
+    modules = {
+        name for task in tasks for name in (task.place.module, getattr(task.function, "__module__", ""))
+    }
+    return [
+        *filter(sys.modules.__contains__, EXPLICIT_TASK_MODULES),
+        *sorted(modules - {"", *MAIN_MODULE_NAMES, *EXPLICIT_TASK_MODULES}),
+    ]
 
 
 def load(modules: Sequence[str]) -> None:

@@ -10,20 +10,20 @@ from dataclasses import dataclass, field
 from types import CodeType, FrameType
 from typing import Any, Final
 
-_REGISTERING: Final = ("glassraft.tasks.registry", __name__)
-PROGRAM: Final = ("__main__", "__mp_main__")
+_INTERNAL_MODULES: Final = ("glassraft.tasks.registry", __name__)
+MAIN_MODULE_NAMES: Final = ("__main__", "__mp_main__")
 """Names of the main module: in the original process, and in a child process that runs the same script."""
 
 
 @dataclass(frozen=True, slots=True)
-class Place:
+class SourceLocation:
     """The module, file and line at which a task was registered."""
 
     module: str
     """Name of the module that another process must import to register the task."""
     file: str
     line: int
-    run: CodeType | None = field(default=None, repr=False)
+    module_code: CodeType | None = field(default=None, repr=False)
     """The module's code object, which is a different object each time the file is loaded."""
     namespace: dict[str, Any] | None = field(default=None, repr=False)
 
@@ -31,15 +31,15 @@ class Place:
         return f"{self.file}:{self.line}"
 
     @property
-    def is_of_program(self) -> bool:
+    def is_in_main_module(self) -> bool:
         """Whether the task was registered by the main script rather than by an importable module."""
-        return self.module in PROGRAM
+        return self.module in MAIN_MODULE_NAMES
 
-    def is_run_again(self, other: "Place") -> bool:
+    def is_same_source_rerun(self, other: "SourceLocation") -> bool:
         """Return True if both locations come from separate runs of the same source, as after a reload or in a REPL."""
-        if self.run is None or self.run is other.run:
+        if self.module_code is None or self.module_code is other.module_code:
             return False
-        return self.namespace is other.namespace or _is_same_file(self.run, other.run)
+        return self.namespace is other.namespace or _is_same_file(self.module_code, other.module_code)
 
 
 def _is_same_file(one: CodeType, other: CodeType | None) -> bool:
@@ -48,18 +48,20 @@ def _is_same_file(one: CodeType, other: CodeType | None) -> bool:
     return os.path.realpath(one.co_filename) == os.path.realpath(other.co_filename)
 
 
-def place_of(function: Callable[..., Any]) -> Place:
+def find_registration_location(function: Callable[..., Any]) -> SourceLocation:
     """Return the source location of the code that is currently registering `function`."""
-    of_function = getattr(function, "__module__", "")
+    function_module = getattr(function, "__module__", "")
     frame: FrameType | None = sys._getframe(1)
-    while frame is not None and frame.f_globals.get("__name__") in _REGISTERING:
+    while frame is not None and frame.f_globals.get("__name__") in _INTERNAL_MODULES:
         frame = frame.f_back
     caller = frame
     while frame is not None and frame.f_code.co_name != "<module>":
         frame = frame.f_back
     if frame is None:  # No module frame is on the stack, as in a thread.
         line = caller.f_lineno if caller else 0
-        return Place(of_function, caller.f_code.co_filename if caller else "", line)
+        return SourceLocation(function_module, caller.f_code.co_filename if caller else "", line)
     module = frame.f_globals.get("__name__", "")
-    said = frame if module == of_function or caller is None else caller
-    return Place(module, said.f_code.co_filename, said.f_lineno, frame.f_code, frame.f_globals)
+    reported_frame = frame if module == function_module or caller is None else caller
+    return SourceLocation(
+        module, reported_frame.f_code.co_filename, reported_frame.f_lineno, frame.f_code, frame.f_globals
+    )

@@ -13,30 +13,30 @@ from importlib.util import find_spec
 from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.jobqueue.canonical import canonical
-from glassraft.jobqueue.commands.job_options import MAX_TRACE
+from glassraft.jobqueue.commands.job_options import MAX_TRACE_CONTEXT_LENGTH
 from glassraft.tasks.outcomes import Cancel, Snooze
 
 if TYPE_CHECKING:
     from glassraft.tasks.current import CurrentJob
 
 LOG: Final = logging.getLogger("glassraft.tracing")
-API: Final = "opentelemetry.trace"
+TRACE_API_MODULE: Final = "opentelemetry.trace"
 """Name of the tracing API's module. No span can exist until it is imported, so submitters only check `sys.modules`."""
 
 # Submitting jobs
 
 
-def traced(jobs: Sequence[Mapping[str, Any]]) -> Sequence[Mapping[str, Any]]:
+def add_trace_context(jobs: Sequence[Mapping[str, Any]]) -> Sequence[Mapping[str, Any]]:
     """Return the job specs with the current trace context added to those that have no `trace` option."""
-    trace = _current_trace()
+    trace = _get_trace_context()
     if not trace:
         return jobs
     return [job if job.get("trace") is not None else {**job, "trace": trace} for job in jobs]
 
 
-def _current_trace() -> Mapping[str, str]:
+def _get_trace_context() -> Mapping[str, str]:
     """Return the current trace context as the propagators encode it, or an empty mapping without a valid span."""
-    api = sys.modules.get(API)
+    api = sys.modules.get(TRACE_API_MODULE)
     if api is None:
         return {}
     try:
@@ -46,38 +46,40 @@ def _current_trace() -> Mapping[str, str]:
 
         carrier: dict[str, str] = {}
         propagate.inject(carrier)
-        return _that_fits(carrier)
+        return _truncate_trace_context(carrier)
     except Exception:
         LOG.exception("the trace context does not travel with what is submitted now")
         return {}
 
 
-def _that_fits(carrier: Mapping[str, str]) -> Mapping[str, str]:
+def _truncate_trace_context(carrier: Mapping[str, str]) -> Mapping[str, str]:
     """Return the entries that fit into the `trace` option, earliest first, so that tracing never fails a submission."""
     fitting: dict[str, str] = {}
     for key, value in carrier.items():
-        more = {**fitting, key: value}
-        if len(canonical(more)) <= MAX_TRACE:
-            fitting = more
+        candidate = {**fitting, key: value}
+        if len(canonical(candidate)) <= MAX_TRACE_CONTEXT_LENGTH:
+            fitting = candidate
     return fitting
 
 
 # Running tasks
 
 
-def around(job: Mapping[str, Any]) -> "Callable[[CurrentJob], AbstractContextManager[None]] | None":
+def make_tracing_hook(
+    job: Mapping[str, Any],
+) -> "Callable[[CurrentJob], AbstractContextManager[None]] | None":
     """Return an `around` hook that runs a claimed job's task in a span.
 
     Return None if OpenTelemetry is not installed, or if the job has no trace and this process has not imported it.
     """
     trace = job.get("trace")
-    if (trace is None and API not in sys.modules) or not _is_installed():
+    if (trace is None and TRACE_API_MODULE not in sys.modules) or not _is_opentelemetry_installed():
         return None
-    return partial(_within, trace or {})
+    return partial(_task_span, trace or {})
 
 
 @cache
-def _is_installed() -> bool:
+def _is_opentelemetry_installed() -> bool:
     try:
         return find_spec("opentelemetry.propagate") is not None
     except ModuleNotFoundError:
@@ -85,17 +87,17 @@ def _is_installed() -> bool:
 
 
 @contextmanager
-def _within(trace: Mapping[str, str], job: "CurrentJob") -> Iterator[None]:
+def _task_span(trace: Mapping[str, str], job: "CurrentJob") -> Iterator[None]:
     """Attach the job's trace context, and run the block in a span named after the task."""
     from opentelemetry import context, propagate
     from opentelemetry.trace import SpanKind, Status, StatusCode, get_tracer
 
-    before = context.attach(propagate.extract(trace))
+    token = context.attach(propagate.extract(trace))
     try:
         with get_tracer("glassraft").start_as_current_span(
             job.task,
             kind=SpanKind.CONSUMER,
-            attributes=_attributes(job),
+            attributes=_span_attributes(job),
             record_exception=False,  # Recorded below, because Snooze and Cancel are not failures.
             set_status_on_exception=False,
         ) as span:
@@ -108,10 +110,10 @@ def _within(trace: Mapping[str, str], job: "CurrentJob") -> Iterator[None]:
                 span.set_status(Status(StatusCode.ERROR, f"{type(error).__name__}: {error}"))
                 raise
     finally:
-        context.detach(before)
+        context.detach(token)
 
 
-def _attributes(job: "CurrentJob") -> Mapping[str, str | int]:
+def _span_attributes(job: "CurrentJob") -> Mapping[str, str | int]:
     """Return the span attributes, following OpenTelemetry's semantic conventions for messaging when they apply."""
     return {
         "messaging.system": "glassraft",

@@ -5,22 +5,22 @@ import math
 from collections.abc import Callable
 
 
-def at_least(least: int) -> Callable[[str], int]:
+def int_at_least(minimum: int) -> Callable[[str], int]:
     """Return an argparse converter that accepts integers of at least `minimum`."""
 
-    def read(text: str) -> int:
+    def parse(text: str) -> int:
         try:
             number = int(text)
         except ValueError:
-            number = least - 1
-        if number < least:
-            raise argparse.ArgumentTypeError(f"a whole number from {least} on, not {text!r}")
+            number = minimum - 1
+        if number < minimum:
+            raise argparse.ArgumentTypeError(f"a whole number from {minimum} on, not {text!r}")
         return number
 
-    return read
+    return parse
 
 
-def above_0(text: str) -> float:
+def positive_float(text: str) -> float:
     """Parse a command-line argument as a finite number greater than 0."""
     try:
         number = float(text)

@@ -8,26 +8,26 @@ from typing import Any, Final, Protocol
 from weakref import WeakSet
 
 
-class Forked(Protocol):
+class ForkAware(Protocol):
     """An object with locks, connections or waiters that must not be inherited across a fork."""
 
-    def begin(self) -> None:
+    def init_process_state(self) -> None:
         """Create the object's per-process state, with no locks held and no waiters."""
 
 
-_KNOWN: Final[WeakSet[Any]] = WeakSet()
+_REGISTERED_OBJECTS: Final[WeakSet[Any]] = WeakSet()
 
 
-def begin_in_each_process(thing: Forked) -> None:
+def init_now_and_after_fork(instance: ForkAware) -> None:
     """Call `instance.init_process_state()` immediately, and again in every forked child process."""
-    thing.begin()
-    _KNOWN.add(thing)
+    instance.init_process_state()
+    _REGISTERED_OBJECTS.add(instance)
 
 
-def _begin_all() -> None:
-    for thing in list(_KNOWN):
-        thing.begin()
+def _reset_after_fork() -> None:
+    for instance in list(_REGISTERED_OBJECTS):
+        instance.init_process_state()
 
 
 if hasattr(os, "register_at_fork"):  # Windows has no fork
-    os.register_at_fork(after_in_child=_begin_all)
+    os.register_at_fork(after_in_child=_reset_after_fork)

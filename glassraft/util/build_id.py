@@ -6,12 +6,12 @@ from pathlib import Path
 
 
 @cache
-def build() -> str:
+def compute_build_id() -> str:
     """Return a short hash of the package's source that does not depend on its location or line endings."""
     package = Path(__file__).parents[1]
-    found = hashlib.sha256()
+    digest = hashlib.sha256()
     for path in sorted(package.rglob("*.py")):
         name = path.relative_to(package).as_posix()
         if not name.startswith("programs/"):  # a checkout keeps these outside the package
-            found.update(name.encode() + b"\0" + path.read_bytes().replace(b"\r\n", b"\n"))
-    return found.hexdigest()[:10]
+            digest.update(name.encode() + b"\0" + path.read_bytes().replace(b"\r\n", b"\n"))
+    return digest.hexdigest()[:10]

@@ -16,57 +16,57 @@ from contextlib import suppress
 from functools import wraps
 from typing import Final, ParamSpec, TextIO
 
-_UNSEEN: Final = re.compile(
+_CONTROL_CHARS_RE: Final = re.compile(
     "[\x00-\x1f\x7f-\x9f"  # control characters, including escape and line breaks
     "\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069"  # Unicode line separators and bidirectional controls
     "\ufeff\ud800-\udfff]"  # byte-order mark and surrogates
 )
-_BUT_LINES: Final = re.compile(rf"(?![\n\t]){_UNSEEN.pattern}")
+_MULTILINE_CONTROL_CHARS_RE: Final = re.compile(rf"(?![\n\t]){_CONTROL_CHARS_RE.pattern}")
 
-_CUT: Final = "..."
+_ELLIPSIS: Final = "..."
 
-INTERRUPTED: Final = 130
+EXIT_INTERRUPTED: Final = 130
 """Conventional exit status after Ctrl-C."""
 
 _P = ParamSpec("_P")
 
 
-def in_line(text: str) -> str:
+def escape_line(text: str) -> str:
     """Escape all control characters, including line breaks, so that a string prints safely on one line."""
-    return _UNSEEN.sub(_spelled, text)
+    return _CONTROL_CHARS_RE.sub(_escape_match, text)
 
 
-def in_lines(text: str) -> str:
+def escape_multiline(text: str) -> str:
     """Escape control characters other than newlines and tabs, so that multi-line text prints safely."""
-    return _BUT_LINES.sub(_spelled, text.replace("\r\n", "\n"))
+    return _MULTILINE_CONTROL_CHARS_RE.sub(_escape_match, text.replace("\r\n", "\n"))
 
 
-def _spelled(found: re.Match[str]) -> str:
-    return ascii(found[0])[1:-1]
+def _escape_match(match: re.Match[str]) -> str:
+    return ascii(match[0])[1:-1]
 
 
-def width(text: str) -> int:
+def display_width(text: str) -> int:
     """Return a string's width in terminal columns: two for a wide character, and zero for a combining one."""
-    return len(text) if text.isascii() else sum(map(_columns, text))
+    return len(text) if text.isascii() else sum(map(_character_width, text))
 
 
-def _columns(character: str) -> int:
+def _character_width(character: str) -> int:
     if unicodedata.combining(character):
         return 0
     return 2 if unicodedata.east_asian_width(character) in "WF" else 1
 
 
-def cut(text: str, columns: int) -> str:
+def truncate_to_width(text: str, columns: int) -> str:
     """Shorten a line to at most `columns` terminal columns, ending it with "..." if it was too long."""
-    if width(text) <= columns:
+    if display_width(text) <= columns:
         return text
-    kept = text[: max(columns - len(_CUT), 0)]
-    while width(kept) > max(columns - len(_CUT), 0):
+    kept = text[: max(columns - len(_ELLIPSIS), 0)]
+    while display_width(kept) > max(columns - len(_ELLIPSIS), 0):
         kept = kept[:-1]
-    return kept + _CUT
+    return kept + _ELLIPSIS
 
 
-def duration(ms: int) -> str:
+def format_duration_ms(ms: int) -> str:
     """Format a duration in its largest whole unit, such as "850 ms", "7 min" or "2 d"."""
     for unit, size in (("d", 86_400_000), ("h", 3_600_000), ("min", 60_000), ("s", 1_000)):
         if ms >= size:
@@ -79,25 +79,25 @@ def print_line(text: str) -> None:
     try:
         print(text, flush=True)
     except BrokenPipeError:
-        let_go(sys.stdout)
+        redirect_to_devnull(sys.stdout)
 
 
-def open_standard_files() -> None:
+def ensure_standard_streams() -> None:
     """Open the null device for any standard stream that the process was started without.
 
     Otherwise the next socket or shared memory would get that descriptor, and child processes would write into it.
     """
-    for number, name in enumerate(("stdin", "stdout", "stderr")):
+    for descriptor, name in enumerate(("stdin", "stdout", "stderr")):
         try:
-            os.fstat(number)
+            os.fstat(descriptor)
         except OSError:
-            empty = os.open(os.devnull, os.O_RDWR)  # gets the lowest free descriptor, which is this one
-            os.set_inheritable(empty, True)
+            null = os.open(os.devnull, os.O_RDWR)  # gets the lowest free descriptor, which is this one
+            os.set_inheritable(null, True)
             if getattr(sys, name) is None:  # Python sets a missing stream to None
-                setattr(sys, name, os.fdopen(empty, "w" if number else "r", closefd=False))
+                setattr(sys, name, os.fdopen(null, "w" if descriptor else "r", closefd=False))
 
 
-def program(main: Callable[_P, int]) -> Callable[_P, int]:
+def cli_entry_point(main: Callable[_P, int]) -> Callable[_P, int]:
     """Decorate a command's main function to handle unencodable output, closed pipes and Ctrl-C.
 
     A closed pipe exits quietly with status 0. Ctrl-C prints "interrupted", unless loading.py already handles it.
@@ -105,7 +105,7 @@ def program(main: Callable[_P, int]) -> Callable[_P, int]:
 
     @wraps(main)
     def run(*args: _P.args, **kwargs: _P.kwargs) -> int:
-        open_standard_files()
+        ensure_standard_streams()
         for output in (sys.stdout, sys.stderr):
             if isinstance(output, io.TextIOWrapper):  # escape characters that the encoding lacks
                 output.reconfigure(errors="backslashreplace")
@@ -117,34 +117,34 @@ def program(main: Callable[_P, int]) -> Callable[_P, int]:
             if sys.excepthook is not sys.__excepthook__:
                 raise
             print("interrupted", file=sys.stderr)
-            return INTERRUPTED
+            return EXIT_INTERRUPTED
         finally:
-            _let_go_of_closed_pipes()
+            _flush_standard_streams()
 
     return run
 
 
-def _let_go_of_closed_pipes() -> None:
+def _flush_standard_streams() -> None:
     """Flush stdout and stderr, discarding closed pipes so that Python does not report them at exit."""
     for output in (sys.stdout, sys.stderr):
         try:
             if output is not None:
                 output.flush()
         except BrokenPipeError:
-            let_go(output)
+            redirect_to_devnull(output)
         except (OSError, ValueError):
             continue  # such as a full disk, which Python reports at exit and in the status
 
 
-def let_go(output: TextIO) -> None:
+def redirect_to_devnull(output: TextIO) -> None:
     """Redirect a stream to the null device."""
     with suppress(OSError, ValueError):
-        nowhere = os.open(os.devnull, os.O_WRONLY)
-        os.dup2(nowhere, output.fileno())
-        os.close(nowhere)
+        null = os.open(os.devnull, os.O_WRONLY)
+        os.dup2(null, output.fileno())
+        os.close(null)
 
 
-def command_line(*words: object) -> str:
+def quote_command(*arguments: object) -> str:
     """Join arguments into a command line, quoted for cmd on Windows or for a POSIX shell elsewhere."""
-    texts = [str(word) for word in words]
-    return subprocess.list2cmdline(texts) if sys.platform == "win32" else shlex.join(texts)
+    strings = [str(argument) for argument in arguments]
+    return subprocess.list2cmdline(strings) if sys.platform == "win32" else shlex.join(strings)

@@ -9,29 +9,29 @@ from typing import Any, Final
 from glassraft.errors import GlassraftError
 
 SCHEME: Final = "dask://"
-_RUN: Final = "glassraft run "
-CONNECT_S: Final = 10
+_RUN_MARKER_PREFIX: Final = "glassraft run "
+CONNECT_TIMEOUT_S: Final = 10
 
 
-class NoDask(GlassraftError):
+class DaskUnavailable(GlassraftError):
     """The Dask cluster cannot be used. The message gives the reason and the remedy."""
 
 
-def dask_client(address: str) -> Any:
+def connect_to_dask(address: str) -> Any:
     """Return a Dask client for the scheduler at `address`, or raise `DaskUnavailable`. The caller must close it."""
     if not address.startswith(SCHEME):
-        raise NoDask(f"{address!r} names no executor: write {SCHEME}host:port")
+        raise DaskUnavailable(f"{address!r} names no executor: write {SCHEME}host:port")
     try:
         from distributed import Client
     except ImportError as error:
-        raise NoDask("Dask is not installed here: pip install 'dask[distributed]'") from error
+        raise DaskUnavailable("Dask is not installed here: pip install 'dask[distributed]'") from error
     try:
-        return Client(f"tcp://{address.removeprefix(SCHEME)}", timeout=CONNECT_S)
+        return Client(f"tcp://{address.removeprefix(SCHEME)}", timeout=CONNECT_TIMEOUT_S)
     except (OSError, ValueError) as error:
-        raise NoDask(f"no Dask scheduler answers at {address}: {error}") from error
+        raise DaskUnavailable(f"no Dask scheduler answers at {address}: {error}") from error
 
 
-def begins_first(run: str) -> bool:
+def try_mark_run_started(run: str) -> bool:
     """Mark a run as started, from a Dask worker, and return False if it had already been started.
 
     Dask repeats a task up to three times if its worker dies, and a client cannot disable that. The scheduler
@@ -39,15 +39,15 @@ def begins_first(run: str) -> bool:
     """
     from distributed import Event
 
-    begun = Event(_RUN + run)
-    if begun.is_set():
+    marker = Event(_RUN_MARKER_PREFIX + run)
+    if marker.is_set():
         return False
-    begun.set()
+    marker.set()
     return True
 
 
-def forget_run(client: Any, run: str) -> None:
+def clear_run_marker(client: Any, run: str) -> None:
     """Ask the scheduler to clear a finished run's start marker, without waiting for a reply."""
     from distributed import Event
 
-    client.loop.add_callback(Event(_RUN + run, client).clear)
+    client.loop.add_callback(Event(_RUN_MARKER_PREFIX + run, client).clear)

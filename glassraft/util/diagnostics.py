@@ -11,18 +11,18 @@ import traceback
 from contextlib import suppress
 from typing import Final, TextIO
 
-from glassraft.util.console import let_go
+from glassraft.util.console import redirect_to_devnull
 
-WARNING, INFO = 4, 6
+SYSLOG_WARNING, SYSLOG_INFO = 4, 6
 """The syslog priorities of warnings and informational messages."""
 
-AGAIN_S: Final = 600.0
+WARNING_REPEAT_INTERVAL_S: Final = 600.0
 """Seconds before a warning about a persistent condition is logged again."""
 
 _quiet = False
 
 
-def be_quiet() -> None:
+def disable_info_logging() -> None:
     """Suppress all further `log_info` messages."""
     global _quiet
     _quiet = True
@@ -33,15 +33,15 @@ def log_info(text: str) -> None:
     if _quiet:
         return
     try:
-        print(_levelled(text, INFO, sys.stdout), flush=True)
+        print(_add_journal_priority(text, SYSLOG_INFO, sys.stdout), flush=True)
     except OSError:
-        let_go(sys.stdout)
+        redirect_to_devnull(sys.stdout)
 
 
 def log_warning(text: str) -> None:
     """Print a message to stderr, ignoring any failure."""
     with suppress(Exception):
-        print(_levelled(text, WARNING, sys.stderr), file=sys.stderr, flush=True)
+        print(_add_journal_priority(text, SYSLOG_WARNING, sys.stderr), file=sys.stderr, flush=True)
 
 
 def log_exception(error: BaseException) -> None:
@@ -52,37 +52,37 @@ def log_exception(error: BaseException) -> None:
 class RateLimitedWarning:
     """A warning about a persistent condition, which is logged at intervals and once more when the condition clears."""
 
-    def __init__(self, over: str) -> None:
+    def __init__(self, cleared_message: str) -> None:
         """Store the message to log when the condition clears."""
-        self._over = over
-        self._again_at: dict[str, float] = {}
+        self._cleared_message = cleared_message
+        self._next_log_at: dict[str, float] = {}
 
     @property
-    def stands(self) -> bool:
+    def is_active(self) -> bool:
         """True if a warning has been logged and not yet cleared."""
-        return bool(self._again_at)
+        return bool(self._next_log_at)
 
-    def tell(self, text: str) -> None:
+    def warn(self, text: str) -> None:
         """Log a warning, unless the same message was logged within `WARNING_REPEAT_INTERVAL_S`."""
         now = time.monotonic()
-        if now >= self._again_at.get(text, now):
-            self._again_at[text] = now + AGAIN_S
+        if now >= self._next_log_at.get(text, now):
+            self._next_log_at[text] = now + WARNING_REPEAT_INTERVAL_S
             log_warning(text)
 
-    def end(self) -> None:
+    def clear(self) -> None:
         """Log that the condition has cleared, if a warning was active."""
-        if self._again_at:
-            self._again_at.clear()
-            log_warning(self._over)
+        if self._next_log_at:
+            self._next_log_at.clear()
+            log_warning(self._cleared_message)
 
 
-def _levelled(text: str, level: int, output: TextIO) -> str:
+def _add_journal_priority(text: str, level: int, output: TextIO) -> str:
     """Prefix each line with its syslog priority if `output` is the systemd journal."""
     journal = os.environ.get("JOURNAL_STREAM")
     if not journal:
         return text
     with suppress(OSError, ValueError, AttributeError):  # the stream may be None or in memory
-        found = os.fstat(output.fileno())
-        if journal == f"{found.st_dev}:{found.st_ino}":
+        stat = os.fstat(output.fileno())
+        if journal == f"{stat.st_dev}:{stat.st_ino}":
             return "\n".join(f"<{level}>{line}" for line in text.splitlines())
     return text

@@ -10,9 +10,9 @@ from pathlib import Path
 if sys.platform == "darwin":
     import fcntl
 
-AGAIN_S = 0.1
+OPEN_RETRY_INTERVAL_S = 0.1
 
-NOT_KNOWN = (errno.ENOTSUP, errno.EINVAL, errno.ENOTTY)
+FULLFSYNC_UNSUPPORTED_ERRNOS = (errno.ENOTSUP, errno.EINVAL, errno.ENOTTY)
 """Error numbers with which the various macOS file systems reject F_FULLFSYNC."""
 
 
@@ -24,10 +24,10 @@ def sync_file(path: Path) -> None:
     _sync(path, os.O_RDWR)
 
 
-def sync_folder(folder: Path) -> None:
+def sync_directory(directory: Path) -> None:
     """Make a directory's entries durable. Windows has no such call, but its file systems journal names."""
     if sys.platform != "win32":
-        _sync(folder, os.O_RDONLY)
+        _sync(directory, os.O_RDONLY)
 
 
 def sync_database(path: Path) -> None:
@@ -37,42 +37,42 @@ def sync_database(path: Path) -> None:
     """
     with suppress(FileNotFoundError):  # everything has been checkpointed
         sync_file(path.with_name(path.name + "-wal"))
-    sync_folder(path.parent)
+    sync_directory(path.parent)
 
 
-def make_folder(folder: Path) -> None:
+def make_directory_durably(directory: Path) -> None:
     """Create a directory and its missing parents so that they survive a power failure.
 
     An existing directory's entry is synced too, because it may have been created only just before.
     """
-    new = [folder, *(above for above in folder.parents if not above.exists())]
-    folder.mkdir(parents=True, exist_ok=True)
+    new = [directory, *(parent for parent in directory.parents if not parent.exists())]
+    directory.mkdir(parents=True, exist_ok=True)
     for each in new:
         if not os.path.ismount(each):
             with suppress(PermissionError):  # an unreadable parent, which the system syncs eventually
-                sync_folder(each.parent)
+                sync_directory(each.parent)
 
 
-def _open(path: Path, flags: int) -> int:
+def _open_with_retry(path: Path, flags: int) -> int:
     while True:
         try:
             return os.open(path, flags)
         except OSError as error:
             if error.errno not in (errno.EMFILE, errno.ENFILE):
                 raise
-        time.sleep(AGAIN_S)
+        time.sleep(OPEN_RETRY_INTERVAL_S)
 
 
 def _sync(path: Path, flags: int) -> None:
     """Flush a file or directory to disk. On macOS, prefer F_FULLFSYNC, since fsync leaves data in the drive's cache."""
-    descriptor = _open(path, flags)
+    descriptor = _open_with_retry(path, flags)
     try:
         if sys.platform == "darwin":
             try:
                 fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
                 return
             except OSError as error:
-                if error.errno not in NOT_KNOWN:
+                if error.errno not in FULLFSYNC_UNSUPPORTED_ERRNOS:
                     raise
         os.fsync(descriptor)
     finally:

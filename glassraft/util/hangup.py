@@ -9,10 +9,10 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from functools import cache
 
-from glassraft.util.console import let_go
+from glassraft.util.console import redirect_to_devnull
 
 
-def hangup() -> Sequence[signal.Signals]:
+def hangup_signals() -> Sequence[signal.Signals]:
     """Return `(SIGHUP,)` if that signal would kill the process, or `()` if it is handled, ignored (nohup) or absent."""
     if sys.platform == "win32" or signal.getsignal(signal.SIGHUP) is not signal.SIG_DFL:
         return ()
@@ -22,17 +22,17 @@ def hangup() -> Sequence[signal.Signals]:
 def stop_with_parent(stop_now: Callable[[], None]) -> None:
     """Call `stop_now` on a background thread when standard input, a pipe from the parent process, is closed."""
 
-    def read_to_the_end() -> None:
+    def wait_for_eof() -> None:
         with suppress(OSError, ValueError):
             while os.read(0, 4_096):
                 pass
         stop_now()
 
-    threading.Thread(target=read_to_the_end, name="parent", daemon=True).start()
+    threading.Thread(target=wait_for_eof, name="parent", daemon=True).start()
 
 
 @cache
-def go_on_unread() -> None:
+def discard_output_on_broken_pipe() -> None:
     """Start a thread that redirects stdout or stderr to the null device when its pipe closes, as with `| head`.
 
     Repeated calls have no effect. This does nothing on Windows, which cannot wait for a pipe to close.
@@ -49,6 +49,6 @@ def go_on_unread() -> None:
         while outputs:
             for number, _ in poll.poll():
                 poll.unregister(number)
-                let_go(outputs.pop(number))
+                redirect_to_devnull(outputs.pop(number))
 
     threading.Thread(target=wait, name="unread", daemon=True).start()

@@ -18,7 +18,7 @@ def from_text(text: str) -> tuple[str, int]:
     return host.strip("[]"), int(port)
 
 
-def plain(text: str) -> str:
+def normalise_address(text: str) -> str:
     """Return an address in canonical form, so that "[FD77:0::1]" equals "[fd77::1]" and "Alpha." equals "alpha"."""
     host, port = from_text(text)
     try:

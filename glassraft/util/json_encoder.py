@@ -8,13 +8,13 @@ from collections.abc import Callable
 from itertools import islice
 from typing import Any, Final
 
-LONG: Final = 1_000
+LONG_STRING_LENGTH: Final = 1_000
 """String length from which searching for each special character is faster than one pass over all characters."""
 
-FIRST: Final = 8
+LONG_STRING_SAMPLE_SIZE: Final = 8
 """Number of leading items of a list or dict that are sampled to detect long strings."""
 
-_quote = json.encoder.encode_basestring_ascii
+_encode_string = json.encoder.encode_basestring_ascii
 
 
 def make_encoder(
@@ -33,27 +33,27 @@ def make_encoder(
         return standard.encode
     join = "".join
 
-    def with_quotes_by(quote: Callable[[str], str]) -> Any:
+    def build_c_encoder(quote: Callable[[str], str]) -> Any:
         return build(None, standard.default, quote, None, ":", ",", sort_keys, False, False)
 
-    encode = with_quotes_by(_quote)
+    encode = build_c_encoder(_encode_string)
 
-    def encoded(value: Any) -> str:
+    def encode_value(value: Any) -> str:
         return join(encode(value, 0))
 
     if not may_be_long:
-        return encoded
-    encode_long = with_quotes_by(_quote_long)
+        return encode_value
+    encode_long = build_c_encoder(_encode_long_string)
 
-    def encoded_after_a_look(value: Any) -> str:
-        return join((encode_long if _has_long_text(value) else encode)(value, 0))
+    def encode_with_long_strings(value: Any) -> str:
+        return join((encode_long if _has_long_string(value) else encode)(value, 0))
 
-    return encoded_after_a_look
+    return encode_with_long_strings
 
 
-def is_printable(text: str) -> bool:
+def is_printable_ascii(text: str) -> bool:
     """Return True if `text` is ASCII without control characters, five times faster than `isprintable` if it is long."""
-    if len(text) < LONG:
+    if len(text) < LONG_STRING_LENGTH:
         return text.isascii() and text.isprintable()
     return text.isascii() and not any(map(text.__contains__, _CONTROL_CHARACTERS))
 
@@ -61,27 +61,33 @@ def is_printable(text: str) -> bool:
 _CONTROL_CHARACTERS: Final = (*map(chr, range(32)), "\x7f")
 
 
-def _has_long_text(value: Any, levels: int = 2) -> bool:
+def _has_long_string(value: Any, levels: int = 2) -> bool:
     """Return True if a sample of `value` contains a long string. Missing one affects only the encoding speed."""
     kind = type(value)
     if kind is str:
-        return len(value) >= LONG
+        return len(value) >= LONG_STRING_LENGTH
     if kind is not dict and kind is not list and kind is not tuple:
         return False
-    for inner in islice(value.values(), FIRST) if kind is dict else value[:FIRST]:
+    for inner in (
+        islice(value.values(), LONG_STRING_SAMPLE_SIZE) if kind is dict else value[:LONG_STRING_SAMPLE_SIZE]
+    ):
         if type(inner) is str:
-            if len(inner) >= LONG:
+            if len(inner) >= LONG_STRING_LENGTH:
                 return True
-        elif levels and _has_long_text(inner, levels - 1):
+        elif levels and _has_long_string(inner, levels - 1):
             return True
     return False
 
 
-def _quote_long(text: str) -> str:
+def _encode_long_string(text: str) -> str:
     """Encode a string as JSON, four times faster than the standard function if it is long and needs few escapes."""
-    if len(text) < LONG or text.count('"', 0, LONG) > LONG // 50 or not is_printable(text):
-        return _quote(text)
-    for mark in '\\"':
-        if mark in text:
-            text = text.replace(mark, "\\" + mark)
+    if (
+        len(text) < LONG_STRING_LENGTH
+        or text.count('"', 0, LONG_STRING_LENGTH) > LONG_STRING_LENGTH // 50
+        or not is_printable_ascii(text)
+    ):
+        return _encode_string(text)
+    for character in '\\"':
+        if character in text:
+            text = text.replace(character, "\\" + character)
     return f'"{text}"'

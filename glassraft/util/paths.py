@@ -3,8 +3,8 @@
 from pathlib import Path
 from typing import Final
 
-_PACKAGE: Final = Path(__file__).resolve().parents[1]
-IS_INSTALLED: Final = (_PACKAGE / "programs").is_dir()
+_PACKAGE_DIR: Final = Path(__file__).resolve().parents[1]
+IS_INSTALLED: Final = (_PACKAGE_DIR / "programs").is_dir()
 
-PROGRAMS: Final = _PACKAGE / "programs" if IS_INSTALLED else _PACKAGE.parent
+SCRIPTS_DIR: Final = _PACKAGE_DIR / "programs" if IS_INSTALLED else _PACKAGE_DIR.parent
 """Directory that contains node.py, cluster.py, visualizer.py, jobs.py and the lessons."""

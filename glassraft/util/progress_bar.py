@@ -8,14 +8,14 @@ import threading
 import time
 from typing import Any, Final, Protocol, Self, TextIO
 
-WIDTH: Final = 30
-REDRAW_S: Final = 0.1
-LINE_EVERY_S: Final = 10.0
-SPEED_OVER_S: Final = 300.0
+BAR_WIDTH: Final = 30
+REDRAW_INTERVAL_S: Final = 0.1
+LOG_LINE_INTERVAL_S: Final = 10.0
+SPEED_ESTIMATE_PERIOD_S: Final = 300.0
 """Seconds over which speed is averaged to estimate the remaining time. Steps can be minutes apart."""
 
 
-class Advance(Protocol):
+class ProgressCallback(Protocol):
     """A progress callback with the signature of `Progress.advance`."""
 
     def __call__(self, steps: int = 1, note: str = "") -> None:
@@ -32,80 +32,84 @@ class Progress:
         out: TextIO | None = None,
         *,
         in_percent: bool = False,
-        only_seen: bool = False,
+        tty_only: bool = False,
     ) -> None:
         """Create the bar. `in_percent` shows a percentage, not a count. `tty_only` writes nothing except to a
         terminal.
         """
         self._title, self._total, self._out = title, total, out or sys.stderr
         self._in_percent = in_percent
-        self._is_seen = self._out.isatty()
-        self._is_silent = only_seen and not self._is_seen
+        self._is_tty = self._out.isatty()
+        self._is_silent = tty_only and not self._is_tty
         self._done = 0
         self._note = ""
-        self._telling = threading.Lock()
-        self._began_at = self._drawn_at = time.monotonic()
-        self._rich = _rich_bar(title, total) if self._is_seen and out is None else None
+        self._lock = threading.Lock()
+        self._started_at = self._drawn_at = time.monotonic()
+        self._rich_progress = _make_rich_bar(title, total) if self._is_tty and out is None else None
 
     def __enter__(self) -> Self:
-        if self._rich is not None:
-            self._rich.start()
+        if self._rich_progress is not None:
+            self._rich_progress.start()
         else:
             self._draw()
         return self
 
     def __exit__(self, *_: object) -> None:
-        if self._rich is not None:
-            self._rich.stop()
+        if self._rich_progress is not None:
+            self._rich_progress.stop()
             return
         self._draw()
-        if self._is_seen:
+        if self._is_tty:
             print(file=self._out, flush=True)
 
     def advance(self, steps: int = 1, note: str = "") -> None:
         """Record that `steps` more steps are complete. `note` briefly describes the current activity."""
-        with self._telling:
-            self._is_at(self._done + steps, note)
+        with self._lock:
+            self._update(self._done + steps, note)
 
-    def is_at(self, done: int, note: str = "") -> None:
+    def set_completed(self, done: int, note: str = "") -> None:
         """Set the total number of completed steps."""
-        with self._telling:
-            self._is_at(done, note)
+        with self._lock:
+            self._update(done, note)
 
-    def _is_at(self, done: int, note: str) -> None:
+    def _update(self, done: int, note: str) -> None:
         self._done, self._note = done, note or self._note
-        if self._rich is not None:
-            self._rich.update(self._rich.task_ids[0], completed=done, words=self._words())
-        elif time.monotonic() - self._drawn_at >= (REDRAW_S if self._is_seen else LINE_EVERY_S):
+        if self._rich_progress is not None:
+            self._rich_progress.update(
+                self._rich_progress.task_ids[0], completed=done, words=self._format_status()
+            )
+        elif time.monotonic() - self._drawn_at >= (
+            REDRAW_INTERVAL_S if self._is_tty else LOG_LINE_INTERVAL_S
+        ):
             self._draw()
 
-    def _words(self) -> str:
-        share = f"{100 * self._done // max(1, self._total)}%"
-        count = share if self._in_percent else f"{self._done}/{self._total}"
+    def _format_status(self) -> str:
+        percentage = f"{100 * self._done // max(1, self._total)}%"
+        count = percentage if self._in_percent else f"{self._done}/{self._total}"
         return f"{count} {self._note}".rstrip()
 
     def _draw(self) -> None:
         if self._is_silent:
             return
         self._drawn_at = time.monotonic()
-        filled = WIDTH * self._done // self._total if self._total else WIDTH
-        took_s = self._drawn_at - self._began_at
-        line = f"{self._title} [{'#' * filled:.<{WIDTH}}] {self._words()}"
-        if self._done and took_s > 1:
-            rate = self._done / took_s
+        filled = BAR_WIDTH * self._done // self._total if self._total else BAR_WIDTH
+        elapsed_s = self._drawn_at - self._started_at
+        line = f"{self._title} [{'#' * filled:.<{BAR_WIDTH}}] {self._format_status()}"
+        if self._done and elapsed_s > 1:
+            rate = self._done / elapsed_s
             speed = "" if self._in_percent else f", {rate:.1f}/s"
-            line += f"{speed}, {_duration((self._total - self._done) / rate)} left"
-        if self._is_seen:
+            line += f"{speed}, {_format_duration((self._total - self._done) / rate)} left"
+        if self._is_tty:
             print(f"\r\x1b[K{line[:110]}", end="", file=self._out, flush=True)
         else:
             print(line, file=self._out, flush=True)
 
 
-def _duration(seconds: float) -> str:
+def _format_duration(seconds: float) -> str:
     return f"{seconds:.0f} s" if seconds < 600 else f"{seconds / 60:.0f} min"
 
 
-def _rich_bar(title: str, total: int) -> Any:
+def _make_rich_bar(title: str, total: int) -> Any:
     """Return a rich progress bar, or None if rich is not installed. The import is deferred because it is slow."""
     try:
         from rich.console import Console
@@ -118,6 +122,6 @@ def _rich_bar(title: str, total: int) -> Any:
         TextColumn("{task.fields[words]}"),
         TimeRemainingColumn(),
     )
-    bar = Progress(*columns, console=Console(stderr=True), speed_estimate_period=SPEED_OVER_S)
+    bar = Progress(*columns, console=Console(stderr=True), speed_estimate_period=SPEED_ESTIMATE_PERIOD_S)
     bar.add_task(title, total=total, words="")
     return bar

@@ -15,26 +15,26 @@ from typing import IO, Any, Final, NoReturn
 
 from glassraft.errors import BadArgument
 
-_GZIP: Final = b"\x1f\x8b"
-_BLANK: Final = re.compile(r"\s*")
-_COMMA: Final = re.compile(r"[\s,]*")
-_TOKEN: Final = re.compile(r'("(?:[^"\\]|\\.)*+")(\s*:)?|[][{}]')
+_GZIP_MAGIC: Final = b"\x1f\x8b"
+_WHITESPACE_RE: Final = re.compile(r"\s*")
+_ITEM_SEPARATOR_RE: Final = re.compile(r"[\s,]*")
+_STRING_OR_BRACKET_RE: Final = re.compile(r'("(?:[^"\\]|\\.)*+")(\s*:)?|[][{}]')
 
-_ENDINGS: Final = (
+_GENERAL_ERROR_HINTS: Final = (
     (r"//|/\*|#", "JSON has no comments"),
     (r"$", "it ends too early"),
 )
-_BEGINNINGS: Final = (
+_VALUE_START_ERROR_HINTS: Final = (
     (r"['\u2018-\u201f«»]", 'a text stands in double quotes, "..."'),
     (r"(True|False|None)\b", "the words of JSON are true, false and null"),
     (r"[A-Za-z_]", 'a name or text stands in double quotes, "..."'),
 )
 """Patterns of common JSON mistakes at the start of a key or value, each with its explanation."""
 
-Binary = io.BufferedReader | io.BytesIO
+BinaryStream = io.BufferedReader | io.BytesIO
 
 
-def lines(source: Path | Binary, name: object = None) -> Iterator[str]:
+def read_lines(source: Path | BinaryStream, name: object = None) -> Iterator[str]:
     """Yield the lines of a file, including their line endings.
 
     Raise `BadArgument` if the file cannot be read, with any `OSError` as its cause. Error messages use `name`
@@ -43,7 +43,7 @@ def lines(source: Path | Binary, name: object = None) -> Iterator[str]:
     name = name or source
     count = 0
     try:
-        with source.open("rb") if isinstance(source, Path) else source as file, _text(file) as text:
+        with source.open("rb") if isinstance(source, Path) else source as file, _open_as_text(file) as text:
             for line in text:
                 yield line
                 count += 1
@@ -57,90 +57,92 @@ def lines(source: Path | Binary, name: object = None) -> Iterator[str]:
         raise BadArgument(f"{name}: cannot be read: {error.strerror or error}") from error
 
 
-def text(source: Path | Binary, name: object = None) -> str:
+def read_text(source: Path | BinaryStream, name: object = None) -> str:
     """Return the whole text of a file, or raise `BadArgument`."""
-    return "".join(lines(source, name))
+    return "".join(read_lines(source, name))
 
 
-def parse(text: str, name: object) -> Any:
+def parse_json(text: str, name: object) -> Any:
     """Parse a string that holds exactly one JSON value. Error messages refer to it as `name`.
 
     Raise `BadArgument` if the JSON is invalid or an object has a duplicate key.
     """
-    start = _next(text, 0)
-    value, end = _value(text, start, name)
-    if _next(text, end) < len(text):
-        _refuse(text, _next(text, end), name, "something follows behind its end")
+    start = _skip_separators(text, 0)
+    value, end = _decode_value(text, start, name)
+    if _skip_separators(text, end) < len(text):
+        _raise_parse_error(text, _skip_separators(text, end), name, "something follows behind its end")
     return value
 
 
-def values(text: str, name: object) -> Iterator[tuple[int, Any]]:
+def iter_json_values(text: str, name: object) -> Iterator[tuple[int, Any]]:
     """Yield (line number, value) for each JSON value in a string. A value may span several lines.
 
     A top-level array is yielded item by item. Raise `BadArgument` for invalid JSON or a duplicate key.
     """
-    at, stop, between = 0, len(text), _BLANK
-    if text.startswith("[", _next(text, 0)):
-        parse(text, name)  # validate the whole array before its items are read one by one
-        at, stop, between = text.index("[") + 1, text.rindex("]"), _COMMA
+    position, stop, separator = 0, len(text), _WHITESPACE_RE
+    if text.startswith("[", _skip_separators(text, 0)):
+        parse_json(text, name)  # validate the whole array before its items are read one by one
+        position, stop, separator = text.index("[") + 1, text.rindex("]"), _ITEM_SEPARATOR_RE
     line, counted = 1, 0
-    while (at := _next(text, at, between)) < stop:
-        line, counted = line + text.count("\n", counted, at), at
-        value, at = _value(text, at, name)
+    while (position := _skip_separators(text, position, separator)) < stop:
+        line, counted = line + text.count("\n", counted, position), position
+        value, position = _decode_value(text, position, name)
         yield line, value
 
 
-def _text(file: Binary) -> IO[str]:
+def _open_as_text(file: BinaryStream) -> IO[str]:
     """Wrap a binary file as text, detecting compression and encoding from its first bytes."""
     buffered: Any = io.BufferedReader(file)
-    if buffered.peek(2).startswith(_GZIP):
+    if buffered.peek(2).startswith(_GZIP_MAGIC):
         buffered = io.BufferedReader(gzip.GzipFile(fileobj=buffered))
     return io.TextIOWrapper(buffered, encoding=json.detect_encoding(buffered.peek(4)[:4]))
 
 
-def _next(text: str, at: int, between: re.Pattern[str] = _BLANK) -> int:
+def _skip_separators(text: str, position: int, separator: re.Pattern[str] = _WHITESPACE_RE) -> int:
     """Return the first position at or after `position` that is not part of a separator."""
-    found = between.match(text, at)
-    return found.end() if found else at
+    match = separator.match(text, position)
+    return match.end() if match else position
 
 
-class _Twice(Exception):
+class _DuplicateKey(Exception):
     """A JSON object contains the same key twice."""
 
 
-def _once(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+def _dict_with_unique_keys(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
     found = dict(pairs)
     if len(found) < len(pairs):
-        raise _Twice
+        raise _DuplicateKey
     return found
 
 
-def _no_number(name: str) -> NoReturn:
+def _reject_nan_or_infinity(name: str) -> NoReturn:
     raise ValueError(f"JSON has no {name}")
 
 
-_decoder: Final = json.JSONDecoder(object_pairs_hook=_once, parse_constant=_no_number)
+_decoder: Final = json.JSONDecoder(
+    object_pairs_hook=_dict_with_unique_keys, parse_constant=_reject_nan_or_infinity
+)
 
 
-def _value(text: str, start: int, name: object) -> tuple[Any, int]:
+def _decode_value(text: str, start: int, name: object) -> tuple[Any, int]:
     """Decode the JSON value at `start`, and return it with its end position."""
     try:
         return _decoder.raw_decode(text, start)
-    except _Twice:
-        at, key = _key_twice(text, start)
-        _refuse(text, at, name, f"the key {key} is there twice in one object; keep one", "")
+    except _DuplicateKey:
+        position, key = _find_duplicate_key(text, start)
+        _raise_parse_error(text, position, name, f"the key {key} is there twice in one object; keep one", "")
     except json.JSONDecodeError as error:
-        _refuse(text, error.pos, name, _cause(text, error))
+        _raise_parse_error(text, error.pos, name, _explain_syntax_error(text, error))
     except RecursionError:
-        _refuse(text, start, name, "it is nested too deeply", "")
+        _raise_parse_error(text, start, name, "it is nested too deeply", "")
     except ValueError as error:
-        _refuse(text, start, name, f"a number in it cannot be read: {error}")
+        _raise_parse_error(text, start, name, f"a number in it cannot be read: {error}")
 
 
-def _key_twice(text: str, start: int) -> tuple[int, str]:
+def _find_duplicate_key(text: str, start: int) -> tuple[int, str]:
     """Return the position and source text of the first duplicate key."""
     objects: list[set[str]] = []
-    for token in _TOKEN.finditer(text, start):
+    for token in _STRING_OR_BRACKET_RE.finditer(text, start):
         if token[0] in "{[":
             objects.append(set())
         elif token[0] in "}]":
@@ -153,7 +155,7 @@ def _key_twice(text: str, start: int) -> tuple[int, str]:
     raise AssertionError("the decoder met a key twice")
 
 
-def _cause(text: str, error: json.JSONDecodeError) -> str:
+def _explain_syntax_error(text: str, error: json.JSONDecodeError) -> str:
     """Explain a JSON syntax error in terms of the likely mistake, rather than what the decoder expected."""
     if "escape" in error.msg:
         return r"a backslash in a text is written twice, \\"
@@ -163,14 +165,18 @@ def _cause(text: str, error: json.JSONDecodeError) -> str:
         ","
     ):
         return "the comma before the end is one too many"
-    slips = _ENDINGS if "delimiter" in error.msg else _ENDINGS + _BEGINNINGS
-    for slip, cause in slips:
-        if re.compile(slip).match(text, error.pos):
+    hints = (
+        _GENERAL_ERROR_HINTS if "delimiter" in error.msg else _GENERAL_ERROR_HINTS + _VALUE_START_ERROR_HINTS
+    )
+    for pattern, cause in hints:
+        if re.compile(pattern).match(text, error.pos):
             return cause
     return error.msg[:1].lower() + error.msg[1:]
 
 
-def _refuse(text: str, at: int, name: object, cause: str, what: str = "not JSON: ") -> NoReturn:
-    line = text.count("\n", 0, at) + 1
-    column = at - text.rfind("\n", 0, at)
-    raise BadArgument(f"{name}:{line}:{column}: {what}{cause}") from None
+def _raise_parse_error(
+    text: str, position: int, name: object, cause: str, prefix: str = "not JSON: "
+) -> NoReturn:
+    line = text.count("\n", 0, position) + 1
+    column = position - text.rfind("\n", 0, position)
+    raise BadArgument(f"{name}:{line}:{column}: {prefix}{cause}") from None

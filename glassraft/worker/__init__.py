@@ -5,7 +5,7 @@ executors package. The `worker` command is in cli/commands/run_worker.py.
 """
 
 from glassraft.util.hangup import stop_with_parent
-from glassraft.worker.signals import end_program_soon
+from glassraft.worker.signals import schedule_forced_exit
 from glassraft.worker.worker import GRACE_S, LEASE_S, Worker
 
-__all__ = ["GRACE_S", "LEASE_S", "Worker", "end_program_soon", "stop_with_parent"]
+__all__ = ["GRACE_S", "LEASE_S", "Worker", "schedule_forced_exit", "stop_with_parent"]

@@ -4,6 +4,7 @@ Several threads may abort an attempt (on a timeout, a lost lease or shutdown) ju
 The first of these events wins.
 """
 
+import math
 import threading
 from collections.abc import Iterable, Mapping, Sequence
 from enum import Enum
@@ -11,45 +12,44 @@ from typing import Any, Final, Protocol
 
 from glassraft.tasks.job import Progress
 
-NEVER: Final = float("inf")
-FIRST_EXTEND_S: Final = 1.0
+FIRST_RENEWAL_DELAY_S: Final = 1.0
 """Seconds after an attempt starts until its first lease renewal, which shows the queue that it has started.
 
 The renewal always precedes the job's timeout, so that an attempt that times out is counted.
 """
-EXTEND_EVERY_S: Final = 10.0
+MAX_RENEWAL_INTERVAL_S: Final = 10.0
 """Maximum seconds between lease renewals. The responses are how a worker learns of cancellations."""
-LENT_AT_LEAST: Final = 32
+MIN_LENDABLE_SLOTS: Final = 32
 """Lower bound of the limit on lent slots. A job lends its slot while it waits for another job.
 
 The limit is this or the slot count, whichever is larger. Each lent slot costs a process, and few are usually lent
 because awaited jobs are claimed first. But waits can be nested, and a slot may be lent again before a waiting job
 learns that its wait is over.
 """
-STOPPING_EVERY_S: Final = 2.0
+CANCELLED_RENEWAL_INTERVAL_S: Final = 2.0
 """Seconds between lease renewals of a cancelled job, so that it is aborted soon after its lease expires."""
 
 
-class Ending(Enum):
+class AbortReason(Enum):
     """The reason why the worker aborted an attempt."""
 
     LEASE_LOST = "its lease is lost"
-    WORKER_STOPS = "the worker stops"
+    WORKER_STOPPING = "the worker stops"
     TIMED_OUT = "it ran too long"
-    NOT_TOLD = "the queue could not be told that it begins"
-    BESIDE_ANOTHER = "its process had to be ended for another job that ran in it"
+    START_NOT_REPORTED = "the queue could not be told that it begins"
+    SHARED_PROCESS_KILLED = "its process had to be ended for another job that ran in it"
 
 
 class ExecutionHandle(Protocol):
     """Control over a running attempt, implemented by each executor. Methods are thread-safe and do not block."""
 
-    def tell_to_stop(self) -> None:
+    def request_stop(self) -> None:
         """Make `current_job().cancelled()` return True, and cancel the task if it is async."""
 
-    def end(self) -> None:
+    def abort(self) -> None:
         """Terminate the task if the executor can, because its outcome is not needed."""
 
-    def force(self) -> None:
+    def force_abort(self) -> None:
         """Terminate a task that has ignored `abort` for several seconds, even if that kills other jobs."""
 
     def progress(self) -> Progress | None:
@@ -64,23 +64,23 @@ class Attempt:
 
     def __init__(self, job: Mapping[str, Any], now: float, lease_s: float) -> None:
         """Track a claimed job. `lease_s` applies if the job specifies no lease. Times are monotonic seconds."""
-        self._limit_s = NEVER if job["timeout_ms"] is None else job["timeout_ms"] / 1_000
-        own_lease_ms = job.get("lease_ms")  # the queue prefers this to the lease that the worker requests
+        self._timeout_s = math.inf if job["timeout_ms"] is None else job["timeout_ms"] / 1_000
+        job_lease_ms = job.get("lease_ms")  # the queue prefers this to the lease that the worker requests
         self.job = job
-        self.began_at = now
-        own_lease_s = lease_s if own_lease_ms is None else own_lease_ms / 1_000
-        self.extend_every_s = min(own_lease_s / 3, EXTEND_EVERY_S)
-        self.extend_at = now + self.extend_every_s
-        self._first_extend_s = min(FIRST_EXTEND_S, self.extend_every_s, self._limit_s / 2)
-        self.extended_at = now
-        self.overdue_at = NEVER
-        self.ended_because: Ending | None = None
-        self.ended_at = NEVER
-        self.told: Progress | None = None
+        self.started_at = now
+        job_lease_s = lease_s if job_lease_ms is None else job_lease_ms / 1_000
+        self.renewal_interval_s = min(job_lease_s / 3, MAX_RENEWAL_INTERVAL_S)
+        self.renew_at = now + self.renewal_interval_s
+        self._first_renewal_delay_s = min(FIRST_RENEWAL_DELAY_S, self.renewal_interval_s, self._timeout_s / 2)
+        self.renewed_at = now
+        self.timeout_at = math.inf
+        self.abort_reason: AbortReason | None = None
+        self.aborted_at = math.inf
+        self.reported_progress: Progress | None = None
         """The progress that was last sent to the queue."""
-        self._is_over = False
-        self._is_to_stop = False
-        self._reins: ExecutionHandle | None = None
+        self._is_finished = False
+        self._stop_requested = False
+        self._handle: ExecutionHandle | None = None
         self._lock = threading.Lock()
 
     @property
@@ -89,103 +89,103 @@ class Attempt:
         return bool(self.job["failures"] + 1 >= self.job["max_attempts"])
 
     @property
-    def is_over(self) -> bool:
+    def is_finished(self) -> bool:
         """Whether the attempt's outcome is known, though possibly not yet reported."""
-        return self._is_over
+        return self._is_finished
 
     @property
-    def is_wanted(self) -> bool:
+    def is_active(self) -> bool:
         """Whether the attempt is neither finished nor aborted, so that its lease must be renewed."""
-        return not self._is_over and self.ended_because is None
+        return not self._is_finished and self.abort_reason is None
 
     def progress(self) -> Progress | None:
         """Return the progress that the task last reported."""
-        return self._reins.progress() if self._reins is not None else None
+        return self._handle.progress() if self._handle is not None else None
 
     def is_waiting(self) -> bool:
         """Return True if the task is running but waiting for another job."""
-        return self._reins is not None and not self._is_over and self._reins.is_waiting()
+        return self._handle is not None and not self._is_finished and self._handle.is_waiting()
 
-    def begin(self, reins: ExecutionHandle, now: float) -> bool:
+    def start(self, handle: ExecutionHandle, now: float) -> bool:
         """Mark the attempt as running and start its timeout. Return False if it is already aborted or finished."""
         with self._lock:
-            if self._is_over or self.ended_because is not None:
+            if self._is_finished or self.abort_reason is not None:
                 return False
-            self._reins = reins
-            self.extend_at = now + self._first_extend_s
-            self.overdue_at = now + self._limit_s
-            self.began_at = now
-            if self._is_to_stop:
-                reins.tell_to_stop()
+            self._handle = handle
+            self.renew_at = now + self._first_renewal_delay_s
+            self.timeout_at = now + self._timeout_s
+            self.started_at = now
+            if self._stop_requested:
+                handle.request_stop()
             return True
 
-    def tell_to_stop(self) -> None:
+    def request_stop(self) -> None:
         """Ask the task to stop because its job was cancelled."""
         with self._lock:
-            if self._is_to_stop or self._is_over:
+            if self._stop_requested or self._is_finished:
                 return
-            self._is_to_stop = True
-            self.extend_every_s = min(self.extend_every_s, STOPPING_EVERY_S)
-            if self._reins is not None:
-                self._reins.tell_to_stop()
+            self._stop_requested = True
+            self.renewal_interval_s = min(self.renewal_interval_s, CANCELLED_RENEWAL_INTERVAL_S)
+            if self._handle is not None:
+                self._handle.request_stop()
 
-    def end(self, why: Ending, now: float) -> None:
+    def abort(self, reason: AbortReason, now: float) -> None:
         """Abort the attempt, unless it has finished or is already being aborted."""
         with self._lock:
-            if self._mark(why, now) and self._reins is not None:
-                self._reins.end()
+            if self._set_abort_reason(reason, now) and self._handle is not None:
+                self._handle.abort()
 
-    def mark(self, why: Ending, now: float) -> None:
+    def mark_aborted(self, reason: AbortReason, now: float) -> None:
         """Record an abort reason without signalling the task, whose process is being killed anyway."""
         with self._lock:
-            self._mark(why, now)
+            self._set_abort_reason(reason, now)
 
-    def force(self) -> None:
+    def force_abort(self) -> None:
         """Terminate the task even if that kills other jobs in the same process."""
         with self._lock:
-            self.ended_at = NEVER  # prevents a second forced abort
-            if not self._is_over and self._reins is not None:
-                self._reins.force()
+            self.aborted_at = math.inf  # prevents a second forced abort
+            if not self._is_finished and self._handle is not None:
+                self._handle.force_abort()
 
-    def over(self) -> bool:
+    def mark_finished(self) -> bool:
         """Mark the attempt as finished, after which its handle is not used. Return False if it already was."""
         with self._lock:
-            first = not self._is_over
-            self._is_over = True
+            first = not self._is_finished
+            self._is_finished = True
             return first
 
-    def _mark(self, why: Ending, now: float) -> bool:
-        if self._is_over or self.ended_because is not None:
+    def _set_abort_reason(self, reason: AbortReason, now: float) -> bool:
+        if self._is_finished or self.abort_reason is not None:
             return False
-        self.ended_because, self.ended_at = why, now
+        self.abort_reason, self.aborted_at = reason, now
         return True
 
 
-class Holding:
+class HeldAttempts:
     """The attempts that a worker holds: at most one per slot, not counting those that wait for other jobs."""
 
-    def __init__(self, slots: int, *, lends: bool = False) -> None:
+    def __init__(self, slots: int, *, lends_slots: bool = False) -> None:
         """Create an empty set. With `lends_slots`, a waiting job lends its slot so that the awaited job can run."""
         self.slots = slots
-        self._most_lent = max(slots, LENT_AT_LEAST) if lends else 0
+        self._max_lent_slots = max(slots, MIN_LENDABLE_SLOTS) if lends_slots else 0
         self._attempts: set[Attempt] = set()
         self._changed = threading.Condition()
 
-    def wait_for_free(self, timeout_s: float) -> int:
+    def wait_for_free_slots(self, timeout_s: float) -> int:
         """Return the number of free slots, waiting up to `timeout_s` seconds if there are none."""
         with self._changed:
-            self._changed.wait_for(self._free, timeout_s)
-            return self._free()
+            self._changed.wait_for(self._count_free_slots, timeout_s)
+            return self._count_free_slots()
 
-    def all_wait(self) -> bool:
+    def are_all_waiting(self) -> bool:
         """Return True if no slot is free and every held job is waiting for another job."""
         with self._changed:
-            return not self._free() and all(attempt.is_waiting() for attempt in self._attempts)
+            return not self._count_free_slots() and all(attempt.is_waiting() for attempt in self._attempts)
 
-    def _free(self) -> int:
+    def _count_free_slots(self) -> int:
         free = self.slots - len(self._attempts)
-        if free <= 0 and self._most_lent:
-            free += min(self._most_lent, sum([attempt.is_waiting() for attempt in self._attempts]))
+        if free <= 0 and self._max_lent_slots:
+            free += min(self._max_lent_slots, sum([attempt.is_waiting() for attempt in self._attempts]))
         return max(0, free)
 
     def add(self, attempt: Attempt) -> None:

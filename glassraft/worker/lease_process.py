@@ -21,66 +21,66 @@ from typing import Any, Final
 
 import glassraft
 from glassraft.errors import GlassraftError
-from glassraft.rpc.client_credentials import Access, Cluster
-from glassraft.util.hangup import hangup
-from glassraft.worker.attempts import Holding
+from glassraft.rpc.client_credentials import ClientCredentials, ClusterEndpoints
+from glassraft.util.hangup import hangup_signals
+from glassraft.worker.attempts import HeldAttempts
 from glassraft.worker.queue_protocol import LOG
 
-TELL_EVERY: Final = 1 / 3
+HEARTBEAT_FRACTION: Final = 1 / 3
 """Heartbeat interval as a fraction of the silence after which the worker is considered blocked."""
-CLOSE_S: Final = 2.0
-LOOK_EVERY_S: Final = 5.0
+EXIT_TIMEOUT_S: Final = 2.0
+PARENT_CHECK_INTERVAL_S: Final = 5.0
 """Seconds between an idle lease process's checks that its worker is alive.
 
 End of file on the pipe is not enough, because a process forked by a task may hold the pipe open.
 """
 
-_PROGRAM: Final = (
+_STARTUP_CODE: Final = (
     "import sys; sys.path.insert(0, sys.argv[1]); "
-    "from glassraft.worker.lease_process import keep; keep(*sys.argv[2:])"
+    "from glassraft.worker.lease_process import run_lease_process as run; run(*sys.argv[2:])"
 )
 
 
 class LeaseProcess:
     """The worker's thread-safe handle to the process that renews job leases while the GIL is held."""
 
-    def __init__(self, cluster: Cluster, holding: Holding, worker: str, lease_s: float) -> None:
+    def __init__(self, cluster: ClusterEndpoints, held: HeldAttempts, worker: str, lease_s: float) -> None:
         self._cluster = cluster
-        self._holding = holding
-        self._worker = worker
+        self._held = held
+        self._worker_name = worker
         self._lease_s = lease_s
         self._lock = threading.Lock()
         self._process: subprocess.Popen[bytes] | None = None
-        self._tell_at = 0.0
-        self._told: Sequence[Any] = ()
+        self._next_heartbeat_at = 0.0
+        self._last_sent_leases: Sequence[Any] = ()
 
     def start(self) -> None:
         """Start the lease process. If that fails, the worker runs jobs without it."""
         if getattr(sys, "frozen", False):  # in a frozen application, `sys.executable` is not Python
             return
         root = str(Path(glassraft.__file__).parents[1])
-        arguments = (root, self._worker, str(self._lease_s), str(os.getpid()))
+        arguments = (root, self._worker_name, str(self._lease_s), str(os.getpid()))
         try:
             self._process = subprocess.Popen(
-                [get_executable(), "-I", "-c", _PROGRAM, *arguments], stdin=subprocess.PIPE
+                [get_executable(), "-I", "-c", _STARTUP_CODE, *arguments], stdin=subprocess.PIPE
             )
         except (OSError, ValueError, TypeError) as error:
             LOG.warning("a task that keeps the interpreter to itself may lose its lease: %s", error)
         else:  # Send the credentials through the pipe, because other users can see command-line arguments.
-            self._send([self._cluster.addresses, self._cluster.access.written()])
+            self._send([self._cluster.addresses, self._cluster.access.serialize()])
 
-    def tell(self, *, now: bool = False) -> None:
+    def send_heartbeat(self, *, force: bool = False) -> None:
         """Send the list of running jobs if it is due. Use `force` before starting a job, which may hold the GIL."""
         with self._lock:
-            if self._process is None or (not now and time.monotonic() < self._tell_at):
+            if self._process is None or (not force and time.monotonic() < self._next_heartbeat_at):
                 return
-            wanted = [attempt for attempt in self._holding.all() if attempt.is_wanted]
-            every_s = min((attempt.extend_every_s for attempt in wanted), default=0.0)
-            held = [(attempt.job["id"], attempt.job["token"]) for attempt in wanted]
-            self._tell_at = time.monotonic() + every_s * TELL_EVERY
-            if held or self._told:
-                self._send([every_s, held])
-            self._told = held
+            active = [attempt for attempt in self._held.all() if attempt.is_active]
+            interval_s = min((attempt.renewal_interval_s for attempt in active), default=0.0)
+            leases = [(attempt.job["id"], attempt.job["token"]) for attempt in active]
+            self._next_heartbeat_at = time.monotonic() + interval_s * HEARTBEAT_FRACTION
+            if leases or self._last_sent_leases:
+                self._send([interval_s, leases])
+            self._last_sent_leases = leases
 
     def close(self) -> None:
         """Stop the lease process, and kill it if it does not exit in time."""
@@ -93,7 +93,7 @@ class LeaseProcess:
         with suppress(OSError):
             process.stdin.close()  # type: ignore[union-attr]
         try:
-            process.wait(CLOSE_S)
+            process.wait(EXIT_TIMEOUT_S)
         except subprocess.TimeoutExpired:
             process.kill()
             process.wait()
@@ -107,48 +107,50 @@ class LeaseProcess:
             process.stdin.flush()
 
 
-def keep(worker: str, lease_s: str, parent: str) -> None:
+def run_lease_process(worker: str, lease_s: str, parent: str) -> None:
     """Run the main loop of the lease process until the worker closes it or exits."""
     from glassraft.client.client import JobQueue
 
     # Stopping a worker or closing its terminal may signal all of its processes.
-    for number in (signal.SIGINT, signal.SIGTERM, *hangup()):
+    for number in (signal.SIGINT, signal.SIGTERM, *hangup_signals()):
         signal.signal(number, signal.SIG_IGN)
     messages: SimpleQueue[Any] = SimpleQueue()
-    threading.Thread(target=_read, args=(messages,), daemon=True).start()
-    every_s = 0.0
-    held: Sequence[Any] = ()
+    threading.Thread(target=_read_messages, args=(messages,), daemon=True).start()
+    interval_s = 0.0
+    leases: Sequence[Any] = ()
     if (first := messages.get()) is None:
         return
     addresses, access = first
-    with JobQueue(Cluster([(host, port) for host, port in addresses], Access.read(access))) as queue:
+    with JobQueue(
+        ClusterEndpoints([(host, port) for host, port in addresses], ClientCredentials.deserialize(access))
+    ) as queue:
         while True:
             try:
-                message = messages.get(timeout=every_s if held else LOOK_EVERY_S)
+                message = messages.get(timeout=interval_s if leases else PARENT_CHECK_INTERVAL_S)
             except Empty:
                 # Not on Windows: nothing can hold the pipe open there, and a virtual environment's launcher is
                 # the parent.
                 if sys.platform != "win32" and os.getppid() != int(parent):
                     return
                 with suppress(GlassraftError):
-                    if held and not _is_stopped(parent):
-                        queue.extend(worker, held, lease=float(lease_s))
+                    if leases and not _is_suspended(parent):
+                        queue.extend(worker, leases, lease=float(lease_s))
                 continue
             if message is None:
                 return
-            every_s, held = message
+            interval_s, leases = message
 
 
-def _is_stopped(process: str) -> bool:
+def _is_suspended(pid: str) -> bool:
     """Return True if the process is suspended by SIGSTOP or a debugger. Detected only on Linux."""
     try:
-        status = Path("/proc", process, "stat").read_text("utf-8", "replace")
+        status = Path("/proc", pid, "stat").read_text("utf-8", "replace")
     except OSError:
         return False
     return status.rpartition(")")[2].split()[0] in ("T", "t")
 
 
-def _read(messages: "SimpleQueue[Any]") -> None:
+def _read_messages(messages: "SimpleQueue[Any]") -> None:
     # Avoid `sys.stdin`: Python acquires its lock at exit, and aborts if this thread is still blocked on it.
     for line in open(0, "rb", closefd=False):  # noqa: SIM115
         messages.put(json.loads(line))

@@ -6,101 +6,103 @@ from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
 from glassraft.errors import GlassraftError
-from glassraft.worker.attempts import Attempt, Ending, Holding
+from glassraft.worker.attempts import AbortReason, Attempt, HeldAttempts
 from glassraft.worker.lease_process import LeaseProcess
-from glassraft.worker.queue_protocol import Queue, Retry
+from glassraft.worker.queue_protocol import RetryBackoff, WorkerQueue
 
-LOOK_EVERY_S: Final = 0.1
-PROGRESS_EVERY_S: Final = 2.0
+POLL_INTERVAL_S: Final = 0.1
+PROGRESS_INTERVAL_S: Final = 2.0
 """Minimum seconds between renewals triggered by new progress. Each renewal costs a Raft log entry."""
 
 
-class Leases:
+class LeaseRenewer:
     """A loop that renews all of a worker's due job leases in one Extend request, along with their progress."""
 
     def __init__(
         self,
-        queue: Queue,
-        holding: Holding,
+        queue: WorkerQueue,
+        held: HeldAttempts,
         worker: str,
         lease_s: float,
-        about: Callable[[], Mapping[str, Any]],
-        ended: threading.Event,
-        keeper: LeaseProcess | None = None,
+        describe_worker: Callable[[], Mapping[str, Any]],
+        stopped: threading.Event,
+        lease_process: LeaseProcess | None = None,
     ) -> None:
         """Create the renewer. `lease_process` is the fallback for jobs in threads, which can starve this loop."""
         self._queue = queue
-        self._holding = holding
-        self._worker = worker
+        self._held = held
+        self._worker_name = worker
         self._lease_s = lease_s
-        self._about = about
-        self._ended = ended
-        self._keeper = keeper
+        self._describe_worker = describe_worker
+        self._stopped = stopped
+        self._lease_process = lease_process
 
-    def tell_of(self, attempts: Sequence[Attempt]) -> None:
+    def report_start(self, attempts: Sequence[Attempt]) -> None:
         """Report the start of attempts by renewing their leases, and abort them if the request fails."""
         now = time.monotonic()
         try:
-            self._extend(attempts, now)
+            self._renew(attempts, now)
         except GlassraftError:
             for attempt in attempts:
-                attempt.end(Ending.NOT_TOLD, now)
+                attempt.abort(AbortReason.START_NOT_REPORTED, now)
 
     def run(self) -> None:
         """Renew leases as they become due, until the worker has stopped."""
-        retry = Retry("cannot extend leases", self._ended)
-        while not self._ended.wait(LOOK_EVERY_S):
-            if self._keeper is not None:
-                self._keeper.tell()
+        retry = RetryBackoff("cannot extend leases", self._stopped)
+        while not self._stopped.wait(POLL_INTERVAL_S):
+            if self._lease_process is not None:
+                self._lease_process.send_heartbeat()
             now = time.monotonic()
-            due = [each for each in self._holding.all() if each.is_wanted and _is_due(each, now)]
+            due = [each for each in self._held.all() if each.is_active and _is_renewal_due(each, now)]
             if not due:
                 continue
             try:
-                self._extend(due, now)
+                self._renew(due, now)
             except GlassraftError as error:
                 retry.wait(error)
             else:
-                retry.succeeded()
+                retry.reset()
 
-    def _extend(self, due: Sequence[Attempt], now: float) -> None:
+    def _renew(self, due: Sequence[Attempt], now: float) -> None:
         progress = [attempt.progress() for attempt in due]
         items = [
-            (attempt.job["id"], attempt.job["token"], *(told or ()))
-            for attempt, told in zip(due, progress, strict=True)
+            (attempt.job["id"], attempt.job["token"], *(task_progress or ()))
+            for attempt, task_progress in zip(due, progress, strict=True)
         ]
-        answers = self._queue.extend(self._worker, items, lease=self._lease_s, about=self._about())
-        for attempt, told, answer in zip(due, progress, answers, strict=True):
-            if not answer["ok"]:
-                attempt.end(Ending.LEASE_LOST, now)
-            elif "cancel_requested" in answer:
-                attempt.tell_to_stop()  # if the task ignores this, its lease expires soon
-            attempt.extended_at, attempt.extend_at = now, now + attempt.extend_every_s
-            attempt.told = told
+        responses = self._queue.extend(
+            self._worker_name, items, lease=self._lease_s, about=self._describe_worker()
+        )
+        for attempt, task_progress, response in zip(due, progress, responses, strict=True):
+            if not response["ok"]:
+                attempt.abort(AbortReason.LEASE_LOST, now)
+            elif "cancel_requested" in response:
+                attempt.request_stop()  # if the task ignores this, its lease expires soon
+            attempt.renewed_at, attempt.renew_at = now, now + attempt.renewal_interval_s
+            attempt.reported_progress = task_progress
 
 
-def _is_due(attempt: Attempt, now: float) -> bool:
-    if now >= attempt.extend_at:
+def _is_renewal_due(attempt: Attempt, now: float) -> bool:
+    if now >= attempt.renew_at:
         return True
-    return now >= attempt.extended_at + PROGRESS_EVERY_S and attempt.progress() != attempt.told
+    return now >= attempt.renewed_at + PROGRESS_INTERVAL_S and attempt.progress() != attempt.reported_progress
 
 
-class TimeLimits:
+class TimeoutMonitor:
     """A loop that aborts timed-out attempts, even during an outage, and kills those that ignore an abort."""
 
-    FORCE_AFTER_S: Final = 5.0
+    FORCE_ABORT_DELAY_S: Final = 5.0
     """Seconds that a cancelled async task may take to finish before its process is killed."""
 
-    def __init__(self, holding: Holding, ended: threading.Event) -> None:
-        self._holding = holding
-        self._ended = ended
+    def __init__(self, held: HeldAttempts, stopped: threading.Event) -> None:
+        self._held = held
+        self._stopped = stopped
 
     def run(self) -> None:
         """Check the attempts periodically until the worker has stopped."""
-        while not self._ended.wait(LOOK_EVERY_S):
+        while not self._stopped.wait(POLL_INTERVAL_S):
             now = time.monotonic()
-            for attempt in self._holding.all():
-                if now >= attempt.overdue_at:
-                    attempt.end(Ending.TIMED_OUT, now)
-                if now >= attempt.ended_at + self.FORCE_AFTER_S:
-                    attempt.force()
+            for attempt in self._held.all():
+                if now >= attempt.timeout_at:
+                    attempt.abort(AbortReason.TIMED_OUT, now)
+                if now >= attempt.aborted_at + self.FORCE_ABORT_DELAY_S:
+                    attempt.force_abort()

@@ -17,45 +17,49 @@ from typing import Any, Final
 from glassraft.errors import BadArgument, NoJob
 from glassraft.tasks.current import current_job
 from glassraft.tasks.registry import Task, modules_of
-from glassraft.tasks.source_location import PROGRAM
+from glassraft.tasks.source_location import MAIN_MODULE_NAMES
 
-_AGAIN: Final = (
+_MISSING_GUARD_MESSAGE: Final = (
     "each process for jobs runs {file}, too, and would start a worker{where}: put that below "
     '`if __name__ == "__main__":`, or run jobs in threads, Worker(queue, executor="threads")'
 )
 
 
-_is_for_jobs = False
+_is_job_process = False
 
 
-def serve_jobs() -> None:
+def mark_as_job_process() -> None:
     """Record that this process was started to run jobs for a worker in another process."""
-    global _is_for_jobs
-    _is_for_jobs = True
+    global _is_job_process
+    _is_job_process = True
 
 
-def is_started_again() -> bool:
+def is_import_in_job_process() -> bool:
     """Return True if the caller is a module that creates a worker on import, and a job process is importing it."""
-    if _runs_the_program():
+    if _is_reimporting_main():
         frame: FrameType | None = sys._getframe()
         while frame is not None and frame.f_code.co_name != "<module>":
             frame = frame.f_back
-        return frame is not None and frame.f_globals.get("__name__") not in PROGRAM
+        return frame is not None and frame.f_globals.get("__name__") not in MAIN_MODULE_NAMES
     try:
-        return _is_for_jobs and not current_job()  # a task may create its own worker
+        return _is_job_process and not current_job()  # a task may create its own worker
     except NoJob:
         return True
 
 
-def known_here_alone(known: Iterable[Task[..., Any]]) -> set[str]:
+def find_unimportable_tasks(tasks: Iterable[Task[..., Any]]) -> set[str]:
     """Return the names of the tasks that other processes cannot import."""
-    file = _run_again()
-    return {task.name for task in known if _is_of_program(task) and (file is None or _is_typed(task))}
+    file = _find_reimported_main_file()
+    return {
+        task.name
+        for task in tasks
+        if _is_defined_in_main(task) and (file is None or _is_defined_at_prompt(task))
+    }
 
 
-def changed_file(known: Iterable[Task[..., Any]], since: float) -> str:
+def find_modified_task_file(tasks: Iterable[Task[..., Any]], since: float) -> str:
     """Return the name of a task file modified after `since`, which may define new tasks, or "" if there is none."""
-    for module in (*modules_of(known), "__main__"):
+    for module in (*modules_of(tasks), "__main__"):
         file: str | None = getattr(sys.modules.get(module), "__file__", None)
         with suppress(OSError):
             if file and os.path.getmtime(file) > since:
@@ -63,21 +67,21 @@ def changed_file(known: Iterable[Task[..., Any]], since: float) -> str:
     return ""
 
 
-def _is_of_program(task: Task[..., Any]) -> bool:
-    if not task.place.is_of_program:
+def _is_defined_in_main(task: Task[..., Any]) -> bool:
+    if not task.place.is_in_main_module:
         return False
     function = task.function
-    return getattr(function, "__module__", "") in PROGRAM or "<locals>" in getattr(
+    return getattr(function, "__module__", "") in MAIN_MODULE_NAMES or "<locals>" in getattr(
         function, "__qualname__", ""
     )
 
 
-def _is_typed(task: Task[..., Any]) -> bool:
+def _is_defined_at_prompt(task: Task[..., Any]) -> bool:
     """Return True if the task was defined at an interactive prompt, as after `python -i script.py`."""
     return hasattr(sys, "ps1") and not os.path.exists(task.place.file)
 
 
-def _run_again() -> Path | None:
+def _find_reimported_main_file() -> Path | None:
     """Return the main module's file if child processes run it again. They do not run a __main__.py."""
     main = sys.modules["__main__"]
     name = getattr(getattr(main, "__spec__", None), "name", "")
@@ -92,29 +96,29 @@ def check_main_guard() -> None:
 
     Any `if` statement around that line counts as a guard, whatever its condition.
     """
-    file = _run_again()
+    file = _find_reimported_main_file()
     frame: FrameType | None = sys._getframe()
-    while frame is not None and not _is_the_program(frame):
+    while frame is not None and not _is_main_module_frame(frame):
         frame = frame.f_back
     if file is None or frame is None or not file.is_file():
         return
     line = frame.f_lineno
     ifs = [each for each in ast.walk(ast.parse(file.read_bytes())) if isinstance(each, ast.If)]
     if not any(each.lineno <= line <= (each.end_lineno or line) for each in ifs):
-        raise BadArgument(_AGAIN.format(file=file.name, where=f" at line {line}"))
+        raise BadArgument(_MISSING_GUARD_MESSAGE.format(file=file.name, where=f" at line {line}"))
 
 
-def end_if_run_again() -> None:
+def exit_if_reimporting_main() -> None:
     """Exit with an error if this is a job process whose import of the main module is starting a worker."""
-    if _runs_the_program():
-        print(_AGAIN.format(file="the program's file", where=""), file=sys.stderr, flush=True)
+    if _is_reimporting_main():
+        print(_MISSING_GUARD_MESSAGE.format(file="the program's file", where=""), file=sys.stderr, flush=True)
         os._exit(1)
 
 
-def _runs_the_program() -> bool:
+def _is_reimporting_main() -> bool:
     """Return True if this is a spawned process that is still importing the main module."""
     return getattr(multiprocessing.current_process(), "_inheriting", False)
 
 
-def _is_the_program(frame: FrameType) -> bool:
+def _is_main_module_frame(frame: FrameType) -> bool:
     return frame.f_code.co_name == "<module>" and frame.f_globals.get("__name__") == "__main__"

@@ -10,15 +10,15 @@ from glassraft.errors import GlassraftError
 
 LOG: Final = logging.getLogger("glassraft.worker")
 
-RETRY_FIRST_S: Final = 0.2
-RETRY_LONGEST_S: Final = 5.0
+MIN_RETRY_DELAY_S: Final = 0.2
+MAX_RETRY_DELAY_S: Final = 5.0
 
 
-Queues: TypeAlias = Sequence[str] | Mapping[str, int]
+QueueSelection: TypeAlias = Sequence[str] | Mapping[str, int]
 """Queue names in order of priority, or a mapping from queue names to weights."""
 
 
-class Queue(Protocol):
+class WorkerQueue(Protocol):
     """The subset of `JobQueue` that a worker uses. Implementations must be thread-safe.
 
     The `about` parameters carry the worker's details for the leader's worker list.
@@ -27,7 +27,7 @@ class Queue(Protocol):
     def take(
         self,
         worker: str,
-        queues: Queues,
+        queues: QueueSelection,
         count: int,
         *,
         lease: float,
@@ -67,27 +67,27 @@ class Queue(Protocol):
         """Remove a stopping worker from the worker list. `life` identifies its incarnation."""
 
 
-class Retry:
+class RetryBackoff:
     """Exponential backoff for calls to the cluster, which logs the first failure and the recovery once each."""
 
-    def __init__(self, trouble: str, hurry: threading.Event) -> None:
-        self._trouble = trouble
-        self._hurry = hurry
-        self._delay_s = RETRY_FIRST_S
+    def __init__(self, failure_message: str, urgent: threading.Event) -> None:
+        self._failure_message = failure_message
+        self._urgent = urgent
+        self._delay_s = MIN_RETRY_DELAY_S
         self._failed = False
 
     def wait(self, error: GlassraftError) -> None:
         """Sleep before the next retry after `error`. The sleep is short once the `urgent` event is set."""
         if not self._failed:
-            LOG.warning("%s, trying again: %s", self._trouble, error)
+            LOG.warning("%s, trying again: %s", self._failure_message, error)
         self._failed = True
-        if self._hurry.wait(self._delay_s):
-            time.sleep(RETRY_FIRST_S)
-        self._delay_s = min(self._delay_s * 2, RETRY_LONGEST_S)
+        if self._urgent.wait(self._delay_s):
+            time.sleep(MIN_RETRY_DELAY_S)
+        self._delay_s = min(self._delay_s * 2, MAX_RETRY_DELAY_S)
 
-    def succeeded(self) -> None:
+    def reset(self) -> None:
         """Reset the delay after a successful call, and log the recovery if earlier calls failed."""
         if self._failed:
             LOG.info("the cluster answers again")
         self._failed = False
-        self._delay_s = RETRY_FIRST_S
+        self._delay_s = MIN_RETRY_DELAY_S

@@ -11,23 +11,23 @@ from dataclasses import dataclass
 from queue import Empty, SimpleQueue
 from typing import Any, Final
 
-from glassraft.client.worker_api import FOR_GOOD
+from glassraft.client.worker_api import PERMANENT_COMPLETION_FAULTS
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.rpc.faults import Fault
-from glassraft.worker.attempts import Attempt, Holding
-from glassraft.worker.queue_protocol import LOG, Queue, Retry
+from glassraft.worker.attempts import Attempt, HeldAttempts
+from glassraft.worker.queue_protocol import LOG, RetryBackoff, WorkerQueue
 
-MOST_AT_ONCE: Final = 500
-MOST_BYTES: Final = 1024 * 1024
+MAX_BATCH_SIZE: Final = 500
+MAX_BATCH_BYTES: Final = 1024 * 1024
 """Size at which a batch of reports is full. A command holds 4 MiB, and nested JSON can double in size."""
 
 COMPLETE: Final = "complete"
 FAIL: Final = "fail"
 RELEASE: Final = "release"
 
-_LOST: Final = ("stale_token", "wrong_state", "not_found")
+_LEASE_LOST_REASONS: Final = ("stale_token", "wrong_state", "not_found")
 """Rejection reasons which mean that the job does not belong to this worker any more."""
-_REFUSED: Final = ("bad_argument", "too_large", "full", "key_held", "not_found")
+_PERMANENT_FAULTS: Final = ("bad_argument", "too_large", "full", "key_held", "not_found")
 """Faults that a retry cannot fix. Here "not_found" means that a follow-up job's dependency is missing."""
 
 
@@ -40,53 +40,53 @@ class Report:
 
     kind: str
     attempt: Attempt
-    what: tuple[Any, ...]
-    said: str
+    arguments: tuple[Any, ...]
+    log_message: str
     size: int = 0
 
     @property
-    def item(self) -> tuple[Any, ...]:
+    def request_item(self) -> tuple[Any, ...]:
         """The report as an item of a Complete, Fail or Release request."""
         job = self.attempt.job
-        return (job["id"], job["token"], *self.what)
+        return (job["id"], job["token"], *self.arguments)
 
 
 class Reporter:
     """A loop that sends a worker's reports in batches. `run` needs its own thread; `report` is thread-safe."""
 
     def __init__(
-        self, queue: Queue, holding: Holding, stopping_now: threading.Event, ended: threading.Event
+        self, queue: WorkerQueue, held: HeldAttempts, stopping_now: threading.Event, stopped: threading.Event
     ) -> None:
         """Create the reporter. Retries speed up once `stopping_now` is set, and cease once `stopped` is set."""
         self._queue = queue
-        self._holding = holding
+        self._held = held
         self._stopping_now = stopping_now
-        self._ended = ended
-        self._waiting: SimpleQueue[Report | None] = SimpleQueue()
+        self._stopped = stopped
+        self._pending: SimpleQueue[Report | None] = SimpleQueue()
 
     def report(self, report: Report) -> None:
         """Enqueue a report. Its attempt occupies a slot until the report has been sent."""
-        self._waiting.put(report)
+        self._pending.put(report)
 
     def close(self) -> None:
         """Make `run` return after it has sent the pending reports."""
-        self._waiting.put(None)
+        self._pending.put(None)
 
     def run(self) -> None:
         """Send reports until `close` is called."""
-        while (first := self._waiting.get()) is not None:
-            batch = self._batch(first)
+        while (first := self._pending.get()) is not None:
+            batch = self._collect_batch(first)
             for kind in (COMPLETE, FAIL, RELEASE):
                 reports = [report for report in batch if report.kind == kind]
                 if reports:
                     self._send(kind, reports)
 
-    def _batch(self, first: Report) -> Sequence[Report]:
+    def _collect_batch(self, first: Report) -> Sequence[Report]:
         """Return `first` and the reports that are already pending, up to the batch limits."""
         batch, size = [first], first.size
-        while len(batch) < MOST_AT_ONCE and size < MOST_BYTES:
+        while len(batch) < MAX_BATCH_SIZE and size < MAX_BATCH_BYTES:
             try:
-                report = self._waiting.get_nowait()
+                report = self._pending.get_nowait()
             except Empty:
                 break
             if report is None:
@@ -97,59 +97,64 @@ class Reporter:
         return batch
 
     def _send(self, kind: str, reports: Sequence[Report]) -> None:
-        retry = Retry(f"cannot report {len(reports)} jobs yet", self._stopping_now)
+        retry = RetryBackoff(f"cannot report {len(reports)} jobs yet", self._stopping_now)
         while True:
             try:
-                answers = self._call(kind, reports)
+                responses = self._call_queue(kind, reports)
             except GlassraftError as error:
-                if _is_refused(error):
-                    return self._refused(kind, reports, error)
-                if self._ended.is_set():
+                if _is_permanent_error(error):
+                    return self._handle_rejected_batch(kind, reports, error)
+                if self._stopped.is_set():
                     return None
                 retry.wait(error)
             else:
-                retry.succeeded()
-                self._holding.remove([report.attempt for report in reports])
-                for report, answer in zip(reports, answers, strict=True):
-                    self._answered(report, answer)
+                retry.reset()
+                self._held.remove([report.attempt for report in reports])
+                for report, response in zip(reports, responses, strict=True):
+                    self._handle_response(report, response)
                 return None
 
-    def _call(self, kind: str, reports: Sequence[Report]) -> Sequence[Mapping[str, Any]]:
-        items = [report.item for report in reports]
+    def _call_queue(self, kind: str, reports: Sequence[Report]) -> Sequence[Mapping[str, Any]]:
+        items = [report.request_item for report in reports]
         if kind == COMPLETE:
             return self._queue.complete_many(items)
         if kind == FAIL:
             return self._queue.fail_many(items)
         return self._queue.release_many(items)
 
-    def _refused(self, kind: str, reports: Sequence[Report], error: GlassraftError) -> None:
+    def _handle_rejected_batch(self, kind: str, reports: Sequence[Report], error: GlassraftError) -> None:
         """Handle a rejected request. One invalid report fails the whole batch, so resend each report separately."""
         if len(reports) > 1:
             for report in reports:
                 self._send(kind, [report])
             return
         [report] = reports
-        why = error.name if isinstance(error, Fault) else "bad_argument"
-        self._failed_instead(report, str(error), why)
+        reason = error.name if isinstance(error, Fault) else "bad_argument"
+        self._handle_rejected_report(report, str(error), reason)
 
-    def _answered(self, report: Report, answer: Mapping[str, Any]) -> None:
+    def _handle_response(self, report: Report, response: Mapping[str, Any]) -> None:
         job = report.attempt.job
-        if answer["ok"]:
-            said, level = report.said, logging.INFO
+        if response["ok"]:
+            log_message, level = report.log_message, logging.INFO
             if report.kind == FAIL:
                 level = logging.ERROR
-                if answer.get("state") != "dead":  # the traceback is in the job's history
-                    said, level = said.partition("\n")[0] + "; it is tried again", logging.WARNING
-            if said:
-                LOG.log(level, "%s %s %s", job["id"], job["task"], said)
-        elif answer["why"] in _LOST and not (answer["why"] == "not_found" and answer["state"]):
+                if response.get("state") != "dead":  # the traceback is in the job's history
+                    log_message, level = (
+                        log_message.partition("\n")[0] + "; it is tried again",
+                        logging.WARNING,
+                    )
+            if log_message:
+                LOG.log(level, "%s %s %s", job["id"], job["task"], log_message)
+        elif response["why"] in _LEASE_LOST_REASONS and not (
+            response["why"] == "not_found" and response["state"]
+        ):
             # A "not_found" response with a state refers to a job named by the completion, not to this job.
-            LOG.warning("%s %s came too late: %s", job["id"], job["task"], answer["message"])
+            LOG.warning("%s %s came too late: %s", job["id"], job["task"], response["message"])
         else:
-            self._holding.add(report.attempt)
-            self._failed_instead(report, answer["message"], answer["why"])
+            self._held.add(report.attempt)
+            self._handle_rejected_report(report, response["message"], response["why"])
 
-    def _failed_instead(self, report: Report, message: str, why: str) -> None:
+    def _handle_rejected_report(self, report: Report, message: str, reason: str) -> None:
         """Log a rejected report, and turn a rejected completion into a failure.
 
         The job is retried only if another attempt could have a different outcome.
@@ -157,25 +162,25 @@ class Reporter:
         job = report.attempt.job
         LOG.error("%s %s: %s was refused: %s", job["id"], job["task"], report.kind, message)
         if report.kind != COMPLETE:
-            self._holding.remove([report.attempt])
+            self._held.remove([report.attempt])
             return
         error = f"complete was refused: {message}"
-        retry = why not in FOR_GOOD
+        retry = reason not in PERMANENT_COMPLETION_FAULTS
         self.report(Report(FAIL, report.attempt, (error, "", retry), f"failed: {error}"))
 
 
-def released(
+def build_release_report(
     attempt: Attempt,
-    why: str,
-    said: str,
+    reason: str,
+    log_message: str,
     *,
     delay_s: float = 0.0,
     task_is_unknown: bool = False,
     cancels_itself: bool = False,
 ) -> Report:
     """Build a report that releases the job to run after `delay_s` seconds, or cancels it if `cancels_itself`."""
-    return Report(RELEASE, attempt, (delay_s, why, task_is_unknown, cancels_itself), said)
+    return Report(RELEASE, attempt, (delay_s, reason, task_is_unknown, cancels_itself), log_message)
 
 
-def _is_refused(error: GlassraftError) -> bool:
-    return isinstance(error, BadArgument) or (isinstance(error, Fault) and error.name in _REFUSED)
+def _is_permanent_error(error: GlassraftError) -> bool:
+    return isinstance(error, BadArgument) or (isinstance(error, Fault) and error.name in _PERMANENT_FAULTS)

@@ -11,80 +11,82 @@ from contextlib import contextmanager, suppress
 from types import FrameType
 from typing import Any, Final
 
-from glassraft.util.hangup import hangup
+from glassraft.util.hangup import hangup_signals
 
-SIGNALS = (signal.SIGTERM, signal.SIGINT)
+STOP_SIGNALS = (signal.SIGTERM, signal.SIGINT)
 
-LEFT_BEHIND_S: Final = 2.0
+FORCED_EXIT_DELAY_S: Final = 2.0
 """Seconds that an exiting worker process waits for threads and processes left behind by its tasks."""
 
-_handled: Final[dict[int, tuple[object, Any]]] = {}
+_installed_handlers: Final[dict[int, tuple[object, Any]]] = {}
 """The worker's handler and the previous handler, by signal number."""
 
 
-def handle(number: int, handler: Callable[[int, FrameType | None], object]) -> Any:
+def install_handler(number: int, handler: Callable[[int, FrameType | None], object]) -> Any:
     """Install a signal handler for this process only, and return the previous one. Main thread only.
 
     Processes that a task forks get the previous handler back. This matters because `multiprocessing.Pool`, for
     example, stops its processes with SIGTERM.
     """
-    before = signal.signal(number, handler)
-    _handled[number] = (handler, before)
-    return before
+    previous = signal.signal(number, handler)
+    _installed_handlers[number] = (handler, previous)
+    return previous
 
 
-def _or_default(handler: Any) -> Any:
+def _handler_or_default(handler: Any) -> Any:
     # None means that the handler was not installed by Python
     return signal.SIG_DFL if handler is None else handler
 
 
 if sys.platform != "win32":
-    _forking: Final = threading.local()
+    _fork_state: Final = threading.local()
 
-    def _hold_back() -> None:
+    def _block_signals() -> None:
         """Block the handled signals during a fork. The child would lose any that arrive before its handlers are
         restored.
         """
-        _forking.mask = signal.pthread_sigmask(signal.SIG_BLOCK, _handled)
+        _fork_state.mask = signal.pthread_sigmask(signal.SIG_BLOCK, _installed_handlers)
 
-    def _let_through() -> None:
-        signal.pthread_sigmask(signal.SIG_SETMASK, _forking.mask)
+    def _restore_signal_mask() -> None:
+        signal.pthread_sigmask(signal.SIG_SETMASK, _fork_state.mask)
 
-    def _as_before() -> None:
-        for number, (handler, before) in _handled.items():
+    def _restore_handlers_in_child() -> None:
+        for number, (handler, previous) in _installed_handlers.items():
             if signal.getsignal(number) is handler:
-                signal.signal(number, _or_default(before))
-        _let_through()
+                signal.signal(number, _handler_or_default(previous))
+        _restore_signal_mask()
 
-    os.register_at_fork(before=_hold_back, after_in_parent=_let_through, after_in_child=_as_before)
+    os.register_at_fork(
+        before=_block_signals, after_in_parent=_restore_signal_mask, after_in_child=_restore_handlers_in_child
+    )
 
 
 @contextmanager
-def stopped_by_signals(stop: Callable[[], None]) -> Iterator[None]:
+def stop_on_signals(stop: Callable[[], None]) -> Iterator[None]:
     """Call `stop` in a new thread on each SIGTERM or Ctrl-C within the block. Main thread only.
 
     SIGHUP calls `stop` only if it is the first signal, because a closing terminal may send two and should not
     cause an immediate stop.
     """
-    is_told = False
+    was_signalled = False
 
     def on_signal(number: int, frame: object) -> None:
-        nonlocal is_told
-        if not is_told or number in SIGNALS:
-            is_told = True
+        nonlocal was_signalled
+        if not was_signalled or number in STOP_SIGNALS:
+            was_signalled = True
             # The signal may have interrupted the main thread while it held a lock that `stop` needs.
             threading.Thread(target=stop, daemon=True).start()
 
-    numbers = (*SIGNALS, *hangup())
-    before = [handle(number, on_signal) for number in numbers]
+    numbers = (*STOP_SIGNALS, *hangup_signals())
+    previous = [install_handler(number, on_signal) for number in numbers]
     try:
         yield
     finally:
-        for number, handler in zip(numbers, before, strict=True):
-            signal.signal(number, _or_default(handler))
+        for number, handler in zip(numbers, previous, strict=True):
+            signal.signal(number, _handler_or_default(handler))
 
 
-def is_left_behind() -> bool:
+def has_leftover_threads_or_processes() -> bool:
     """Return True if threads or processes started by tasks or their modules may prevent this process from exiting.
 
     Daemon threads count too, because Python joins the threads of a pool even if they are daemons.
@@ -92,19 +94,19 @@ def is_left_behind() -> bool:
     return threading.active_count() > 1 or bool(multiprocessing.active_children())
 
 
-def end_program_soon(status: int = 0) -> None:
+def schedule_forced_exit(status: int = 0) -> None:
     """Force this process to exit with `status` if it is still running after `FORCED_EXIT_DELAY_S`.
 
     A job in a thread keeps running after its worker has released it, and Python would wait for any pool that the
     job started.
     """
 
-    def end() -> None:
-        time.sleep(LEFT_BEHIND_S)
+    def force_exit() -> None:
+        time.sleep(FORCED_EXIT_DELAY_S)
         for process in multiprocessing.active_children():
             process.kill()
         with suppress(OSError, ValueError):
             sys.stdout.flush()
         os._exit(status)
 
-    threading.Thread(target=end, name="end", daemon=True).start()
+    threading.Thread(target=force_exit, name="end", daemon=True).start()

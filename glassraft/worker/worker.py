@@ -20,42 +20,47 @@ from typing import Any, Final
 
 from glassraft.client.client import JobQueue
 from glassraft.errors import BadArgument, GlassraftError
-from glassraft.jobqueue.attempt_count import this_try
+from glassraft.jobqueue.attempt_count import format_current_attempt
 from glassraft.jobqueue.canonical import parse
 from glassraft.jobqueue.fields import check_name
 from glassraft.tasks import registry
 from glassraft.tasks.hooks import Hooks
-from glassraft.tasks.invocation import Done
+from glassraft.tasks.invocation import AttemptOutcome
 from glassraft.tasks.registry import Task
 from glassraft.util import dask_cluster
-from glassraft.util.console import open_standard_files
-from glassraft.worker.attempts import Attempt, Ending, Holding
-from glassraft.worker.executors.base import Runner, Setup
+from glassraft.util.console import ensure_standard_streams
+from glassraft.worker.attempts import AbortReason, Attempt, HeldAttempts
+from glassraft.worker.executors.base import ProcessSetup, Runner
 from glassraft.worker.executors.external import DaskRunner, ExecutorRunner, check_executor
 from glassraft.worker.executors.processes import ProcessRunner
 from glassraft.worker.executors.recycling import RecyclePolicy
 from glassraft.worker.executors.threads import ThreadRunner
-from glassraft.worker.fetcher import TAKE_WAIT_S, Taking
+from glassraft.worker.fetcher import TAKE_WAIT_S, JobFetcher
 from glassraft.worker.lease_process import LeaseProcess
-from glassraft.worker.leases import Leases, TimeLimits
-from glassraft.worker.main_module import changed_file, end_if_run_again, is_started_again, known_here_alone
-from glassraft.worker.queue_protocol import LOG, Queue, Queues
-from glassraft.worker.reporter import COMPLETE, FAIL, Report, Reporter, released
-from glassraft.worker.signals import stopped_by_signals
+from glassraft.worker.leases import LeaseRenewer, TimeoutMonitor
+from glassraft.worker.main_module import (
+    exit_if_reimporting_main,
+    find_modified_task_file,
+    find_unimportable_tasks,
+    is_import_in_job_process,
+)
+from glassraft.worker.queue_protocol import LOG, QueueSelection, WorkerQueue
+from glassraft.worker.reporter import COMPLETE, FAIL, Report, Reporter, build_release_report
+from glassraft.worker.signals import stop_on_signals
 
 LEASE_S: Final = 30.0
 GRACE_S: Final = 25.0
 """Seconds that a stopping worker lets jobs finish. Kubernetes kills a process after 30 s."""
-GIVE_BACK_S: Final = 2.0
+RELEASE_TIMEOUT_S: Final = 2.0
 """Seconds that a stopping worker spends trying to release its unfinished jobs."""
-DELAY_LONGEST_S: Final = 300.0
-MOST_HANDED_ROUND: Final = 100
+MAX_RELEASE_DELAY_S: Final = 300.0
+MAX_IMMEDIATE_RELEASES: Final = 100
 """Maximum number of times in a row that a job with an unknown task is released at once for other workers.
 
 This is far below the number of releases that the queue treats as an error.
 """
 
-_NUMBERS: Final = count(1)
+_WORKER_COUNTER: Final = count(1)
 
 PROCESSES: Final = "processes"
 THREADS: Final = "threads"
@@ -86,10 +91,10 @@ class Worker:
 
     def __init__(
         self,
-        queue: Queue,
+        queue: WorkerQueue,
         known: Mapping[str, Task[..., Any]] = registry.TASKS,
         *,
-        queues: Queues | None = None,
+        queues: QueueSelection | None = None,
         slots: int = 0,
         name: str = "",
         lease_s: float = LEASE_S,
@@ -136,16 +141,16 @@ class Worker:
         Raises:
             BadArgument: An argument is invalid, or the executor's processes cannot import the hooks or any of the
                 tasks.
-            NoDask: `executor` is a Dask address, but Dask is not installed or its scheduler does not respond.
+            DaskUnavailable: `executor` is a Dask address, but Dask is not installed or its scheduler does not respond.
         """
         if not hasattr(queue, "take"):
             raise BadArgument(f"a worker takes jobs from a queue: Worker(JobQueue({queue!r}))")
         if slots < 0:
             raise BadArgument(f"a worker's slots must be 0 (one a processor) or more, not {slots}")
-        self._is_started_again = is_started_again()
-        self.name = check_name(name or _own_name(), "a worker's name")
+        self._is_reimported = is_import_in_job_process()
+        self.name = check_name(name or _default_worker_name(), "a worker's name")
         if queues is None:
-            queues = _queues_of(known.values())
+            queues = _default_queues(known.values())
         elif isinstance(queues, str):
             queues = [queues]
         self.queues = [check_name(each, "queue") for each in queues]
@@ -153,58 +158,60 @@ class Worker:
             raise BadArgument("a worker takes from one queue at least: name it")
         weighted = dict(queues) if isinstance(queues, Mapping) else self.queues
         self.slots = slots or os.cpu_count() or 1
-        self._life = secrets.token_hex(4)
-        self._began_at = time.time()
-        self._known = dict(known)
-        self._missing: set[str] = set()
+        self._incarnation = secrets.token_hex(4)
+        self._created_at = time.time()
+        self._tasks = dict(known)
+        self._missing_tasks: set[str] = set()
         """Names of tasks that this worker failed to find, including registered tasks that a child process lacks."""
         self._stopping = threading.Event()
         self._stopping_now = threading.Event()
-        self._ended = threading.Event()
-        self._bug: BaseException | None = None
+        self._stopped = threading.Event()
+        self._thread_error: BaseException | None = None
         nodes, cluster = getattr(queue, "nodes", None), getattr(queue, "cluster", None)
-        here_alone = known_here_alone(known.values())
+        unimportable = find_unimportable_tasks(known.values())
         if executor is None:
-            executor = THREADS if nodes == () or here_alone else PROCESSES
+            executor = THREADS if nodes == () or unimportable else PROCESSES
         elif executor == PROCESSES or str(executor).startswith(dask_cluster.SCHEME):
-            self._leave_out(here_alone)
-        self._executor = executor if isinstance(executor, str) else type(executor).__name__
+            self._exclude_unimportable(unimportable)
+        self._executor_name = executor if isinstance(executor, str) else type(executor).__name__
         self._queue = queue
-        self._holding = Holding(self.slots, lends=executor in (PROCESSES, THREADS))
-        self._reporter = Reporter(queue, self._holding, self._stopping_now, self._ended)
-        is_here = executor == THREADS or isinstance(executor, ThreadPoolExecutor)
-        self._keeper = (
-            LeaseProcess(cluster, self._holding, self.name, lease_s) if is_here and cluster else None
+        self._held = HeldAttempts(self.slots, lends_slots=executor in (PROCESSES, THREADS))
+        self._reporter = Reporter(queue, self._held, self._stopping_now, self._stopped)
+        runs_in_process = executor == THREADS or isinstance(executor, ThreadPoolExecutor)
+        self._lease_process = (
+            LeaseProcess(cluster, self._held, self.name, lease_s) if runs_in_process and cluster else None
         )
-        self._leases = Leases(
-            queue, self._holding, self.name, lease_s, self._about, self._ended, self._keeper
+        self._lease_renewer = LeaseRenewer(
+            queue, self._held, self.name, lease_s, self._describe, self._stopped, self._lease_process
         )
-        self._limits = TimeLimits(self._holding, self._ended)
-        self._taking = Taking(queue, self._holding, self.name, weighted, lease_s, self._about, self._stopping)
+        self._timeout_monitor = TimeoutMonitor(self._held, self._stopped)
+        self._fetcher = JobFetcher(
+            queue, self._held, self.name, weighted, lease_s, self._describe, self._stopping
+        )
         hooks = Hooks(before, after, on_failure, around)
-        wear = RecyclePolicy(max_jobs_per_process, max_memory)
-        wear.check(has_processes=executor == PROCESSES)
-        setup = Setup(registry.modules_of(known.values()), hooks, initializer, cluster, wear)
-        self._runner = self._runner_for(executor, setup)
+        recycle_policy = RecyclePolicy(max_jobs_per_process, max_memory)
+        recycle_policy.check(has_processes=executor == PROCESSES)
+        setup = ProcessSetup(registry.modules_of(known.values()), hooks, initializer, cluster, recycle_policy)
+        self._runner = self._create_runner(executor, setup)
 
-    def _leave_out(self, here_alone: Collection[str]) -> None:
+    def _exclude_unimportable(self, unimportable: Collection[str]) -> None:
         """Drop the tasks that other processes cannot import, leaving their jobs to other workers."""
-        if not here_alone:
+        if not unimportable:
             return
-        names = ", ".join(sorted(here_alone))
-        why = f"no other process can import {names}, which no file holds"
-        self._known = {name: task for name, task in self._known.items() if task.name not in here_alone}
-        if not self._known:
+        names = ", ".join(sorted(unimportable))
+        reason = f"no other process can import {names}, which no file holds"
+        self._tasks = {name: task for name, task in self._tasks.items() if task.name not in unimportable}
+        if not self._tasks:
             raise BadArgument(
-                f'{why}: write a file for it, or run jobs in threads, Worker(queue, executor="threads")'
+                f'{reason}: write a file for it, or run jobs in threads, Worker(queue, executor="threads")'
             )
-        LOG.warning("%s: their jobs are not run here", why)
+        LOG.warning("%s: their jobs are not run here", reason)
 
-    def _runner_for(self, executor: str | Executor, setup: Setup) -> Runner:
-        to_submit_to = self._queue if isinstance(self._queue, JobQueue) else None
-        is_async = {name: task.is_async for name, task in self._known.items()}
+    def _create_runner(self, executor: str | Executor, setup: ProcessSetup) -> Runner:
+        job_queue = self._queue if isinstance(self._queue, JobQueue) else None
+        is_async = {name: task.is_async for name, task in self._tasks.items()}
         if executor == THREADS:
-            return ThreadRunner(self.slots, setup, is_async, self, to_submit_to)
+            return ThreadRunner(self.slots, setup, is_async, self, job_queue)
         if executor == PROCESSES:
             try:
                 pickle.dumps(setup)
@@ -215,7 +222,7 @@ class Worker:
             return ProcessRunner(self.slots, setup, is_async, self)
         if isinstance(executor, str) and executor.startswith(dask_cluster.SCHEME):
             return DaskRunner(executor, setup, self)
-        return ExecutorRunner(check_executor(executor), setup, self, to_submit_to)
+        return ExecutorRunner(check_executor(executor), setup, self, job_queue)
 
     # Safe to call from other threads and from signal handlers
 
@@ -269,142 +276,144 @@ class Worker:
             worker.stop()
             thread.join()
         """
-        if self._is_started_again:
+        if self._is_reimported:
             return
-        open_standard_files()
-        end_if_run_again()
+        ensure_standard_streams()
+        exit_if_reimporting_main()
         thread = threading.current_thread()
-        leave = partial(self._end_with_program, thread, os.getpid())
-        atexit.register(leave)
+        exit_handler = partial(self._stop_at_exit, thread, os.getpid())
+        atexit.register(exit_handler)
         try:
             is_main = thread is threading.main_thread()
-            with stopped_by_signals(self.on_signal) if is_main else nullcontext():
-                self._work(grace_s)
+            with stop_on_signals(self.on_signal) if is_main else nullcontext():
+                self._run_until_stopped(grace_s)
         finally:
-            atexit.unregister(leave)
+            atexit.unregister(exit_handler)
 
-    def _end_with_program(self, thread: threading.Thread, pid: int) -> None:
+    def _stop_at_exit(self, thread: threading.Thread, pid: int) -> None:
         """Stop the child processes at interpreter exit. Python waits for them even if `thread` is a daemon."""
-        if self._executor == PROCESSES and os.getpid() == pid:
+        if self._executor_name == PROCESSES and os.getpid() == pid:
             self.stop_now()
-            thread.join(GIVE_BACK_S + TAKE_WAIT_S)
+            thread.join(RELEASE_TIMEOUT_S + TAKE_WAIT_S)
             self._runner.close()
 
-    def _work(self, grace_s: float) -> None:
+    def _run_until_stopped(self, grace_s: float) -> None:
         self._runner.start()
-        if self._keeper is not None:
-            self._keeper.start()
-        reporting = self._thread("report", self._reporter.run)
-        self._thread("extend", self._leases.run)
-        self._thread("limits", self._limits.run)
-        taking = self._thread("take", lambda: self._taking.run(self._accept_all))
+        if self._lease_process is not None:
+            self._lease_process.start()
+        reporter_thread = self._start_thread("report", self._reporter.run)
+        self._start_thread("extend", self._lease_renewer.run)
+        self._start_thread("limits", self._timeout_monitor.run)
+        fetcher_thread = self._start_thread("take", lambda: self._fetcher.run(self._start_attempts))
         while not self._stopping.wait(0.5):  # on Windows, a wait without a timeout blocks signals
             pass
-        if self._holding and not self._stopping_now.is_set():
-            text = "takes no more jobs; what runs (%d now) may go on for %g s: a second signal gives it back"
-            LOG.info(text, len(self._holding), grace_s)
-        self._until(lambda: self._stopping_now.is_set() or not self._holding, grace_s)
+        if self._held and not self._stopping_now.is_set():
+            message = (
+                "takes no more jobs; what runs (%d now) may go on for %g s: a second signal gives it back"
+            )
+            LOG.info(message, len(self._held), grace_s)
+        self._wait_until(lambda: self._stopping_now.is_set() or not self._held, grace_s)
         self._stopping_now.set()
-        self._end_all()
-        self._until(lambda: not self._holding, GIVE_BACK_S / 2)
+        self._abort_all()
+        self._wait_until(lambda: not self._held, RELEASE_TIMEOUT_S / 2)
         self._abandon_all()
-        self._until(lambda: not self._holding, GIVE_BACK_S / 2)
+        self._wait_until(lambda: not self._held, RELEASE_TIMEOUT_S / 2)
         # The last Take request may still return jobs, even ones that were just released.
-        taking.join(TAKE_WAIT_S + 1.0)
-        self._until(lambda: not self._holding, GIVE_BACK_S / 2)
-        self._ended.set()
+        fetcher_thread.join(TAKE_WAIT_S + 1.0)
+        self._wait_until(lambda: not self._held, RELEASE_TIMEOUT_S / 2)
+        self._stopped.set()
         self._reporter.close()
-        reporting.join(1.0)
+        reporter_thread.join(1.0)
         with suppress(RuntimeError):  # since Python 3.12, no thread can start during interpreter shutdown
-            self._thread("end", self._tell_end).join(GIVE_BACK_S / 2)
+            self._start_thread("end", self._deregister).join(RELEASE_TIMEOUT_S / 2)
         self._runner.close()
-        if self._keeper is not None:
-            self._keeper.close()
-        if self._bug is not None:
-            raise self._bug
+        if self._lease_process is not None:
+            self._lease_process.close()
+        if self._thread_error is not None:
+            raise self._thread_error
 
-    def _tell_end(self) -> None:
+    def _deregister(self) -> None:
         """Remove this worker from the leader's worker list. If that fails, the entry expires later."""
         with suppress(GlassraftError):
-            self._queue.tell_end(self.name, self._life)
+            self._queue.tell_end(self.name, self._incarnation)
 
-    def _end_all(self) -> None:
-        for attempt in self._holding.all():
-            attempt.end(Ending.WORKER_STOPS, time.monotonic())
+    def _abort_all(self) -> None:
+        for attempt in self._held.all():
+            attempt.abort(AbortReason.WORKER_STOPPING, time.monotonic())
 
     def _abandon_all(self) -> None:
         """Release the jobs that could not be aborted, such as those in threads, and leave them running."""
-        for attempt in self._holding.all():
-            if attempt.over():
-                self.ended(attempt, Done(False))
+        for attempt in self._held.all():
+            if attempt.mark_finished():
+                self.ended(attempt, AttemptOutcome(False))
 
-    def _thread(self, name: str, target: Callable[[], None]) -> threading.Thread:
+    def _start_thread(self, name: str, target: Callable[[], None]) -> threading.Thread:
         def guarded() -> None:
             try:
                 target()
             # Stop the worker, which would otherwise appear healthy while doing nothing.
             except BaseException as error:
-                self._bug = self._bug or error
+                self._thread_error = self._thread_error or error
                 self.stop_now()
 
         thread = threading.Thread(target=guarded, name=name, daemon=True)
         thread.start()
         return thread
 
-    def _until(self, condition: Callable[[], bool], timeout_s: float) -> None:
+    def _wait_until(self, condition: Callable[[], bool], timeout_s: float) -> None:
         deadline = time.monotonic() + timeout_s
         while not condition() and time.monotonic() < deadline:
             time.sleep(0.02)
 
-    def _about(self) -> Mapping[str, Any]:
+    def _describe(self) -> Mapping[str, Any]:
         """Return the details of this worker that the leader shows in its worker list."""
         return {
             "host": socket.gethostname(),
             "pid": os.getpid(),
             "slots": self.slots,
-            "running": len(self._holding),
-            "executor": self._executor,
-            "quiet": self._taking.is_quiet,
-            "life": self._life,
+            "running": len(self._held),
+            "executor": self._executor_name,
+            "quiet": self._fetcher.is_quiet,
+            "life": self._incarnation,
         }
 
     # Jobs, from claim to report
 
-    def _accept_all(self, attempts: Sequence[Attempt]) -> None:
+    def _start_attempts(self, attempts: Sequence[Attempt]) -> None:
         """Start newly claimed attempts.
 
         A job's last attempt starts only after the queue has recorded its start, so that it cannot run twice if
         this worker dies.
         """
-        if self._keeper is not None:
-            self._keeper.tell(now=True)
+        if self._lease_process is not None:
+            self._lease_process.send_heartbeat(force=True)
         last = [attempt for attempt in attempts if attempt.is_last]
         for attempt in attempts:
             if not attempt.is_last:
-                self._accept(attempt)
+                self._start_attempt(attempt)
         if last:
-            self._leases.tell_of(last)
+            self._lease_renewer.report_start(last)
         for attempt in last:
-            self._accept(attempt)
+            self._start_attempt(attempt)
 
-    def _accept(self, attempt: Attempt) -> None:
+    def _start_attempt(self, attempt: Attempt) -> None:
         job = attempt.job
         if self._stopping.is_set():
-            attempt.over()
-            stops = Ending.WORKER_STOPS.value
-            self._reporter.report(released(attempt, "", f"is given back: {stops}"))
-        elif attempt.ended_because is not None:
-            attempt.over()
-            self.ended(attempt, Done(False))
-        elif job["task"] not in self._known:
-            attempt.over()
-            why = f"worker {self.name} knows no task {job['task']!r}"
-            if file := changed_file(self._known.values(), self._began_at):
-                why += f", which may be new in {file}: start this worker anew"
-            self._give_to_others(attempt, why)
+            attempt.mark_finished()
+            stop_reason = AbortReason.WORKER_STOPPING.value
+            self._reporter.report(build_release_report(attempt, "", f"is given back: {stop_reason}"))
+        elif attempt.abort_reason is not None:
+            attempt.mark_finished()
+            self.ended(attempt, AttemptOutcome(False))
+        elif job["task"] not in self._tasks:
+            attempt.mark_finished()
+            reason = f"worker {self.name} knows no task {job['task']!r}"
+            if file := find_modified_task_file(self._tasks.values(), self._created_at):
+                reason += f", which may be new in {file}: start this worker anew"
+            self._release_unknown_task(attempt, reason)
         else:
-            which = this_try(job["failures"], job["max_attempts"])
-            LOG.info("%s %s begins (%s)", job["id"], job["task"], which)
+            attempt_label = format_current_attempt(job["failures"], job["max_attempts"])
+            LOG.info("%s %s begins (%s)", job["id"], job["task"], attempt_label)
             self._runner.run(attempt)
 
     def not_started(self, attempt: Attempt, why: str) -> None:
@@ -414,84 +423,98 @@ class Worker:
             attempt: The attempt that did not start. It does not count towards `max_attempts`.
             why: The reason, which is logged and sent to the queue.
         """
-        attempt.over()
-        self._put_off(attempt, why, task_is_unknown=False)
+        attempt.mark_finished()
+        self._release_with_backoff(attempt, why, task_is_unknown=False)
 
-    def _give_to_others(self, attempt: Attempt, why: str) -> None:
+    def _release_unknown_task(self, attempt: Attempt, reason: str) -> None:
         """Release a job whose task is unknown here, without a delay if the job will not return to this worker."""
         job = attempt.job
-        self._missing.add(job["task"])
-        told: Mapping[str, bool] = {}
+        self._missing_tasks.add(job["task"])
+        response: Mapping[str, bool] = {}
         # on an error (from older nodes, for example), act as if this were the only worker
         with suppress(GlassraftError):
-            names = self._known.keys() - self._missing
-            told = self._queue.tell_unknown(self.name, names, job["queue"], job["task"])
-        if told.get("others") and job.get("releases", 0) < MOST_HANDED_ROUND:
-            self._reporter.report(released(attempt, why, f"is left to others: {why}"))
-        elif told.get("at_once"):
-            LOG.warning("%s %s waits for a worker that knows its task: %s", job["id"], job["task"], why)
-            self._reporter.report(released(attempt, why, "", task_is_unknown=True))
+            names = self._tasks.keys() - self._missing_tasks
+            response = self._queue.tell_unknown(self.name, names, job["queue"], job["task"])
+        if response.get("others") and job.get("releases", 0) < MAX_IMMEDIATE_RELEASES:
+            self._reporter.report(build_release_report(attempt, reason, f"is left to others: {reason}"))
+        elif response.get("at_once"):
+            LOG.warning("%s %s waits for a worker that knows its task: %s", job["id"], job["task"], reason)
+            self._reporter.report(build_release_report(attempt, reason, "", task_is_unknown=True))
         else:
-            self._put_off(attempt, why, task_is_unknown=True)
+            self._release_with_backoff(attempt, reason, task_is_unknown=True)
 
-    def _put_off(self, attempt: Attempt, why: str, *, task_is_unknown: bool) -> None:
+    def _release_with_backoff(self, attempt: Attempt, reason: str, *, task_is_unknown: bool) -> None:
         """Release a job that cannot run here, with a delay that doubles with each release."""
         job = attempt.job
-        delay_s = min(2.0 ** min(job.get("releases", 0), 20), DELAY_LONGEST_S)
-        LOG.warning("%s %s is given back, for %g s at least: %s", job["id"], job["task"], delay_s, why)
-        self._reporter.report(released(attempt, why, "", delay_s=delay_s, task_is_unknown=task_is_unknown))
+        delay_s = min(2.0 ** min(job.get("releases", 0), 20), MAX_RELEASE_DELAY_S)
+        LOG.warning("%s %s is given back, for %g s at least: %s", job["id"], job["task"], delay_s, reason)
+        self._reporter.report(
+            build_release_report(attempt, reason, "", delay_s=delay_s, task_is_unknown=task_is_unknown)
+        )
 
-    def ended(self, attempt: Attempt, done: Done) -> None:
+    def ended(self, attempt: Attempt, done: AttemptOutcome) -> None:
         """Report the outcome of a finished attempt to the queue. Called by the runner, not by applications.
 
         Args:
             attempt: The attempt that finished or was aborted.
             done: The task's result or error.
         """
-        took = f"{time.monotonic() - attempt.began_at:.2f} s"
-        if done.is_unknown:
-            self._give_to_others(attempt, done.error)
-        elif attempt.ended_because is Ending.LEASE_LOST and not done.ok:
-            job, why = attempt.job, attempt.ended_because.value
-            LOG.warning("%s %s was ended after %s: %s", job["id"], job["task"], took, why)
-            self._holding.remove([attempt])
+        elapsed = f"{time.monotonic() - attempt.started_at:.2f} s"
+        if done.is_unknown_task:
+            self._release_unknown_task(attempt, done.error)
+        elif attempt.abort_reason is AbortReason.LEASE_LOST and not done.ok:
+            job, why = attempt.job, attempt.abort_reason.value
+            LOG.warning("%s %s was ended after %s: %s", job["id"], job["task"], elapsed, why)
+            self._held.remove([attempt])
         else:
-            self._reporter.report(_report_of(attempt, done, took))
+            self._reporter.report(_build_report(attempt, done, elapsed))
 
 
-def _report_of(attempt: Attempt, done: Done, took: str) -> Report:
+def _build_report(attempt: Attempt, done: AttemptOutcome, elapsed: str) -> Report:
     """Build the Complete, Fail or Release report for an attempt's outcome."""
-    why = attempt.ended_because
+    reason = attempt.abort_reason
     if done.ok:
         return Report(
-            COMPLETE, attempt, (parse(done.result), done.submit), f"succeeded in {took}", _size(done)
+            COMPLETE,
+            attempt,
+            (parse(done.result), done.submit),
+            f"succeeded in {elapsed}",
+            _estimate_report_size(done),
         )
-    if why in (Ending.WORKER_STOPS, Ending.BESIDE_ANOTHER, Ending.NOT_TOLD):
-        return released(attempt, why.value, f"is given back: {why.value}")
-    if why is Ending.TIMED_OUT:
+    if reason in (
+        AbortReason.WORKER_STOPPING,
+        AbortReason.SHARED_PROCESS_KILLED,
+        AbortReason.START_NOT_REPORTED,
+    ):
+        return build_release_report(attempt, reason.value, f"is given back: {reason.value}")
+    if reason is AbortReason.TIMED_OUT:
         error = f"timed out: it ran longer than {attempt.job['timeout_ms'] / 1_000:g} s"
         return Report(FAIL, attempt, (error, "", True), f"failed: {error}")
     if done.snooze_s is not None:
-        said = f"runs again in {done.snooze_s:g} s: {done.error}"
-        return released(attempt, done.error, said, delay_s=done.snooze_s)
+        log_message = f"runs again in {done.snooze_s:g} s: {done.error}"
+        return build_release_report(attempt, done.error, log_message, delay_s=done.snooze_s)
     if done.cancel:
-        return released(attempt, done.error, f"is cancelled by its task: {done.error}", cancels_itself=True)
-    said = f"failed after {took}: {done.error}\n{done.traceback}".rstrip()
-    return Report(FAIL, attempt, (done.error, done.traceback, done.retry), said, _size(done))
+        return build_release_report(
+            attempt, done.error, f"is cancelled by its task: {done.error}", cancels_itself=True
+        )
+    log_message = f"failed after {elapsed}: {done.error}\n{done.traceback}".rstrip()
+    return Report(
+        FAIL, attempt, (done.error, done.traceback, done.retry), log_message, _estimate_report_size(done)
+    )
 
 
-def _own_name() -> str:
+def _default_worker_name() -> str:
     """Return "host-pid", with a numeric suffix from the second worker of a process onwards."""
-    number = next(_NUMBERS)
+    number = next(_WORKER_COUNTER)
     return f"{socket.gethostname()}-{os.getpid()}" + (f"-{number}" if number > 1 else "")
 
 
-def _queues_of(known: Iterable[Task[..., Any]]) -> Queues:
+def _default_queues(tasks: Iterable[Task[..., Any]]) -> QueueSelection:
     """Return "default" and the queues that the tasks specify, all with weight 1."""
-    named = {task.job_options["queue"] for task in known if "queue" in task.job_options}
+    named = {task.job_options["queue"] for task in tasks if "queue" in task.job_options}
     return dict.fromkeys(("default", *sorted(named - {"default"})), 1)
 
 
-def _size(done: Done) -> int:
+def _estimate_report_size(done: AttemptOutcome) -> int:
     """Return the approximate number of bytes that an outcome adds to a command."""
     return len(done.result) + len(done.error) + len(done.traceback) + len(str(done.submit or ""))

@@ -12,12 +12,12 @@ from typing import Any
 import pytest
 
 from glassraft.auth import accounts, credentials
-from glassraft.auth.accounts import AccountsFile, accounts_in
-from glassraft.auth.provisioning import change_secret, make_secrets
+from glassraft.auth.accounts import AccountsFile, parse_accounts
+from glassraft.auth.provisioning import change_secret, create_secrets_file
 from glassraft.errors import ConfigError
-from glassraft.rpc.authorization import Accounts, Guard
+from glassraft.rpc.authorization import AccessPolicy, Accounts
 from glassraft.rpc.client import Connection
-from glassraft.rpc.client_credentials import Access, basic
+from glassraft.rpc.client_credentials import ClientCredentials, encode_basic_token
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.http_pages import Page
 from glassraft.rpc.server import RpcServer
@@ -47,9 +47,11 @@ def serve(tmp_path: Path) -> Iterator[Serve]:
 
     def start(**options: Any) -> RpcServer:
         accounts = AccountsFile(tmp_path / "secrets.json")
-        guard = Guard(accounts, credentials.RIGHTS_OF, open_pages=credentials.OPEN_PAGES, **options)
+        guard = AccessPolicy(
+            accounts, credentials.REQUIRED_RIGHTS, open_pages=credentials.UNAUTHENTICATED_PAGES, **options
+        )
         pages = {"/metrics": lambda: Page(200, "figures\n"), "/healthz": lambda: Page(200, "ok\n")}
-        server = RpcServer("127.0.0.1", 0, guard=guard, pages=pages)
+        server = RpcServer("127.0.0.1", 0, access_policy=guard, pages=pages)
         server.register_function(submit, "Submit")
         server.register_function(submit, "Founders")
         server.start()
@@ -63,7 +65,7 @@ def serve(tmp_path: Path) -> Iterator[Serve]:
 
 def said(server: RpcServer, method: str = "Submit", name: str = "", secret: str = "") -> str:
     """What our own client is answered."""
-    access = Access(lambda: [basic(name, secret)] if name else [])
+    access = ClientCredentials(lambda: [encode_basic_token(name, secret)] if name else [])
     connection = Connection("127.0.0.1", server.port, access=access)
     try:
         return str(connection.call(method, timeout_s=10))
@@ -113,7 +115,7 @@ def test_a_cluster_gets_secrets_without_refusing_a_call(
     server = serve(is_strict=False)
     assert [said(server), said(server), said(server, name="apps", secret=APPS)] == ["done"] * 3
     assert said(server, "Founders") == "done"
-    assert server._guard.let_in == 3
+    assert server._access_policy.tolerated_violations == 3
     errors = capfd.readouterr().err
     assert errors.count("127.0.0.1 calls Submit, which will be refused") == 1
     assert errors.count("127.0.0.1 calls Founders") == 1, "a node there does not hide who else calls"
@@ -122,7 +124,7 @@ def test_a_cluster_gets_secrets_without_refusing_a_call(
 def test_secrets_change_while_nodes_run(
     serve: Serve, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capfd: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(accounts, "LOOK_EVERY_S", 0.0)
+    monkeypatch.setattr(accounts, "RELOAD_INTERVAL_S", 0.0)
     server, file = serve(), tmp_path / "secrets.json"
     change_secret(file, "apps", (), only_new=False)
     newest = json.loads(file.read_text())["apps"]["secret"][0]
@@ -139,7 +141,7 @@ def test_nodes_go_on_calling_while_a_new_secret_reaches_one_after_another(
     serve: Serve, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Each calls by its own file; those whom it calls have the file before, or the one behind it."""
-    monkeypatch.setattr(accounts, "LOOK_EVERY_S", 0.0)
+    monkeypatch.setattr(accounts, "RELOAD_INTERVAL_S", 0.0)
     server, file = serve(), tmp_path / "secrets.json"
     files = [file.read_text()]
     for only_new in (False, True):
@@ -147,8 +149,8 @@ def test_nodes_go_on_calling_while_a_new_secret_reaches_one_after_another(
         files.append(file.read_text())
     for mine, others in ((0, 1), (1, 0), (1, 2), (2, 1)):
         file.write_text(files[others])
-        own = accounts_in(files[mine], file).by_name["nodes"]
-        connection = Connection("127.0.0.1", server.port, access=Access(own.tokens))
+        own = parse_accounts(files[mine], file).by_name["nodes"]
+        connection = Connection("127.0.0.1", server.port, access=ClientCredentials(own.basic_tokens))
         assert [connection.call("Founders", timeout_s=10) for _ in range(3)] == ["done"] * 3
         with pytest.raises(Fault, match="nodes may not call Submit"):
             connection.call("Submit", timeout_s=10)
@@ -159,32 +161,32 @@ def test_nodes_go_on_calling_while_a_new_secret_reaches_one_after_another(
 @pytest.fixture
 def file(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A new file of secrets; a change of it is seen at once."""
-    monkeypatch.setattr(accounts, "LOOK_EVERY_S", 0.0)
-    make_secrets(tmp_path / "secrets.json")
+    monkeypatch.setattr(accounts, "RELOAD_INTERVAL_S", 0.0)
+    create_secrets_file(tmp_path / "secrets.json")
     return tmp_path / "secrets.json"
 
 
 def test_a_running_node_takes_no_file_that_would_part_it_from_the_others(
     file: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:
-    known = AccountsFile(file, is_nodes=True)
+    known = AccountsFile(file, require_peer=True)
     file.write_text(file.read_text().replace('"peer"', '"watch"'))
-    assert "peer" in known().by_name["nodes"].may
+    assert "peer" in known().by_name["nodes"].rights
     assert 'nobody has the right "peer", which nodes need' in capfd.readouterr().err
     with pytest.raises(ConfigError, match="nobody has the right"):
-        AccountsFile(file, is_nodes=True)
-    assert "watch" in AccountsFile(file)().by_name["nodes"].may, "who only calls needs no peer"
+        AccountsFile(file, require_peer=True)
+    assert "watch" in AccountsFile(file)().by_name["nodes"].rights, "who only calls needs no peer"
 
 
 def test_a_secret_that_comes_while_a_node_starts_is_seen(file: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def read_just_before_a_change(path: Path) -> Accounts:
         monkeypatch.undo()
-        monkeypatch.setattr(accounts, "LOOK_EVERY_S", 0.0)
-        found = accounts_in(path.read_text(), path)
+        monkeypatch.setattr(accounts, "RELOAD_INTERVAL_S", 0.0)
+        found = parse_accounts(path.read_text(), path)
         change_secret(path, "reports", ["client"], only_new=False)
         return found
 
-    monkeypatch.setattr(accounts, "_read", read_just_before_a_change)
+    monkeypatch.setattr(accounts, "_read_accounts", read_just_before_a_change)
     known = AccountsFile(file)
     assert "reports" in known().by_name
 
@@ -204,20 +206,20 @@ def test_a_file_whose_rights_are_corrected_is_read(file: Path, capfd: pytest.Cap
 def test_a_changed_file_stays_where_it_is_and_whose_it_is(tmp_path: Path) -> None:
     file, link = tmp_path / "kept" / "secrets.json", tmp_path / "secrets.json"
     file.parent.mkdir()
-    make_secrets(file)
+    create_secrets_file(file)
     link.symlink_to(file)
     owner = 65534 if os.geteuid() == 0 else os.geteuid()
     os.chown(file, owner, -1)
     change_secret(link, "apps", (), only_new=False)
     assert link.is_symlink()
-    assert len(accounts_in(file.read_text(), file).by_name["apps"].secrets) == 2
+    assert len(parse_accounts(file.read_text(), file).by_name["apps"].secrets) == 2
     assert (file.stat().st_uid, file.stat().st_mode & 0o777) == (owner, 0o600)
 
 
 def test_every_method_has_a_right_but_for_who_is_there() -> None:
     served = {*Service(1, "c").methods(), "RequestVote", "AppendEntries", "InstallSnapshot", "TimeoutNow"}
-    assert served - credentials.RIGHTS_OF.keys() == {"Ping"}
-    assert {what for what in credentials.RIGHTS_OF if not what.startswith("/")} <= served
+    assert served - credentials.REQUIRED_RIGHTS.keys() == {"Ping"}
+    assert {what for what in credentials.REQUIRED_RIGHTS if not what.startswith("/")} <= served
 
 
 @pytest.mark.parametrize(
@@ -234,16 +236,16 @@ def test_every_method_has_a_right_but_for_who_is_there() -> None:
 )
 def test_a_file_that_cannot_be_used_is_refused_without_its_secrets(text: str, complaint: str) -> None:
     with pytest.raises(ConfigError, match=complaint) as refused:
-        accounts_in(text, "secrets.json")
+        parse_accounts(text, "secrets.json")
     assert "0123456789abcdef" not in str(refused.value)
 
 
 def test_a_new_file_is_its_owners_alone_and_is_never_written_over(tmp_path: Path) -> None:
     file = tmp_path / "secrets.json"
-    make_secrets(file)
-    assert "peer" in AccountsFile(file)().by_name["nodes"].may
+    create_secrets_file(file)
+    assert "peer" in AccountsFile(file)().by_name["nodes"].rights
     with pytest.raises(ConfigError, match="is there already"):
-        make_secrets(file)
+        create_secrets_file(file)
     if os.name == "posix":
         assert file.stat().st_mode & 0o777 == 0o600
         file.chmod(0o644)

@@ -8,11 +8,11 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.auth.provisioning import make_certificates, make_secrets
+from glassraft.auth.provisioning import create_secrets_file, make_certificates
 from glassraft.client.client import JobQueue
 from glassraft.config import load
 from glassraft.errors import GlassraftError
-from glassraft.supervisor.supervisor import PROGRAMS
+from glassraft.supervisor.supervisor import SCRIPTS_DIR
 from tests.conftest import MakeCluster
 from tests.node.node_process import Hand
 from tests.support.live_cluster import Cluster, Ports, eventually, submitting, write_config
@@ -40,7 +40,7 @@ def restart_all(cluster: Cluster, **settings: object) -> None:
 def test_a_running_cluster_gets_secrets_and_tls(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)
     config = cluster.config.path
-    make_secrets(config.parent / "secrets.json")
+    create_secrets_file(config.parent / "secrets.json")
     make_certificates(config.parent / "tls", "test", dict.fromkeys((1, 2, 3), "127.0.0.1"))
     cluster.leader()
     with submitting(config, submit) as first:  # without a secret
@@ -69,10 +69,10 @@ def outer(number: int) -> int:
 
 @pytest.mark.thorough
 def test_a_workers_own_processes_call_as_it_does(make_cluster: MakeCluster, tmp_path: Path) -> None:
-    make_secrets(tmp_path / "secrets.json")
+    create_secrets_file(tmp_path / "secrets.json")
     cluster = make_cluster(3, secrets=str(tmp_path / "secrets.json"))
     (tmp_path / "nested.py").write_text(NESTED)
-    command = [sys.executable, str(PROGRAMS / "jobs.py"), "worker", "--config", str(cluster.config.path)]
+    command = [sys.executable, str(SCRIPTS_DIR / "jobs.py"), "worker", "--config", str(cluster.config.path)]
     with subprocess.Popen([*command, "--tasks", str(tmp_path / "nested.py")]) as worker:
         try:
             with JobQueue(cluster.config.path) as queue:
@@ -85,7 +85,7 @@ def test_a_workers_own_processes_call_as_it_does(make_cluster: MakeCluster, tmp_
 def test_a_new_server_without_the_clusters_secrets_is_told_what_it_lacks(
     make_cluster: MakeCluster, ports: Ports, tmp_path: Path
 ) -> None:
-    make_secrets(tmp_path / "secrets.json")
+    create_secrets_file(tmp_path / "secrets.json")
     cluster = make_cluster(1, secrets=str(tmp_path / "secrets.json"))
     config = write_config(tmp_path / "new", ports.take(2))
     status, errors = Hand(config, "--join", str(cluster.config.node(1)), id=2).end_with_errors()

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from glassraft import JobQueue
-from glassraft.auth.provisioning import make_certificates, make_secrets
+from glassraft.auth.provisioning import create_secrets_file, make_certificates
 from tests.conftest import MakeCluster
 
 PROGRAM = """
@@ -31,7 +31,7 @@ def test_it_submits_over_tls_with_a_secret_and_not_without(make_cluster: MakeClu
         ["npm", "install", "--no-audit", "xmlrpc@1.3.2"], cwd=tmp_path, capture_output=True
     ).returncode:
         pytest.skip("npm cannot get the package xmlrpc")
-    make_secrets(tmp_path / "secrets.json")
+    create_secrets_file(tmp_path / "secrets.json")
     make_certificates(tmp_path / "tls", "test", dict.fromkeys((1, 2, 3), "127.0.0.1"))
     cluster = make_cluster(3, secrets=str(tmp_path / "secrets.json"), tls=str(tmp_path / "tls"))
     secret = json.loads((tmp_path / "secrets.json").read_text())["apps"]["secret"]

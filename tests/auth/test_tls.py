@@ -17,14 +17,14 @@ import pytest
 from glassraft.auth.provisioning import make_certificates
 from glassraft.errors import ConfigError
 from glassraft.rpc import sockets
-from glassraft.rpc.authorization import Guard
-from glassraft.rpc.call_context import CALLER, Caller
+from glassraft.rpc.authorization import AccessPolicy
+from glassraft.rpc.call_context import CURRENT_CALLER, Caller
 from glassraft.rpc.client import Connection, ConnectionFailed
-from glassraft.rpc.client_credentials import Access
+from glassraft.rpc.client_credentials import ClientCredentials
 from glassraft.rpc.codec import encode_call
-from glassraft.rpc.fast_http import request_bytes
+from glassraft.rpc.fast_http import build_request
 from glassraft.rpc.server import RpcServer
-from glassraft.rpc.tls import AUTHORITY, for_server
+from glassraft.rpc.tls import CA_FILE_NAME, make_server_context
 from tests.support.live_cluster import eventually
 
 pytestmark = pytest.mark.skipif(shutil.which("openssl") is None, reason="openssl is not installed")
@@ -34,7 +34,7 @@ pytestmark = pytest.mark.skipif(shutil.which("openssl") is None, reason="openssl
 def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """An authority, and a certificate for n1 at 127.0.0.1."""
     made = tmp_path_factory.mktemp("tls")
-    assert make_certificates(made, "test", {1: "127.0.0.1"}) == [AUTHORITY, "node-1.pem"]
+    assert make_certificates(made, "test", {1: "127.0.0.1"}) == [CA_FILE_NAME, "node-1.pem"]
     return made
 
 
@@ -42,7 +42,14 @@ def folder(tmp_path_factory: pytest.TempPathFactory) -> Path:
 def test_any_name_of_a_cluster_makes_an_authority_that_is_believed(cluster: str, tmp_path: Path) -> None:
     """A certificate has 64 characters for it. None at all, and Python 3.13 believes nothing."""
     make_certificates(tmp_path, cluster, {1: "127.0.0.1"})
-    checked = ["openssl", "verify", "-x509_strict", "-CAfile", tmp_path / AUTHORITY, tmp_path / "node-1.pem"]
+    checked = [
+        "openssl",
+        "verify",
+        "-x509_strict",
+        "-CAfile",
+        tmp_path / CA_FILE_NAME,
+        tmp_path / "node-1.pem",
+    ]
     done = subprocess.run(checked, capture_output=True, text=True)
     assert done.returncode == 0, done.stderr
 
@@ -53,7 +60,7 @@ def test_a_file_is_no_folder_for_certificates(tmp_path: Path) -> None:
         make_certificates(tmp_path / "tls", "test", {1: "127.0.0.1"})
 
 
-@pytest.mark.parametrize("missing", ["authority.key", AUTHORITY])
+@pytest.mark.parametrize("missing", ["authority.key", CA_FILE_NAME])
 def test_half_of_an_authority_makes_nothing_and_breaks_nothing(
     folder: Path, tmp_path: Path, missing: str
 ) -> None:
@@ -72,10 +79,10 @@ def test_a_new_certificate_is_by_the_same_authority_and_its_key_is_its_owners_al
     shutil.copytree(folder, tmp_path / "tls")
     assert make_certificates(tmp_path / "tls", "test", {1: "127.0.0.1"}) == ["node-1.pem"]
     assert (tmp_path / "tls" / "node-1.pem").read_bytes() != (folder / "node-1.pem").read_bytes()
-    server = RpcServer("127.0.0.1", 0, tls=for_server(tmp_path / "tls", 1))
+    server = RpcServer("127.0.0.1", 0, tls=make_server_context(tmp_path / "tls", 1))
     server.register_function(echo, "Echo")
     server.start()
-    access = Access(speaks_tls=True, authority=folder / AUTHORITY)
+    access = ClientCredentials(uses_tls=True, ca_file=folder / CA_FILE_NAME)
     connection = Connection("127.0.0.1", server.port, access=access)
     assert connection.call("Echo", "a", timeout_s=10) == "a"
     connection.close()
@@ -92,7 +99,10 @@ def echo(value: str) -> str:
 @pytest.fixture
 def server(folder: Path) -> Iterator[RpcServer]:
     server = RpcServer(
-        "127.0.0.1", 0, tls=for_server(folder, 1), guard=Guard(lambda: None, {}, needs_tls=True)
+        "127.0.0.1",
+        0,
+        tls=make_server_context(folder, 1),
+        access_policy=AccessPolicy(lambda: None, {}, needs_tls=True),
     )
     server.register_function(echo, "Echo")
     server.start()
@@ -101,7 +111,7 @@ def server(folder: Path) -> Iterator[RpcServer]:
 
 
 def test_calls_large_and_small_and_many_at_a_time(server: RpcServer, folder: Path) -> None:
-    access, answers = Access(speaks_tls=True, authority=folder / AUTHORITY), []
+    access, answers = ClientCredentials(uses_tls=True, ca_file=folder / CA_FILE_NAME), []
 
     def call() -> None:
         connection = Connection("127.0.0.1", server.port, access=access)
@@ -121,7 +131,7 @@ def test_calls_large_and_small_and_many_at_a_time(server: RpcServer, folder: Pat
 def test_one_thread_sends_while_another_receives(server: RpcServer, folder: Path) -> None:
     """With the library's SSLSocket this can wait for ever (cpython issue 137583)."""
     connection = Connection(
-        "127.0.0.1", server.port, access=Access(speaks_tls=True, authority=folder / AUTHORITY)
+        "127.0.0.1", server.port, access=ClientCredentials(uses_tls=True, ca_file=folder / CA_FILE_NAME)
     )
     connection.connect()
     received: list[str] = []
@@ -135,7 +145,7 @@ def test_one_thread_sends_while_another_receives(server: RpcServer, folder: Path
 
 
 def test_a_stock_client(server: RpcServer, folder: Path) -> None:
-    context = ssl.create_default_context(cafile=folder / AUTHORITY)
+    context = ssl.create_default_context(cafile=folder / CA_FILE_NAME)
     with xmlrpc.client.ServerProxy(f"https://localhost:{server.port}", context=context) as proxy:
         assert proxy.Echo("a") == "a"
 
@@ -147,22 +157,22 @@ def test_a_client_that_takes_its_leave_is_gone(server: RpcServer, folder: Path) 
     is_over = threading.Event()
 
     def wait() -> str:
-        callers.put(CALLER.get())
+        callers.put(CURRENT_CALLER.get())
         assert is_over.wait(200)
         return "over"
 
     server.register_function(wait, "Wait")
-    believed = ssl.create_default_context(cafile=folder / AUTHORITY)
+    believed = ssl.create_default_context(cafile=folder / CA_FILE_NAME)
     opened = socket.create_connection(("127.0.0.1", server.port), timeout=20)
     with believed.wrap_socket(opened, server_hostname="127.0.0.1") as client:
-        client.sendall(request_bytes("127.0.0.1", encode_call("Wait", [])))
+        client.sendall(build_request("127.0.0.1", encode_call("Wait", [])))
         caller = callers.get(timeout=20)
-        assert caller.is_there()
+        assert caller.is_connected()
         client.settimeout(0.01)
         with pytest.raises(TimeoutError):  # it would wait for the server to do the same
             client.unwrap()
     try:
-        eventually(lambda: not caller.is_there(), 20)
+        eventually(lambda: not caller.is_connected(), 20)
     finally:
         is_over.set()
 
@@ -176,17 +186,17 @@ def test_what_does_not_fit_is_said(server: RpcServer, folder: Path) -> None:
     with pytest.raises(
         ConnectionFailed, match=r"its certificate is not accepted: .* GLASSRAFT_AUTHORITY names"
     ):
-        Connection("127.0.0.1", server.port, access=Access(speaks_tls=True)).call("Echo", "a")
+        Connection("127.0.0.1", server.port, access=ClientCredentials(uses_tls=True)).call("Echo", "a")
 
 
 def test_a_certificate_that_will_not_do_is_told_while_calls_may_come_without(
     folder: Path, tmp_path: Path, capfd: pytest.CaptureFixture[str]
 ) -> None:
     make_certificates(tmp_path, "another", {1: "127.0.0.1"})
-    server = RpcServer("127.0.0.1", 0, tls=for_server(tmp_path, 1))
+    server = RpcServer("127.0.0.1", 0, tls=make_server_context(tmp_path, 1))
     server.register_function(echo, "Echo")
     server.start()
-    access = Access(speaks_tls=True, authority=folder / AUTHORITY, may_be_plain=True)
+    access = ClientCredentials(uses_tls=True, ca_file=folder / CA_FILE_NAME, allow_plaintext=True)
     for _ in range(2):
         connection = Connection("127.0.0.1", server.port, access=access)
         assert connection.call("Echo", "a", timeout_s=10) == "a"
@@ -201,12 +211,12 @@ def test_a_node_without_tls_is_spoken_to_only_while_a_cluster_gets_it(folder: Pa
     plain = RpcServer("127.0.0.1", 0)
     plain.register_function(echo, "Echo")
     plain.start()
-    tls = {"speaks_tls": True, "authority": folder / AUTHORITY}
-    changing = Connection("127.0.0.1", plain.port, access=Access(**tls, may_be_plain=True))
+    tls = {"uses_tls": True, "ca_file": folder / CA_FILE_NAME}
+    changing = Connection("127.0.0.1", plain.port, access=ClientCredentials(**tls, allow_plaintext=True))
     assert changing.call("Echo", "a", timeout_s=10) == "a"
     changing.close()
     with pytest.raises(ConnectionFailed, match="no TLS was agreed upon"):
-        Connection("127.0.0.1", plain.port, access=Access(**tls)).call("Echo", "a", timeout_s=10)
+        Connection("127.0.0.1", plain.port, access=ClientCredentials(**tls)).call("Echo", "a", timeout_s=10)
     plain.stop()
 
 
@@ -215,10 +225,10 @@ def test_a_link_local_address_has_a_certificate_without_its_interface(
 ) -> None:
     """A host calls the interface as it likes, and no certificate can name one."""
     make_certificates(tmp_path, "test", {1: "fe80::1%eth0"})
-    server = RpcServer("127.0.0.1", 0, tls=for_server(tmp_path, 1))
+    server = RpcServer("127.0.0.1", 0, tls=make_server_context(tmp_path, 1))
     server.start()
     connect = sockets.connect
     monkeypatch.setattr(sockets, "connect", lambda _, port, timeout_s: connect("127.0.0.1", port, timeout_s))
-    access = Access(speaks_tls=True, authority=tmp_path / AUTHORITY)
+    access = ClientCredentials(uses_tls=True, ca_file=tmp_path / CA_FILE_NAME)
     access.connect("fe80::1%eth0", server.port, 20).close()
     server.stop()

@@ -36,7 +36,7 @@ def run(
 ) -> Callable[..., tuple[int, str]]:
     """Runs a command on the queue, which is a module's own; returns the exit status and what was written."""
     monkeypatch.setattr(sys, "argv", ["jobs.py"])
-    monkeypatch.setattr(options, "queue_of", lambda _: nullcontext(queue))
+    monkeypatch.setattr(options, "open_queue", lambda _: nullcontext(queue))
 
     def run(*arguments: object) -> tuple[int, str]:
         status = main([str(each) for each in arguments])

@@ -35,7 +35,7 @@ def test_many_jobs_are_cancelled_retried_and_purged_by_what_they_have_in_common(
     assert "night" in call("batches", *at)[1]
     assert call("batches", "close", "night", *at)[1].splitlines()[1] == "  jobs       3  1 ready, 2 cancelled"
     status, out, _ = call("submit", "nap", 0, "--batch", "night", *at)
-    assert (status, out) == (exit_codes.REFUSED, "")
+    assert (status, out) == (exit_codes.REJECTED, "")
     assert call("retry", "--state", "cancelled", "--queue", "default", *at)[1] == "2 jobs retried"
     bulk = call("cancel", "--queue", "default", "--detach", *at)[1]
     done = json.loads(call("bulk", bulk, "--wait", "--json", *at)[1])
@@ -47,11 +47,11 @@ def test_many_jobs_are_cancelled_retried_and_purged_by_what_they_have_in_common(
 @pytest.mark.parametrize("arguments", [("cancel",), ("purge", "c16j00", "--state", "dead")])
 def test_either_ids_or_a_filter(call: Any, arguments: tuple[str, ...]) -> None:
     status, _, said = call(*arguments)
-    assert status == exit_codes.REFUSED
+    assert status == exit_codes.REJECTED
     assert said == "jobs.py: give the jobs' ids, or what they have in common such as --state or --queue"
 
 
 def test_what_is_refused_is_told() -> None:
     found = {"op": "Purge", "changed": 1_200, "refused": 3, "is_done": False, "done": 500}
-    assert batches.bulk(found) == "1,200 jobs purged so far; 3 could not be"
-    assert batches.batches([]) == "no batches"
+    assert batches.format_bulk_progress(found) == "1,200 jobs purged so far; 3 could not be"
+    assert batches.format_batch_list([]) == "no batches"

@@ -11,7 +11,7 @@ import pytest
 
 import jobs
 from glassraft.cli import options
-from glassraft.cli.app import parser
+from glassraft.cli.app import build_parser
 from glassraft.cli.format import jobs as display
 from glassraft.client import addresses
 from glassraft.util import console
@@ -211,7 +211,7 @@ def test_help_names_the_exit_statuses() -> None:
 
 
 def test_durations() -> None:
-    texts = [console.duration(ms) for ms in (0, 999, 1_000, 59_999, 60_000, 3_600_000, 200_000_000)]
+    texts = [console.format_duration_ms(ms) for ms in (0, 999, 1_000, 59_999, 60_000, 3_600_000, 200_000_000)]
     assert texts == ["0 ms", "999 ms", "1 s", "59 s", "1 min", "1 h", "2 d"]
 
 
@@ -229,13 +229,13 @@ def test_stats_add_up_several_queues() -> None:
         },
         "oldest_ready_ms": {"a": 5_000},
     }
-    assert display.stats({**counted, "troubles": ["a clock is wrong"]}).startswith(
+    assert display.format_stats({**counted, "troubles": ["a clock is wrong"]}).startswith(
         "warning: a clock is wrong\nQUEUE"
     )
     rates = {"a": {"submitted": 2.0, "completed": 1.25}, "b": {"submitted": 0.0}}
-    told = display.stats({**counted, "rates": rates}).splitlines()
+    told = display.format_stats({**counted, "rates": rates}).splitlines()
     assert told[-1] == "in the last minute a: 2.0/s in, 1.2/s done, 0.0/s failed"
-    lines = display.stats(counted).splitlines()
+    lines = display.format_stats(counted).splitlines()
     assert [line.split() for line in lines[:4]] == [
         ["QUEUE", "READY", "DEAD"],
         ["a", "1", "0"],
@@ -257,12 +257,14 @@ def test_stats_add_up_several_queues() -> None:
 )
 def test_which_cluster_is_meant(text: str, nodes: object, monkeypatch: pytest.MonkeyPatch) -> None:
     def meant(*arguments: str) -> object:
-        return addresses.cluster_named(os.fspath(options.cluster_of(parser().parse_args(arguments))))
+        return addresses.parse_cluster_location(
+            os.fspath(options.selected_cluster(build_parser().parse_args(arguments)))
+        )
 
-    monkeypatch.delenv(addresses.CLUSTER_VARIABLE, raising=False)
+    monkeypatch.delenv(addresses.CLUSTER_ENV_VAR, raising=False)
     assert meant("stats") == addresses.DEFAULT_PATH
     assert meant("stats", "--cluster", text) == meant("--config", text, "stats") == nodes
     assert meant("--cluster", "other:1", "stats", "--cluster", text) == nodes
-    monkeypatch.setenv(addresses.CLUSTER_VARIABLE, text)
+    monkeypatch.setenv(addresses.CLUSTER_ENV_VAR, text)
     assert meant("stats") == nodes
     assert meant("stats", "--cluster", "said:1") == [("said", 1)]

@@ -51,11 +51,11 @@ def test_a_result_is_exact_for_programs_and_safe_for_people(
     job = queue.submit(sample_tasks.double, TEXT)
     assert run("result", job) == (0, f"{TEXT * 2}\n")
     assert json.loads(run("result", job, "--json")[1])["result"] == TEXT * 2
-    monkeypatch.setattr(output, "is_seen", lambda: True)
+    monkeypatch.setattr(output, "is_terminal", lambda: True)
     shown = r"Łódź\x1b[2J\u202e\rx" + "\nc16j00  succeeded  7"
     assert run("result", job) == (0, f"{shown * 2}\n")
 
 
 def test_what_is_looked_at_again_and_again_fits_the_terminal(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("shutil.get_terminal_size", lambda: (10, 5))
-    assert output.fitted("a long line of text\nb\nc\nd\ne\n") == "a long ...\nb\nc"
+    assert output.crop_to_terminal("a long line of text\nb\nc\nd\ne\n") == "a long ...\nb\nc"

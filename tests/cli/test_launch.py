@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from glassraft.cli import main
-from glassraft.client.addresses import CLUSTER_VARIABLE
+from glassraft.client.addresses import CLUSTER_ENV_VAR
 
 
 @pytest.fixture(autouse=True)
@@ -20,7 +20,7 @@ def run(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(runpy, "run_path", end)
     monkeypatch.setattr(sys, "argv", ["glassraft"])
     monkeypatch.setattr(sys, "path", [*sys.path])
-    monkeypatch.delenv(CLUSTER_VARIABLE, raising=False)
+    monkeypatch.delenv(CLUSTER_ENV_VAR, raising=False)
 
 
 def program_of(command: str) -> str:
@@ -47,7 +47,7 @@ def test_options_may_stand_before_and_behind_a_program(command: str, program: st
 
 
 def test_the_environment_names_the_cluster_whose_members_change(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setenv(CLUSTER_VARIABLE, "c.json")
+    monkeypatch.setenv(CLUSTER_ENV_VAR, "c.json")
     assert program_of("cluster remove 3") == "cluster.py --config c.json remove 3"
     assert program_of("cluster remove 3 --config other.json") == "cluster.py --config other.json remove 3"
     assert program_of("node --id 1") == "node.py --id 1"

@@ -10,11 +10,11 @@ from typing import Any
 import pytest
 
 import jobs  # noqa: F401  # its tasks are what is submitted
-from glassraft.cli.app import parser
-from glassraft.cli.commands.completion import script
+from glassraft.cli.app import build_parser
+from glassraft.cli.commands.completion import generate_script
 from glassraft.cli.format import jobs as display
 from glassraft.cli.format import output
-from glassraft.cli.job_file import read_jobs
+from glassraft.cli.job_file import parse_jobs
 from glassraft.errors import BadArgument
 from tests.conftest import MakeCluster
 
@@ -87,7 +87,7 @@ def test_a_wrong_line_is_named_before_anything_is_submitted(line: str, tmp_path:
     file = tmp_path / "jobs.jsonl"
     file.write_text('{"task": "nap"}\n\n' + line, encoding="utf-8")
     with pytest.raises(BadArgument, match=r"jobs\.jsonl:3:"):
-        read_jobs(file.read_text(), str(file), {})
+        parse_jobs(file.read_text(), str(file), {})
 
 
 def test_rates_are_differences_between_two_looks() -> None:
@@ -97,7 +97,7 @@ def test_rates_are_differences_between_two_looks() -> None:
         return {"queues": counts, "settings": settings, "oldest_ready_ms": {"q": 4_000}, "now_ms": now_ms}
 
     workers = [{"worker": "w", "running": 3, "queues": ["q"], "tasks": ["a", "b"]}]
-    lines = display.watched(look(3_000, 25), look(1_000, 20), workers).splitlines()
+    lines = display.format_watch_screen(look(3_000, 25), look(1_000, 20), workers).splitlines()
     assert lines[3].split() == ["q", "(paused)", "0", "0", "2", *["0"] * 4, "2.5", "0.0", "0.0", "4", "s"]
     assert lines[-1].split() == ["w", "3", "q", "a,", "b"]
 
@@ -113,8 +113,8 @@ def test_a_list_fits_the_terminal() -> None:
         "max_attempts": 10,
     }
     page = {"jobs": [job | {"submitted_ms": 0}], "next": ""}
-    assert max(map(len, display.jobs(page, 70).splitlines())) == 70
-    assert max(map(len, display.jobs(page).splitlines())) > 70
+    assert max(map(len, display.format_job_list(page, 70).splitlines())) == 70
+    assert max(map(len, display.format_job_list(page).splitlines())) > 70
 
 
 @pytest.mark.parametrize(
@@ -133,14 +133,14 @@ def test_bash_completes(words: list[str], completed: set[str], tmp_path: Path) -
         pytest.skip("bash is missing")
     file = tmp_path / "completion"
     asked = f"COMP_WORDS=({' '.join(words)}); COMP_CWORD={len(words) - 1}; _jobs_py; echo ${{COMPREPLY[@]}}"
-    file.write_text(f"{script('bash', 'jobs.py', parser())}\n{asked}\n", encoding="utf-8")
+    file.write_text(f"{generate_script('bash', 'jobs.py', build_parser())}\n{asked}\n", encoding="utf-8")
     done = subprocess.run(["bash", str(file)], capture_output=True, text=True, timeout=20, check=True)
     assert (set(done.stdout.split()), done.stderr) == (completed, "")
 
 
 @pytest.mark.parametrize("shell", ["zsh", "fish"])
 def test_other_shells_are_told_every_command(shell: str) -> None:
-    text = script(shell, "glassraft", parser())
+    text = generate_script(shell, "glassraft", build_parser())
     assert all(word in text for word in ("submit", "schedules", "pause", "state", "succeeded"))
     if shutil.which(shell):
         subprocess.run([shell, "-n"], input=text, text=True, timeout=20, check=True)
@@ -151,9 +151,9 @@ def test_colour_is_for_people_alone(
     has_rich: bool, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     text = "ID  STATE\na   dead " + "x" * 200
-    output.write(text)
+    output.print_text(text)
     assert capsys.readouterr().out == text + "\n"
-    monkeypatch.setattr(output, "is_seen", lambda: True)
+    monkeypatch.setattr(output, "is_terminal", lambda: True)
     monkeypatch.setenv("FORCE_COLOR", "1")
     monkeypatch.delenv("NO_COLOR", raising=False)
     monkeypatch.setenv("TERM", "xterm")
@@ -161,7 +161,7 @@ def test_colour_is_for_people_alone(
         pytest.importorskip("rich")
     else:
         monkeypatch.setitem(sys.modules, "rich.console", None)
-    output.write(text)
+    output.print_text(text)
     out = capsys.readouterr().out
     assert ("\x1b[31mdead\x1b[0m" in out) == has_rich
     assert out.count("\n") == 2

@@ -71,7 +71,7 @@ def test_a_line_may_have_the_name_that_cron_gives_it() -> None:
 
 
 def test_what_is_shown_of_one() -> None:
-    lines = schedules.schedule(SHOWN).splitlines()
+    lines = schedules.format_schedule_details(SHOWN).splitlines()
     assert lines[0] == "s  every 1.5 s"
     assert "  delay            0.005 s" in lines
     assert [line.split()[-1] for line in lines[-2:]] == ["c16j00", "full"]
@@ -79,10 +79,10 @@ def test_what_is_shown_of_one() -> None:
 
 
 def test_one_whose_times_are_over() -> None:
-    assert schedules.was_set({"version": 3, "due_ms": None}) == "next due never again"
+    assert schedules.format_set_confirmation({"version": 3, "due_ms": None}) == "next due never again"
 
 
 def test_a_schedule_that_the_leader_cannot_fire_is_marked() -> None:
     held = {**SHOWN, "held": "no such zone", "queue": "q", "task": "t"}
-    assert schedules.schedules([held]).splitlines()[-1] == "warning: s cannot fire: no such zone"
-    assert "  cannot fire      no such zone" in schedules.schedule(held).splitlines()
+    assert schedules.format_schedule_list([held]).splitlines()[-1] == "warning: s cannot fire: no such zone"
+    assert "  cannot fire      no such zone" in schedules.format_schedule_details(held).splitlines()

@@ -15,7 +15,7 @@ import pytest
 
 import jobs  # its tasks are what is submitted
 from glassraft.cli import main, options
-from glassraft.cli.job_file import read_jobs
+from glassraft.cli.job_file import parse_jobs
 from glassraft.client.client import JobQueue
 from glassraft.embedded.transport import EmbeddedTransport
 from glassraft.errors import BadArgument, NoQuorum, OutcomeUnknown
@@ -23,7 +23,7 @@ from glassraft.jobqueue.commands.job_options import JOB_OPTIONS
 from glassraft.jobqueue.fields import Limits
 from glassraft.rpc.faults import Fault
 from glassraft.tasks import job_specs
-from glassraft.tasks.job_specs import split
+from glassraft.tasks.job_specs import split_into_commands
 from tests.conftest import MakeCluster
 
 A_COMMAND = 10
@@ -61,8 +61,8 @@ class Calls:
 @pytest.fixture
 def calls(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Iterator[Calls]:
     calls = Calls()
-    monkeypatch.setattr(options, "queue_of", lambda _: JobQueue(calls))
-    monkeypatch.setattr(job_specs, "LIMITS", Limits(max_items=A_COMMAND))
+    monkeypatch.setattr(options, "open_queue", lambda _: JobQueue(calls))
+    monkeypatch.setattr(job_specs, "DEFAULT_LIMITS", Limits(max_items=A_COMMAND))
     monkeypatch.chdir(tmp_path)
     yield calls
     calls.inner.close()
@@ -238,7 +238,7 @@ def test_skip_keeps_what_after_means(calls: Calls, file: Path, capsys: pytest.Ca
 
 
 def test_jobs_that_come_after_many_go_in_several_commands() -> None:
-    assert [len(command) for command in split(["{}"] * 22, [1_000] * 22)] == [10, 10, 2]
+    assert [len(command) for command in split_into_commands(["{}"] * 22, [1_000] * 22)] == [10, 10, 2]
 
 
 def test_larger_arguments_than_the_cluster_allows_are_refused_with_their_line(
@@ -311,7 +311,7 @@ def test_a_file_without_jobs_is_told_of(calls: Calls, file: Path, capsys: pytest
 
 def test_a_column_of_whole_numbers_with_gaps_is_taken() -> None:
     """As pandas writes it."""
-    (line,) = read_jobs('{"task": "nap", "args": [1.0], "priority": 5.0, "queue": null}', "f", {})
+    (line,) = parse_jobs('{"task": "nap", "args": [1.0], "priority": 5.0, "queue": null}', "f", {})
     assert (line.job["priority"], line.job["args"]) == (5, [1.0])
 
 
@@ -323,7 +323,7 @@ def test_what_export_prints_without_arguments_is_refused(
     with pytest.raises(
         BadArgument, match=r"f:1: `export` printed this job without its arguments; export --full"
     ):
-        read_jobs(capsys.readouterr().out, "f", {})
+        parse_jobs(capsys.readouterr().out, "f", {})
 
 
 @pytest.mark.parametrize(
@@ -342,7 +342,7 @@ def test_what_export_prints_without_arguments_is_refused(
 )
 def test_a_wrong_line_is_refused_by_the_nodes_checks(line: str, words: str) -> None:
     with pytest.raises(BadArgument, match=rf"f:2:.*{words}"):
-        read_jobs('{"task": "nap"}\n' + line, "f", {})
+        parse_jobs('{"task": "nap"}\n' + line, "f", {})
 
 
 def test_whatever_a_line_says_it_is_read_or_refused() -> None:
@@ -352,7 +352,7 @@ def test_whatever_a_line_says_it_is_read_or_refused() -> None:
     for name in sorted(names):
         for value in values:
             with contextlib.suppress(BadArgument):
-                read_jobs(json.dumps({"task": "nap", name: value}), "f", {})
+                parse_jobs(json.dumps({"task": "nap", name: value}), "f", {})
                 told.add(name)
     assert told >= names - {"task", "unique_for", "unique_for_ms", "on_conflict"}
 
@@ -366,7 +366,7 @@ def test_blanks_around_names_are_no_part_of_them() -> None:
         "partition": "p ",
         "batch": " b",
     }
-    [read] = read_jobs(json.dumps(line), "f", {})
+    [read] = parse_jobs(json.dumps(line), "f", {})
     assert read.job == {
         "task": "nap",
         "queue": "default",
@@ -379,7 +379,7 @@ def test_blanks_around_names_are_no_part_of_them() -> None:
 
 def test_an_accent_is_no_character_of_its_own() -> None:
     """File names on macOS have it so; Python's names of functions never do."""
-    [read] = read_jobs(
+    [read] = parse_jobs(
         json.dumps({"task": "gro\u0308\u00dfe", "args": ["o\u0308"]}), "f", {}, is_checked=False
     )
     assert (read.job["task"], read.job["args"]) == ("gr\u00f6\u00dfe", ["o\u0308"])

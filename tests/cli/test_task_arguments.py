@@ -9,12 +9,12 @@ from typing import Annotated, Any, Literal, NewType
 
 import pytest
 
-from glassraft.cli.app import parser
-from glassraft.cli.commands.run_worker import served_queues
-from glassraft.cli.task_arguments import read_arguments
+from glassraft.cli.app import build_parser
+from glassraft.cli.commands.run_worker import parse_queues_option
+from glassraft.cli.task_arguments import parse_task_arguments
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.fields import typed_text
-from glassraft.util.console import command_line
+from glassraft.jobqueue.fields import decode_cli_argument
+from glassraft.util.console import quote_command
 
 Customer = NewType("Customer", int)
 
@@ -39,15 +39,15 @@ def of(annotation: Any) -> Callable[..., None]:
 )
 def test_a_text_stays_what_was_typed(text: str) -> None:
     for annotation in (str, "str", Annotated[str, "a postcode"], Literal["1.10", "null"], Colour):
-        assert read_arguments([text], of(annotation)) == [text]
+        assert parse_task_arguments([text], of(annotation)) == [text]
 
 
 def test_text_is_text_whatever_the_locale_and_else_refused() -> None:
     """Python puts halves of surrogate pairs for bytes that it cannot read; no task could print them."""
-    assert typed_text("Grüße") == "Grüße"
-    assert typed_text(os.fsdecode("Grüße".encode())) == "Grüße"
+    assert decode_cli_argument("Grüße") == "Grüße"
+    assert decode_cli_argument(os.fsdecode("Grüße".encode())) == "Grüße"
     with pytest.raises(BadArgument, match=r"'\\udcff' is no text in UTF-8"):
-        parser().parse_args(["submit", "show", os.fsdecode(b"\xff")])
+        build_parser().parse_args(["submit", "show", os.fsdecode(b"\xff")])
 
 
 @pytest.mark.parametrize(
@@ -71,7 +71,7 @@ def test_text_is_text_whatever_the_locale_and_else_refused() -> None:
     ],
 )
 def test_the_signature_says_what_a_text_means(text: str, annotation: Any, value: object) -> None:
-    [read] = read_arguments([text], of(annotation))
+    [read] = parse_task_arguments([text], of(annotation))
     assert (read, type(read)) == (value, type(value))
 
 
@@ -84,28 +84,31 @@ def test_the_signature_says_what_a_text_means(text: str, annotation: Any, value:
 )
 def test_without_a_signature_a_text_stays_that_would_not_come_back_the_same(text: str, value: object) -> None:
     for function in (None, of(Any), of("NowhereDefined"), lambda value: None):
-        assert read_arguments([text], function) == [value]
+        assert parse_task_arguments([text], function) == [value]
 
 
 def test_a_default_tells_what_a_parameter_takes() -> None:
     def pay(amount=1.5, *more) -> None: ...  # type: ignore[no-untyped-def]
 
-    assert read_arguments(["9.90", "9.90"], pay) == [9.9, "9.90"]
-    assert read_arguments(["all"], pay) == ["all"]
+    assert parse_task_arguments(["9.90", "9.90"], pay) == [9.9, "9.90"]
+    assert parse_task_arguments(["all"], pay) == ["all"]
 
 
 def test_a_parameter_whose_default_is_none_takes_null() -> None:
     def function(name: str = None, count: int = None) -> None: ...  # type: ignore[assignment]  # noqa: RUF013
 
-    assert read_arguments(["null", "null"], function) == [None, None]
-    assert read_arguments(["10115", "5"], function) == ["10115", 5]
+    assert parse_task_arguments(["null", "null"], function) == [None, None]
+    assert parse_task_arguments(["10115", "5"], function) == ["10115", 5]
 
 
 def test_each_place_has_its_parameter() -> None:
     def function(first: str, *rest: int, by: str = "") -> None: ...
 
-    assert read_arguments(["1", "2", "3"], function) == ["1", 2, 3]
-    assert read_arguments(["1", "2"], of(str)) == ["1", 2]  # one too many, which the call's check refuses
+    assert parse_task_arguments(["1", "2", "3"], function) == ["1", 2, 3]
+    assert parse_task_arguments(["1", "2"], of(str)) == [
+        "1",
+        2,
+    ]  # one too many, which the call's check refuses
 
 
 @pytest.mark.parametrize(
@@ -120,7 +123,7 @@ def test_each_place_has_its_parameter() -> None:
 )
 def test_what_no_argument_can_be_is_refused(text: str, annotation: Any, words: str) -> None:
     with pytest.raises(BadArgument, match=words.replace("|", r"\|")):
-        read_arguments([text], of(annotation))
+        parse_task_arguments([text], of(annotation))
 
 
 @pytest.mark.parametrize(
@@ -139,7 +142,7 @@ def test_what_no_argument_can_be_is_refused(text: str, annotation: Any, words: s
     ],
 )
 def test_options_stand_anywhere(line: str, wanted: dict[str, Any]) -> None:
-    options = vars(parser().parse_args(line.split()))
+    options = vars(build_parser().parse_args(line.split()))
     assert {name: options[name] for name in wanted} == wanted
 
 
@@ -156,13 +159,13 @@ def test_options_stand_anywhere(line: str, wanted: dict[str, Any]) -> None:
 )
 def test_each_queue_can_be_served(line: list[str], queues: object) -> None:
     given = [f"--queues={each}" for each in line]
-    assert served_queues(parser().parse_args(["worker", *given]).queues) == queues
+    assert parse_queues_option(build_parser().parse_args(["worker", *given]).queues) == queues
 
 
 @pytest.mark.parametrize("text", ["a=3,b", "a=3,a=1", "a=3,b=x"])
 def test_each_queue_has_a_weight_or_none(text: str) -> None:
     with pytest.raises(BadArgument, match="or a whole weight for each"):
-        served_queues([text])
+        parse_queues_option([text])
 
 
 @pytest.mark.parametrize(
@@ -176,7 +179,7 @@ def test_each_queue_has_a_weight_or_none(text: str) -> None:
 )
 def test_wrong_options_are_still_told(line: str, complaint: str, capsys: pytest.CaptureFixture[str]) -> None:
     with pytest.raises(SystemExit, match="2"):
-        parser().parse_args(line.split())
+        build_parser().parse_args(line.split())
     assert complaint in capsys.readouterr().err
 
 
@@ -195,7 +198,7 @@ def test_wrong_options_are_still_told(line: str, complaint: str, capsys: pytest.
         (
             "worker 'my tasks.py'",
             "jobs.py worker: unrecognized arguments: my tasks.py; tasks are named with "
-            + command_line("--tasks", "my tasks.py"),
+            + quote_command("--tasks", "my tasks.py"),
         ),
         ("list 5", "jobs.py list: unrecognized arguments: 5; jobs.py list --help"),
     ],
@@ -205,11 +208,11 @@ def test_what_stands_in_the_wrong_place_is_shown_the_right_one(
 ) -> None:
     monkeypatch.setattr("sys.argv", ["jobs.py"])
     with pytest.raises(SystemExit) as ended:
-        parser().parse_args(shlex.split(typed))
+        build_parser().parse_args(shlex.split(typed))
     assert ended.value.code == 2
     assert capsys.readouterr().err.startswith(words)
 
 
 def test_options_of_all_commands_stand_before_and_behind_them() -> None:
-    found = parser().parse_args(["--config", "list", "--patience=5", "list", "--json"])
+    found = build_parser().parse_args(["--config", "list", "--patience=5", "list", "--json"])
     assert (found.cluster, found.patience, found.json) == ("list", 5, True)

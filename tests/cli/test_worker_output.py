@@ -17,7 +17,7 @@ from tests.support.scripts import ROOT
 def test_a_module_that_sets_logging_up_leaves_the_worker_s_words(monkeypatch: pytest.MonkeyPatch) -> None:
     """logging.config turns off all loggers that were there before, unless it is told not to."""
     monkeypatch.setattr(logging.root, "handlers", [])
-    monkeypatch.setattr(run_worker, "go_on_unread", lambda: None)
+    monkeypatch.setattr(run_worker, "discard_output_on_broken_pipe", lambda: None)
     monkeypatch.setattr(LOG, "disabled", True)
     run_worker.log_to_stdout()
     assert not LOG.disabled

@@ -10,7 +10,7 @@ from tests.client.fake_cluster import PATIENCE_S, FakeCluster
 @pytest.fixture
 def cluster(monkeypatch: pytest.MonkeyPatch) -> Iterator[FakeCluster]:
     monkeypatch.setattr(
-        leader_client, "LEAST_TRY_S", PATIENCE_S
+        leader_client, "MIN_ATTEMPT_TIMEOUT_S", PATIENCE_S
     )  # no answer is in doubt because other tests run
     three = FakeCluster()
     yield three

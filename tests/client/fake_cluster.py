@@ -10,8 +10,8 @@ from typing import Any
 
 from glassraft.client.client import JobQueue
 from glassraft.jobqueue import ids
-from glassraft.rpc.call_context import CALLER
-from glassraft.rpc.connection import WatchedConnection
+from glassraft.rpc.call_context import CURRENT_CALLER
+from glassraft.rpc.connection import ServerConnection
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.server import RpcServer
 from glassraft.service.service import Service
@@ -174,7 +174,7 @@ class FakeCluster:
         if job["task"] == "wrong":
             raise Fault.named("bad_argument", "no such task")
         self.jobs.append(job)
-        return ids.to_text(ids.number(len(self.jobs), 0))
+        return ids.to_text(ids.make_id(len(self.jobs), 0))
 
     def take(self, session: str, number: int, low: int, *asked: Any) -> dict[str, Any]:
         if not self.jobs:
@@ -205,12 +205,12 @@ class FakeCluster:
 
 def gone() -> None:
     """Wait until the node's server ends, and end the caller's connection unanswered, as its process would."""
-    caller = CALLER.get()
-    assert isinstance(caller, WatchedConnection)
+    caller = CURRENT_CALLER.get()
+    assert isinstance(caller, ServerConnection)
     deadline = time.monotonic() + PATIENCE_S
-    while caller.is_there() and time.monotonic() < deadline:
+    while caller.is_connected() and time.monotonic() < deadline:
         time.sleep(0.001)
-    caller.cut()
+    caller.abort()
 
 
 def answer_lost(cluster: FakeCluster, node: int, run: Callable[[], Any]) -> dict[str, Any]:

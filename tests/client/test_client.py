@@ -64,7 +64,7 @@ def test_a_job_is_there_once_whatever_became_of_the_first_try(
     second = queue.submit("second")
     third = queue.submit("third")
     assert [job["task"] for job in cluster.jobs] == ["first", "second", "third"]
-    assert [first, second, third] == [ids.to_text(ids.number(n, 0)) for n in (1, 2, 3)]
+    assert [first, second, third] == [ids.to_text(ids.make_id(n, 0)) for n in (1, 2, 3)]
     assert {number for _, number, _ in cluster.commands} == {1, 2, 3}
 
 
@@ -245,7 +245,7 @@ def test_numbers_that_an_interrupted_caller_never_gave_back_hold_others_up_but_o
     cluster: FakeCluster,
 ) -> None:
     with hasty(cluster) as queue:
-        taken = queue._numbered._submits.number(1.0)
+        taken = queue._session_client._shared_session.reserve_number(1.0)
         taken.__enter__()
         with pytest.raises(NoQuorum):
             queue.submit("t")

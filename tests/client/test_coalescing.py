@@ -28,7 +28,7 @@ class Nodes:
         self._refuses = refuses
 
     def ask(self, text: str) -> str:
-        return self.calling.ask(text, len(text))
+        return self.calling.send(text, len(text))
 
     def one(self, text: str) -> str:
         return self.some([text])[0]
@@ -67,7 +67,7 @@ class Nodes:
 @pytest.fixture(autouse=True)
 def patient(monkeypatch: pytest.MonkeyPatch) -> None:
     """A busy machine must not part those who are to go together."""
-    monkeypatch.setattr(coalescing, "PATIENCE_S", 5.0)
+    monkeypatch.setattr(coalescing, "WAIT_TIMEOUT_S", 5.0)
 
 
 def test_who_comes_alone_is_served_at_once() -> None:
@@ -84,8 +84,8 @@ def test_who_comes_meanwhile_goes_together_and_has_his_own_answer() -> None:
 
 def test_threads_that_come_again_and_again_stay_together(monkeypatch: pytest.MonkeyPatch) -> None:
     """Else half of them would be under way while the other half waits, in turns."""
-    monkeypatch.setattr(coalescing, "COMES_AGAIN", 1e9)
-    monkeypatch.setattr(coalescing, "COMES_AGAIN_S", 10.0)
+    monkeypatch.setattr(coalescing, "LINGER_FRACTION", 1e9)
+    monkeypatch.setattr(coalescing, "MAX_LINGER_S", 10.0)
     nodes = Nodes()
     with ThreadPoolExecutor(4) as threads:
         own = threads.submit(lambda: [nodes.ask(text) for text in ("first", "a", "b", "c")])
@@ -101,9 +101,9 @@ def test_threads_that_come_again_and_again_stay_together(monkeypatch: pytest.Mon
 def test_who_does_not_come_again_is_waited_for_once() -> None:
     nodes = Nodes()
     nodes.ask_together("a", "b", "c")
-    assert nodes.calling._expected == 3
+    assert nodes.calling._expected_count == 3
     assert nodes.ask("d") == "D"
-    assert nodes.calling._expected == 1
+    assert nodes.calling._expected_count == 1
 
 
 def test_a_refusal_is_for_who_earned_it() -> None:
@@ -132,7 +132,7 @@ def test_one_that_is_refused_among_others_is_refused_alone() -> None:
     """As the nodes answer completions: each by itself."""
     nodes = Nodes()
     stale = Fault.named("stale_token", "another has it")
-    nodes.calling._some = lambda texts: [stale if text == "b" else text for text in texts]
+    nodes.calling._send_many = lambda texts: [stale if text == "b" else text for text in texts]
     assert nodes.ask_together("a", "b", "c") == ["a", stale, "c"]
 
 
@@ -141,12 +141,12 @@ def test_much_travels_in_several_calls_and_what_is_large_alone() -> None:
     texts = [str(number) * 80_000 for number in range(5)]
     assert nodes.ask_together(*texts) == texts
     assert [len(call) for call in nodes.calls] == [1, 3, 2]
-    large = "x" * coalescing.MOST_BYTES
+    large = "x" * coalescing.MAX_COMBINED_BYTES
     assert nodes.ask(large) == large.upper()
 
 
 def test_nobody_waits_long_for_another(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(coalescing, "PATIENCE_S", 0.05)
+    monkeypatch.setattr(coalescing, "WAIT_TIMEOUT_S", 0.05)
     nodes = Nodes()
     with ThreadPoolExecutor(1) as threads:
         first = threads.submit(nodes.ask, "first")
@@ -165,7 +165,7 @@ def test_who_is_interrupted_leaves_the_others_served(
     """By Ctrl-C, while he waits or just as he is to call for the others."""
     nodes = Nodes()
 
-    class Interrupted(coalescing._Wish[str, str]):
+    class Interrupted(coalescing._PendingRequest[str, str]):
         def __init__(self, item: str, size: int) -> None:
             super().__init__(item, size)
             self.gate, self.own_gate = self, self.gate  # type: ignore[assignment]
@@ -184,7 +184,7 @@ def test_who_is_interrupted_leaves_the_others_served(
         other = threads.submit(nodes.ask, "a")
         nodes.may_go_on.set()
         assert (first.result(), other.result()) == ("FIRST", "A")
-    assert not nodes.calling._is_under_way
+    assert not nodes.calling._is_call_in_flight
 
 
 def interrupted_beside_another(
@@ -194,7 +194,7 @@ def interrupted_beside_another(
     first = threads.submit(nodes.ask, "first")
     eventually(lambda: bool(nodes.calls))
     with monkeypatch.context() as patched:
-        patched.setattr(coalescing, "_Wish", wish)
+        patched.setattr(coalescing, "_PendingRequest", wish)
         with pytest.raises(KeyboardInterrupt):
             nodes.ask("interrupted")
     return first
@@ -223,7 +223,7 @@ def test_who_is_interrupted_just_as_he_is_chosen_to_call_leaves_that_to_others(
                 chosen.set()
                 is_gone.wait(10)
 
-    class Interrupted(coalescing._Wish[str, str]):
+    class Interrupted(coalescing._PendingRequest[str, str]):
         def __init__(self, item: str, size: int) -> None:
             super().__init__(item, size)
             self.gate = self  # type: ignore[assignment]
@@ -240,7 +240,7 @@ def test_who_is_interrupted_just_as_he_is_chosen_to_call_leaves_that_to_others(
         first = interrupted_beside_another(nodes, threads, monkeypatch, Interrupted)
         is_gone.set()
         assert first.result() == "FIRST"
-    assert not nodes.calling._is_under_way
+    assert not nodes.calling._is_call_in_flight
 
 
 def test_a_process_that_was_forked_off_waits_for_nobody_of_the_other() -> None:
@@ -250,7 +250,7 @@ def test_a_process_that_was_forked_off_waits_for_nobody_of_the_other() -> None:
         eventually(lambda: bool(nodes.calls))
         began = time.monotonic()
         assert in_a_fork(lambda: nodes.ask("a")) == "A"
-        assert time.monotonic() - began < coalescing.PATIENCE_S
+        assert time.monotonic() - began < coalescing.WAIT_TIMEOUT_S
         nodes.may_go_on.set()
         first.result()
 
@@ -302,10 +302,12 @@ def test_who_gets_no_job_of_those_taken_together_waits_by_himself(is_quiet: bool
             calls.append((method, worker, queues, count))
             return {"jobs": '[{"id":"a1"}]', "quiet": is_quiet}
 
-        queue._in_session = take  # type: ignore[method-assign]
-        assert queue._takes is not None
+        queue._call_in_session = take  # type: ignore[method-assign]
+        assert queue._get_take_coalescer is not None
         now = time.monotonic()
-        first, hasty, patient = queue._takes("w", '["default"]', 30_000)._some([now, now, now + 60])
+        first, hasty, patient = queue._get_take_coalescer("w", '["default"]', 30_000)._send_many(
+            [now, now, now + 60]
+        )
     assert calls == [("Take", "w", '["default"]', 3)]
     assert (first, hasty) == ([{"id": "a1"}], [])
     assert patient == ([] if is_quiet else None)

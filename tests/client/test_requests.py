@@ -11,7 +11,7 @@ from glassraft.client.client import JobQueue
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 from glassraft.rpc.faults import Fault
-from glassraft.tasks.job_specs import as_wire
+from glassraft.tasks.job_specs import job_to_wire
 from tests.client.fake_cluster import FakeCluster
 
 
@@ -30,7 +30,7 @@ def test_a_job_travels_with_its_options_in_milliseconds(cluster: FakeCluster, qu
         lease=10,
         at=None,
     )
-    assert job == ids.to_text(ids.number(1, 0))
+    assert job == ids.to_text(ids.make_id(1, 0))
     assert cluster.jobs == [
         {
             "task": "primes",
@@ -149,7 +149,7 @@ def test_jobs_by_hand(cluster: FakeCluster, queue: JobQueue, method: str) -> Non
     with pytest.raises(Fault, match="no job") as raised:
         getattr(queue, method)("missing")
     assert raised.value.name == "not_found"
-    many = [ids.to_text(ids.number(7, n)) for n in range(1_023)]
+    many = [ids.to_text(ids.make_id(7, n)) for n in range(1_023)]
     assert [answer["job"] for answer in getattr(queue, f"{method}_many")(many)] == many
     assert [number for _, number, _ in cluster.commands] == [1, 2, 3, 4]
 
@@ -224,7 +224,7 @@ def test_what_is_of_another_kind_is_refused_with_what_it_should_be(
 
 def test_times_may_be_python_s_own() -> None:
     moment = datetime(2026, 12, 24, 18, tzinfo=UTC)
-    wire = as_wire({"task": "t", "delay": timedelta(minutes=2), "deadline": moment})
+    wire = job_to_wire({"task": "t", "delay": timedelta(minutes=2), "deadline": moment})
     assert (wire["delay_ms"], wire["deadline_ms"]) == (120_000, 1_798_135_200_000)
 
 

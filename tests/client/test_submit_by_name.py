@@ -10,7 +10,7 @@ import pytest
 from glassraft import AsyncJobQueue, JobQueue, task
 from glassraft.cli import main, options
 from glassraft.errors import NoQuorum
-from glassraft.tasks.job_specs import over
+from glassraft.tasks.job_specs import merge_options
 from glassraft.tasks.registry import TASKS
 
 
@@ -53,14 +53,14 @@ def test_a_schedule_has_them_too(queue: JobQueue) -> None:
 
 def test_what_excludes_a_general_option_is_said_instead_of_it() -> None:
     general = {"delay": 1, "start_within": 2, "unique_for": 3}
-    assert over(general, {"at": 5}) == {"at": 5, "start_within": 2}
-    assert over(general, {"deadline": 5, "key": "k"}) == {
+    assert merge_options(general, {"at": 5}) == {"at": 5, "start_within": 2}
+    assert merge_options(general, {"deadline": 5, "key": "k"}) == {
         "delay": 1,
         "deadline": 5,
         "unique_for": 3,
         "key": "k",
     }
-    assert over(general, {"unique_for": 4}) == {
+    assert merge_options(general, {"unique_for": 4}) == {
         "delay": 1,
         "start_within": 2,
         "unique_for": 4,
@@ -89,7 +89,7 @@ def test_the_command_line_tells_of_a_held_key_and_of_an_unknown_task(
     queue: JobQueue, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(JobQueue, "close", lambda _: None)
-    monkeypatch.setattr(options, "queue_of", lambda _: queue)
+    monkeypatch.setattr(options, "open_queue", lambda _: queue)
     assert "by name" in TASKS
     assert main(["submit", "by name", "1", "--key", "k "]) == 0
     first = capsys.readouterr()
@@ -108,7 +108,7 @@ def test_the_command_line_says_how_the_key_of_a_job_comes_free_that_will_not_run
 ) -> None:
     """A reminder is cancelled, and wanted again."""
     monkeypatch.setattr(JobQueue, "close", lambda _: None)
-    monkeypatch.setattr(options, "queue_of", lambda _: queue)
+    monkeypatch.setattr(options, "open_queue", lambda _: queue)
     submit = ["submit", "by name", "17", "--key", "order 17", "--unique-for", "1d"]
     main(submit)
     job = capsys.readouterr().out.strip()
@@ -131,7 +131,7 @@ def test_a_submission_that_was_answered_has_succeeded_though_its_key_s_holder_ca
         raise NoQuorum("no node leads")
 
     monkeypatch.setattr(JobQueue, "close", lambda _: None)
-    monkeypatch.setattr(options, "queue_of", lambda _: queue)
+    monkeypatch.setattr(options, "open_queue", lambda _: queue)
     submit = ["submit", "by name", "17", "--key", "order 17"]
     assert main(submit) == 0
     job = capsys.readouterr().out

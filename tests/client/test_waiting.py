@@ -29,7 +29,7 @@ from tests.client.fake_cluster import PATIENCE_S, FakeCluster, command_lost, dep
 def test_nothing_is_waited_for_longer_than_asked_while_nobody_answers(
     cluster: FakeCluster, queue: JobQueue, wait: Any, what: str, timeout: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(waiting, "LAST_LOOK_S", 0.1)
+    monkeypatch.setattr(waiting, "MIN_POLL_TIMEOUT_S", 0.1)
     waits = wait(queue)
     for node in range(3):
         cluster.kill(node)
@@ -50,14 +50,14 @@ def test_a_job_that_finished_while_it_was_asked_about_has_its_result(
 def test_who_leads_after_a_change_has_the_time_to_be_waited_for(
     cluster: FakeCluster, queue: JobQueue, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(waiting, "LAST_LOOK_S", 0.3)
+    monkeypatch.setattr(waiting, "MIN_POLL_TIMEOUT_S", 0.3)
     job = queue.submit("t")
     cluster.troubles.append(deposed)
     assert not job.wait(0.5)
 
 
 def job_id(number: int) -> str:
-    return ids.to_text(ids.number(number, 0))
+    return ids.to_text(ids.make_id(number, 0))
 
 
 def test_wait_returns_all_once_they_are_finished(cluster: FakeCluster, queue: JobQueue) -> None:
@@ -100,7 +100,7 @@ def test_all_are_looked_at_once_more_when_the_time_is_over(
         looks.append(part)
         return [{"id": job} for job in part if len(looks) > 3 and job == jobs[-1]]
 
-    monkeypatch.setattr(queue, "_finished_of", look)
+    monkeypatch.setattr(queue, "_poll_outcomes", look)
     assert list(queue.wait(jobs, 8.0)) == [jobs[-1]]
 
 

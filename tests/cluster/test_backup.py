@@ -146,7 +146,7 @@ def test_nodes_go_on_meanwhile(make_cluster: MakeCluster, tmp_path: Path) -> Non
     assert reading.returncode == 0
     backup = backup_file.read(tmp_path / "b")
     assert backup.size > 500 * 5_000
-    with backup_file.opened(backup.path) as connection:
+    with backup_file.open_database(backup.path) as connection:
         assert connection.execute("SELECT count(*) FROM jobs").fetchone()[0] >= len(jobs)
     assert cluster.leader().term == term
     eventually(lambda: not list(cluster.config.folders.data.glob("*.backup.db*")))

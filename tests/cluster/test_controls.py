@@ -10,8 +10,8 @@ import pytest
 
 from glassraft.client.client import JobQueue
 from glassraft.errors import GlassraftError
-from glassraft.events import Flight, Fold, by_time, read_all
-from glassraft.gui.controllers.live import NAPS, SAMPLES, ProcessControls
+from glassraft.events import Fold, MessageRecord, merge_by_time, read_all
+from glassraft.gui.controllers.live import SAMPLE_JOBS, SLEEP_JOBS, ProcessControls
 from glassraft.rpc.faults import Fault
 from tests.conftest import MakeCluster
 from tests.support.live_cluster import Cluster, eventually
@@ -21,11 +21,11 @@ def test_clicks_reach_the_processes(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(3)
     follower = cluster.followers(cluster.leader().id)[0]
     with closing(ProcessControls(cluster.supervisor)) as controls:
-        assert controls.can("kill", follower) == (True, "")
-        assert controls.can("restart", follower) == (False, f"n{follower} runs already")
-        controls.change("kill", follower)
-        assert controls.can("kill", follower) == (False, f"n{follower} is not running")
-        controls.change("restart", follower)
+        assert controls.can_perform("kill", follower) == (True, "")
+        assert controls.can_perform("restart", follower) == (False, f"n{follower} runs already")
+        controls.change_node("kill", follower)
+        assert controls.can_perform("kill", follower) == (False, f"n{follower} is not running")
+        controls.change_node("restart", follower)
         assert cluster.supervisor.wait_ready(follower, 20)
         assert controls.log_path(follower).exists()
 
@@ -34,11 +34,11 @@ def test_clicks_reach_the_processes(make_cluster: MakeCluster) -> None:
 def test_pausing_and_resuming_take_turns(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1)
     with closing(ProcessControls(cluster.supervisor)) as controls:
-        assert controls.can("resume", 1) == (False, "n1 is not paused")
-        controls.change("pause", 1)
-        assert controls.can("pause", 1) == (False, "n1 is paused already")
-        assert controls.can("resume", 1) == (True, "")
-        controls.change("resume", 1)
+        assert controls.can_perform("resume", 1) == (False, "n1 is not paused")
+        controls.change_node("pause", 1)
+        assert controls.can_perform("pause", 1) == (False, "n1 is paused already")
+        assert controls.can_perform("resume", 1) == (True, "")
+        controls.change_node("resume", 1)
         assert cluster.leader().id == 1
 
 
@@ -46,9 +46,9 @@ def test_sample_jobs_are_submitted(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1)
     cluster.leader()
     with JobQueue(cluster.config.path) as queue, closing(ProcessControls(cluster.supervisor)) as controls:
-        assert controls.can("submit", 0) == (True, "")
-        assert controls.submit_samples() == f"{len(SAMPLES) + len(NAPS)} sample jobs submitted"
-        assert {job["task"] for job in queue.list()["jobs"]} == {task for task, _ in SAMPLES}
+        assert controls.can_perform("submit", 0) == (True, "")
+        assert controls.submit_sample_jobs() == f"{len(SAMPLE_JOBS) + len(SLEEP_JOBS)} sample jobs submitted"
+        assert {job["task"] for job in queue.list()["jobs"]} == {task for task, _ in SAMPLE_JOBS}
 
 
 def test_a_leader_that_is_cut_off_is_followed_by_another_and_steps_down(make_cluster: MakeCluster) -> None:
@@ -56,7 +56,7 @@ def test_a_leader_that_is_cut_off_is_followed_by_another_and_steps_down(make_clu
     old = cluster.leader().id
     others = [id for id in (1, 2, 3) if id != old]
     with JobQueue(cluster.config.path) as queue, closing(ProcessControls(cluster.supervisor)) as controls:
-        assert controls.can("set_links", 0)[0]
+        assert controls.can_perform("set_links", 0)[0]
         controls.set_links([(old, other) for other in others], cut=True)
         new = cluster.leader(other_than=old)
         eventually(lambda: cluster.state(old)["role"] != "leader")
@@ -67,15 +67,17 @@ def test_a_leader_that_is_cut_off_is_followed_by_another_and_steps_down(make_clu
         assert queue.get(job)["state"] == "ready"
 
 
-def ended(cluster: Cluster, since: float) -> list[Flight]:
+def ended(cluster: Cluster, since: float) -> list[MessageRecord]:
     """The messages that were sent since then and have arrived, or are lost."""
     fold = Fold()
-    for event in read_all(cluster.config.folders.logs, by_time):
+    for event in read_all(cluster.config.folders.logs, merge_by_time):
         fold.apply(event)
     return [each for each in fold.messages.values() if each.sent_ts > since and not each.under_way]
 
 
-def between(flights: list[Flight], some: Collection[int], others: Collection[int]) -> list[Flight]:
+def between(
+    flights: list[MessageRecord], some: Collection[int], others: Collection[int]
+) -> list[MessageRecord]:
     """Those from some nodes to others."""
     return [each for each in flights if each.src in some and each.dst in others]
 
@@ -93,7 +95,7 @@ def test_links_are_slow_lossy_or_cut_one_way_as_the_events_show_and_heal(make_cl
         controls.set_links([(each, deaf) for each in two], cut=True, one_way=True)
         since = time.time() + 0.2
 
-        def enough() -> list[Flight]:
+        def enough() -> list[MessageRecord]:
             flights = ended(cluster, since)
             arrived = [each for each in flights if each.received_ts is not None]
             counts = [
@@ -127,7 +129,7 @@ def test_one_that_is_paused_keeps_no_other_link_cut(make_cluster: MakeCluster) -
     cluster = make_cluster(3, allow_faults=True)
     with closing(ProcessControls(cluster.supervisor)) as controls:
         controls.set_links([(1, 2), (1, 3)], cut=True)
-        controls.change("pause", 2)
+        controls.change_node("pause", 2)
         with pytest.raises(GlassraftError, match="n2 did not answer"):
             controls.set_links([(1, 2), (1, 3)], cut=False)
         cluster.leader()  # n1 and n3 are a majority
@@ -136,7 +138,7 @@ def test_one_that_is_paused_keeps_no_other_link_cut(make_cluster: MakeCluster) -
 def test_links_are_cut_only_where_that_is_allowed(make_cluster: MakeCluster) -> None:
     cluster = make_cluster(1)
     with closing(ProcessControls(cluster.supervisor)) as controls:
-        assert controls.can("set_links", 0) == (False, "config.json does not say allow_faults")
+        assert controls.can_perform("set_links", 0) == (False, "config.json does not say allow_faults")
         with pytest.raises(Fault, match="does not allow faults"):
             controls.set_links([(1, 2)], cut=True)
         cluster.kill(1)
@@ -150,7 +152,7 @@ def test_a_node_is_added_and_another_removed(make_cluster: MakeCluster) -> None:
     with closing(ProcessControls(cluster.supervisor)) as controls:
         assert controls.add_node() == "n2 was started, and votes once it has caught up"
         eventually(lambda: cluster.state(1)["members"] == [1, 2], 20)
-        controls.change("remove", 2)
+        controls.change_node("remove", 2)
         assert cluster.state(1)["members"] == [1]
         cluster.kill(1)
         cluster.kill(2)

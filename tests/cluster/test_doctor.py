@@ -11,34 +11,34 @@ from types import SimpleNamespace
 import pytest
 
 from glassraft import JobQueue
-from glassraft.auth.credentials import own_access
+from glassraft.auth.credentials import load_user_credentials
 from glassraft.auth.provisioning import make_certificates
 from glassraft.cli.commands import doctor as doctor_command
 from glassraft.cli.commands.doctor import (
-    TO_BE_HEARD,
-    TO_LEAD_ELSEWHERE,
-    TO_PROLONG,
+    EXPIRING_CA_REMEDY,
+    NO_CONTACT_REMEDY,
+    UNREACHABLE_LEADER_REMEDY,
     Finding,
-    of_authority,
-    of_hearing,
-    of_members,
-    of_node,
-    of_nodes,
-    of_queues,
-    of_tasks,
-    of_unreached_leader,
+    check_certificate_authority,
+    check_leader_contact,
+    check_leader_reachable,
+    check_membership,
+    check_node,
+    check_nodes,
+    check_unknown_tasks,
+    check_unserved_queues,
 )
 from glassraft.rpc.server import RpcServer
-from glassraft.rpc.tls import for_server
-from glassraft.supervisor.supervisor import PROGRAMS
-from glassraft.util.console import command_line
+from glassraft.rpc.tls import make_server_context
+from glassraft.supervisor.supervisor import SCRIPTS_DIR
+from glassraft.util.console import quote_command
 from tests.cluster.conftest import MakeConfig
 from tests.conftest import MakeCluster
 from tests.support.live_cluster import Cluster, eventually
 
 
 def doctor(config: Path) -> tuple[int, list[dict[str, str]]]:
-    command = [sys.executable, str(PROGRAMS / "jobs.py"), "doctor", "--json", "--config", str(config)]
+    command = [sys.executable, str(SCRIPTS_DIR / "jobs.py"), "doctor", "--json", "--config", str(config)]
     done = subprocess.run(command, capture_output=True, text=True, timeout=120)
     assert done.stdout, done.stderr
     return done.returncode, json.loads(done.stdout)
@@ -65,7 +65,9 @@ def test_a_cluster_that_is_well_and_then_lacks_a_node(make_cluster: MakeCluster)
     with cluster.connection(cut_off) as connection:
         connection.call("SetLinks", others, True)
         eventually(lambda: cluster.state(cut_off)["leader_id"] == 0)
-        assert Finding(f"n{cut_off}", "knows no leader", TO_BE_HEARD)._asdict() in finds(cluster, TO_BE_HEARD)
+        assert Finding(f"n{cut_off}", "knows no leader", NO_CONTACT_REMEDY)._asdict() in finds(
+            cluster, NO_CONTACT_REMEDY
+        )
         connection.call("SetLinks", others, False)
         eventually(lambda: cluster.state(cut_off)["leader_id"])
     cluster.kill(gone)
@@ -84,12 +86,12 @@ def test_a_node_whose_certificate_is_not_accepted_is_not_to_be_started(
         make_certificates(tmp_path / folder, "test", {1: "127.0.0.1"})
     config = make_config(1, tls="tls")
     [node] = config.nodes
-    server = RpcServer(node.host, node.port, tls=for_server(tmp_path / "another", 1))
+    server = RpcServer(node.host, node.port, tls=make_server_context(tmp_path / "another", 1))
     server.start()
-    [[finding], state] = of_node(config, node, own_access(config))
+    [[finding], state] = check_node(config, node, load_user_credentials(config))
     server.stop()
     assert "its certificate is not accepted" in finding.is_so
-    command = command_line("certs", config.tls, "--node", "1=127.0.0.1", "--config", config.path)
+    command = quote_command("certs", config.tls, "--node", "1=127.0.0.1", "--config", config.path)
     assert finding.to_do == f"make another certificate, and restart the node with it: {command}"
     assert state is None
 
@@ -100,12 +102,16 @@ def test_an_authority_that_will_end_or_has_ended(
 ) -> None:
     make_certificates(tmp_path / "tls", "test", {1: "127.0.0.1"})
     config = make_config(1, tls="tls")
-    assert list(of_authority(config)) == [Finding("TLS", "its authority is valid for 3,650 days")]
+    assert list(check_certificate_authority(config)) == [
+        Finding("TLS", "its authority is valid for 3,650 days")
+    ]
     now = time.time()
     monkeypatch.setattr(doctor_command, "time", SimpleNamespace(time=lambda: now + 3_640.5 * 86_400))
-    assert list(of_authority(config)) == [Finding("TLS", "its authority is valid for 9 days", TO_PROLONG)]
+    assert list(check_certificate_authority(config)) == [
+        Finding("TLS", "its authority is valid for 9 days", EXPIRING_CA_REMEDY)
+    ]
     monkeypatch.setattr(doctor_command, "time", SimpleNamespace(time=lambda: now + 3_651 * 86_400))
-    [finding] = of_authority(config)
+    [finding] = check_certificate_authority(config)
     assert finding.is_so == "its authority has ended, and no node is believed any more"
 
 
@@ -123,13 +129,16 @@ def state(cluster: str = "c", members: tuple[int, ...] = (1, 2, 4)) -> dict[str,
 
 def test_members_that_config_json_does_not_know(make_config: MakeConfig) -> None:
     config = make_config(3)
-    assert list(of_members(config, {1: state(), 2: state()})) == [
+    assert list(check_membership(config, {1: state(), 2: state()})) == [
         Finding("n3", "is listed in config.json, and no member", "take it out there, or let it --join"),
         Finding(
             "n4", "is a member at 10.0.0.4:7401 that config.json does not list", "add it there, for clients"
         ),
     ]
-    assert [finding.about for finding in of_members(config, {1: state(), 2: state("other")})] == ["n1", "n2"]
+    assert [finding.about for finding in check_membership(config, {1: state(), 2: state("other")})] == [
+        "n1",
+        "n2",
+    ]
 
 
 @pytest.mark.parametrize("old_one_runs", [False, True])
@@ -143,10 +152,10 @@ def test_a_node_that_was_replaced_is_looked_at_where_the_cluster_has_it(
     seen[str(config.node(3))] = state() | {"term": 2, "addresses": {}} if old_one_runs else None
     monkeypatch.setattr(
         doctor_command,
-        "of_node",
+        "check_node",
         lambda config, node, access: ([Finding(node.name, f"seen at {node}")], seen[str(node)]),
     )
-    found, states = of_nodes(config, own_access(config))
+    found, states = check_nodes(config, load_user_credentials(config))
     assert found == [
         Finding("n1", f"seen at {config.node(1)}"),
         Finding("n2", f"seen at {config.node(2)}"),
@@ -168,20 +177,29 @@ def test_a_node_that_was_removed_is_not_to_be_started(
     newest = state(members=(1, 2))
     seen = {1: newest, 2: None, 3: None}
     monkeypatch.setattr(
-        doctor_command, "of_node", lambda config, node, access: ([Finding(node.name, "seen")], seen[node.id])
+        doctor_command,
+        "check_node",
+        lambda config, node, access: ([Finding(node.name, "seen")], seen[node.id]),
     )
-    assert [finding.about for finding in of_nodes(config, own_access(config))[0]] == ["n1", "n2"]
+    assert [finding.about for finding in check_nodes(config, load_user_credentials(config))[0]] == [
+        "n1",
+        "n2",
+    ]
     newest["leader_id"] = 0
-    assert [finding.about for finding in of_nodes(config, own_access(config))[0]] == ["n1", "n2", "n3"]
+    assert [finding.about for finding in check_nodes(config, load_user_credentials(config))[0]] == [
+        "n1",
+        "n2",
+        "n3",
+    ]
 
 
 def test_a_member_that_knows_no_leader(make_config: MakeConfig) -> None:
     """One that is no member needs none."""
     states = {id: state(members=(1, 2)) for id in (1, 2, 3)}
     states[2]["leader_id"] = states[3]["leader_id"] = 0
-    told = list(of_members(make_config(3), states))
+    told = list(check_membership(make_config(3), states))
     assert [finding for finding in told if finding.about == "n2"] == [
-        Finding("n2", "knows no leader", TO_BE_HEARD)
+        Finding("n2", "knows no leader", NO_CONTACT_REMEDY)
     ]
     assert [finding.is_so for finding in told if finding.about == "n3"] == [
         "is listed in config.json, and no member"
@@ -192,23 +210,23 @@ def test_a_member_that_the_leader_does_not_hear(make_config: MakeConfig) -> None
     """Of n3, which knows no leader, and of n4, which does not answer here either, is told already."""
     states = {1: {"leader_id": 1}, 2: {"leader_id": 1}, 3: {"leader_id": 0}}
     nodes = {"1": {"machine": 3}} | {str(id): {"machine": 0} for id in (2, 3, 4, 5)}
-    assert list(of_hearing(make_config(4), states, nodes)) == [
-        Finding("n2", "is not heard by the leader", TO_BE_HEARD),
-        Finding("n5", "is not heard by the leader", TO_BE_HEARD),
+    assert list(check_leader_contact(make_config(4), states, nodes)) == [
+        Finding("n2", "is not heard by the leader", NO_CONTACT_REMEDY),
+        Finding("n5", "is not heard by the leader", NO_CONTACT_REMEDY),
     ]
-    assert "the network between them may be cut" in TO_BE_HEARD
+    assert "the network between them may be cut" in NO_CONTACT_REMEDY
 
 
 def test_a_leader_that_nobody_can_call(make_config: MakeConfig) -> None:
     """Two of three follow it; where one alone does, it may have died with the other."""
     config = make_config(3)
     following = {"leader_id": 3, "term": 2, "commit_index": 5}
-    assert list(of_unreached_leader(config, {1: following, 2: following})) == [
-        Finding("n3", "leads, and cannot be called", TO_LEAD_ELSEWHERE)
+    assert list(check_leader_reachable(config, {1: following, 2: following})) == [
+        Finding("n3", "leads, and cannot be called", UNREACHABLE_LEADER_REMEDY)
     ]
-    assert not list(of_unreached_leader(config, {1: following}))
-    assert not list(of_unreached_leader(config, {2: following, 3: following}))
-    assert not list(of_unreached_leader(config, {}))
+    assert not list(check_leader_reachable(config, {1: following}))
+    assert not list(check_leader_reachable(config, {2: following, 3: following}))
+    assert not list(check_leader_reachable(config, {}))
 
 
 def test_a_queue_that_nobody_takes_of() -> None:
@@ -220,23 +238,23 @@ def test_a_queue_that_nobody_takes_of() -> None:
         {"worker": "a", "queues": ["default"], "quiet": False},
         {"worker": "b", "queues": ["new mail"], "quiet": True},
     ]
-    assert list(of_queues(stats, workers)) == [
+    assert list(check_unserved_queues(stats, workers)) == [
         Finding(
             "queue new mail",
             "1,200 jobs are ready, the oldest for 90 s, and no worker takes of it",
-            f"start one: {command_line('worker', '--queues', 'new mail')} --tasks ...",
+            f"start one: {quote_command('worker', '--queues', 'new mail')} --tasks ...",
         )
     ]
 
 
 def test_a_task_that_no_worker_knows(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     """Its jobs die after a day."""
-    monkeypatch.setattr(doctor_command, "SOON_S", -1.0)
+    monkeypatch.setattr(doctor_command, "LONG_WAIT_S", -1.0)
     with JobQueue.embedded(tmp_path / "queue.db") as queue:
         queue.submit_many([("greet", []), ("part", [])])
         [greet] = queue.take("w")
         queue.release(greet["id"], greet["token"], task_is_unknown=True)
         queue.tell_unknown("w", ["part"], "default", "greet")
-        [finding] = of_tasks(queue, "default")
+        [finding] = check_unknown_tasks(queue, "default")
     assert finding.is_so == "its jobs of task greet wait"
     assert finding.to_do.startswith("No worker of queue 'default' knows task 'greet': start one that does")

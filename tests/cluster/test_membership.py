@@ -13,8 +13,8 @@ from glassraft.client.client import JobQueue
 from glassraft.config import NodeAddress
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.leader_client import LeaderClient
-from glassraft.supervisor import LeaderWatch, Picture
-from glassraft.supervisor.admin_client import add_server, make_leader, remove_server
+from glassraft.supervisor import LeaderWatch, PollResult
+from glassraft.supervisor.admin_client import add_server, remove_server, transfer_leadership
 from tests.cluster.conftest import MakeConfig, MakeProgram
 from tests.conftest import MakeCluster
 from tests.node.node_process import Hand
@@ -188,8 +188,8 @@ def test_whoever_watches_for_a_leader_learns_who_votes(make_cluster: MakeCluster
     """Its configuration lists two of three voters: with one gone, two are a majority still."""
     cluster = make_cluster(3)
     with contextlib.closing(LeaderClient(list(cluster.config.addresses().values()))) as calls:
-        make_leader(calls, 1)
-    pictures: list[Picture] = []
+        transfer_leadership(calls, 1)
+    pictures: list[PollResult] = []
     with contextlib.closing(LeaderWatch(cluster.config.with_nodes(2), pictures.append, patience_s=1.0)):
         eventually(lambda: pictures and pictures[-1].leader is not None)
         cluster.kill(2)

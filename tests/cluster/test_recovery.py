@@ -6,16 +6,16 @@ from pathlib import Path
 import pytest
 
 from glassraft import JobQueue
-from glassraft.auth.provisioning import make_secrets
+from glassraft.auth.provisioning import create_secrets_file
 from glassraft.config import Config
 from glassraft.errors import ConfigError
-from glassraft.jobqueue.machine.restoring import LEAST_GAP
-from glassraft.node.bootstrap_server import identity_of
+from glassraft.jobqueue.machine.restoring import MIN_INDEX_GAP
+from glassraft.node.bootstrap_server import identity_from_config
 from glassraft.node.preflight import check_identities
 from glassraft.node.recovery import recover
 from glassraft.storage import node_files, recovery
-from glassraft.storage.identity import Identity, read_newest_members
-from glassraft.storage.snapshot_file import SnapshotNames
+from glassraft.storage.identity import Identity, read_latest_members
+from glassraft.storage.snapshot_file import SnapshotPaths
 from tests.conftest import MakeCluster
 from tests.node.conftest import RunNode
 from tests.node.node_process import Hand
@@ -43,7 +43,7 @@ def test_the_last_survivor_goes_on_and_others_join(make_cluster: MakeCluster, ru
     """In a cluster that asks who calls: its nodes know each other over the change."""
     cluster = make_cluster(3, start=False, secrets="secrets.json")
     config = cluster.config
-    make_secrets(config.path.parent / "secrets.json")
+    create_secrets_file(config.path.parent / "secrets.json")
     cluster.start()
     with JobQueue(config.path) as queue:
         jobs = [job.id for job in queue.submit_many([("t", [n]) for n in range(20)])]
@@ -67,7 +67,7 @@ def test_the_last_survivor_goes_on_and_others_join(make_cluster: MakeCluster, ru
         assert {job["id"] for job in queue.list()["jobs"]} == set(jobs)
         queue.complete(taken["id"], taken["token"], None)  # its worker goes on, too
         [next_one] = queue.take("w", ["default"], 1)
-        assert next_one["token"] > last + LEAST_GAP
+        assert next_one["token"] > last + MIN_INDEX_GAP
         assert queue.submit("t").id > max(jobs)
 
     back = run_node(config, id=1).serves()
@@ -106,7 +106,7 @@ def test_the_survivor_that_knows_more_has_to_go_on(make_cluster: MakeCluster, ru
 
 def test_who_recovers_a_second_time_is_told_that_it_is_done(ports: Ports, tmp_path: Path) -> None:
     config = write_config(tmp_path, ports.take(3))
-    node_files.create(config.raft_file(2), config.queue_file(2), identity_of(config, 2, "old"))
+    node_files.create(config.raft_file(2), config.queue_file(2), identity_from_config(config, 2, "old"))
     recover(config, 2, {1, 3})
     for lost in ({1, 3}, {3}):
         with pytest.raises(ConfigError, match="n2 has been recovered already: start it without --recover"):
@@ -118,14 +118,14 @@ def test_who_recovers_a_second_time_is_told_that_it_is_done(ports: Ports, tmp_pa
 def test_nodes_that_all_have_other_addresses_go_on_there(ports: Ports, tmp_path: Path) -> None:
     old = write_config(tmp_path, ports.take(3))
     for id in (1, 2, 3):
-        node_files.create(old.raft_file(id), old.queue_file(id), identity_of(old, id, "old"))
-    with closing(node_files.open_files(old.raft_file(2), identity_of(old, 2, ""))) as files:
+        node_files.create(old.raft_file(id), old.queue_file(id), identity_from_config(old, id, "old"))
+    with closing(node_files.open_files(old.raft_file(2), identity_from_config(old, 2, ""))) as files:
         files.raft.save(None, None, submissions(1, 5))
     moved = write_config(tmp_path, ports.take(3))
     with pytest.raises(ConfigError, match=r"only the addresses are others now, with .* --id 2 --recover 1,3"):
         check_identities(moved)
     recover(moved, 2, {1, 3})
-    assert read_newest_members(old.raft_file(2))[1] == {2: (moved.node(2).host, moved.node(2).port)}
+    assert read_latest_members(old.raft_file(2))[1] == {2: (moved.node(2).host, moved.node(2).port)}
 
 
 def test_killed_in_the_middle_it_is_still_the_old_cluster_s(ports: Ports, tmp_path: Path) -> None:
@@ -136,10 +136,10 @@ def test_killed_in_the_middle_it_is_still_the_old_cluster_s(ports: Ports, tmp_pa
     files.raft.save(None, None, submissions(1, 5))
     files.queue.apply(submissions(1, 5))
     files.queue.commit()
-    names = SnapshotNames(raft_file)
+    names = SnapshotPaths(raft_file)
     new = Identity("new", IDENTITY.cluster, IDENTITY.node_id, {1: "127.0.0.1:1"})
     base, queue_file = recovery.copy_queue(files.queue.path, names, new, 0)
-    assert base == (1, 5 + LEAST_GAP)
+    assert base == (1, 5 + MIN_INDEX_GAP)
     files.close()
 
     files = node_files.open_files(raft_file, IDENTITY)

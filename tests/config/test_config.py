@@ -9,7 +9,7 @@ import pytest
 
 from glassraft.config import DEFAULT_PATH, Config, load, parse, reader
 from glassraft.errors import ConfigError
-from glassraft.jobqueue.fields import LIMITS
+from glassraft.jobqueue.fields import DEFAULT_LIMITS
 
 
 def three_nodes() -> dict[str, Any]:
@@ -228,7 +228,10 @@ def test_an_address_beyond_this_machine_is_warned_about() -> None:
 
 
 def test_the_largest_command_fits_a_call_however_it_grows() -> None:
-    assert reader.GROWTH_IN_XML * LIMITS.max_command_bytes + 64 * 1024 < reader.LEAST_BODY_BYTES
+    assert (
+        reader.XML_EXPANSION_FACTOR * DEFAULT_LIMITS.max_command_bytes + 64 * 1024
+        < reader.MIN_BODY_LIMIT_BYTES
+    )
 
 
 def test_fewer_nodes_are_the_first_of_the_list() -> None:

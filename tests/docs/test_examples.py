@@ -33,7 +33,7 @@ def test_the_examples_run(path: Path, tmp_path: Path) -> None:
         example = example.replace("from mail_tasks import welcome\n", "")  # an example above is that file
         example = example.replace('"accounts.db"', repr(str(tmp_path / "accounts.db")))
         exec(compile(example, path.name, "exec"), names)
-        opened |= {names.get("queue"), default_queue._queue}
+        opened |= {names.get("queue"), default_queue._configured_queue}
     for queue in opened:
         if isinstance(queue, glassraft.JobQueue):
             queue.close()

@@ -11,7 +11,7 @@ import pytest
 
 import cluster
 import node
-from glassraft.cli.app import parser
+from glassraft.cli.app import build_parser
 from glassraft.simulation.__main__ import parse_arguments as parse_simulation
 from tests.support.scripts import ROOT
 
@@ -56,8 +56,8 @@ def test_the_pages_that_the_source_names_are_there() -> None:
 
 
 PARSERS: dict[str, Callable[[list[str]], object]] = {
-    "python jobs.py ": lambda arguments: parser().parse_args(arguments),
-    "glassraft ": lambda arguments: parser().parse_args(arguments),
+    "python jobs.py ": lambda arguments: build_parser().parse_args(arguments),
+    "glassraft ": lambda arguments: build_parser().parse_args(arguments),
     "python cluster.py": lambda arguments: cluster.parse_arguments(),
     "python node.py ": node.parse_arguments,
     "python -m glassraft.simulation ": parse_simulation,

@@ -12,16 +12,16 @@ import pytest
 import glassraft
 from glassraft import GlassraftError
 from glassraft.cli import exit_codes
-from glassraft.cli.format.cluster import setting
+from glassraft.cli.format.cluster import format_setting_value
 from glassraft.jobqueue import states
 from glassraft.jobqueue.commands import job_options
-from glassraft.jobqueue.commands.cluster_settings import DEFAULTS, MEANING, RANGES
+from glassraft.jobqueue.commands.cluster_settings import DEFAULTS, SETTING_DESCRIPTIONS, SETTING_RANGES
 
 REFERENCE = (Path(__file__).parents[2] / "docs" / "reference.md").read_text(encoding="utf-8")
 
 
 def states_table() -> Sequence[str]:
-    rows = [f"| {state} | {states.MEANING[state]} |" for state in states.STATES]
+    rows = [f"| {state} | {states.STATE_DESCRIPTIONS[state]} |" for state in states.STATES]
     return ["| state | meaning |", "|---|---|", *rows]
 
 
@@ -42,15 +42,15 @@ def settings_table() -> Sequence[str]:
     for name, default in asdict(DEFAULTS).items():
         shown = name.removesuffix("_ms")
         values = [
-            setting(shown, value / 1_000 if name.endswith("_ms") else value)
-            for value in (default, *RANGES[name])
+            format_setting_value(shown, value / 1_000 if name.endswith("_ms") else value)
+            for value in (default, *SETTING_RANGES[name])
         ]
-        rows.append(f"| `{shown}` | {' | '.join(values)} | {MEANING[name]} |")
+        rows.append(f"| `{shown}` | {' | '.join(values)} | {SETTING_DESCRIPTIONS[name]} |")
     return rows
 
 
 def statuses_text() -> Sequence[str]:
-    return ["```text", *exit_codes.TEXT.splitlines(), "```"]
+    return ["```text", *exit_codes.HELP_EPILOG.splitlines(), "```"]
 
 
 def errors_tree(error: type[GlassraftError] = GlassraftError, depth: int = 0) -> Sequence[str]:

@@ -41,7 +41,7 @@ from glassraft.client.async_bulk import AsyncBatch, AsyncBulk
 from glassraft.embedded.transport import EmbeddedTransport
 from glassraft.storage.identity import DiskFailed
 from glassraft.storage.queue_store import QueueStore
-from glassraft.tasks.current import results_of
+from glassraft.tasks.current import fetch_dependency_results
 from glassraft.testing import ManualClock, assert_submitted, drain, submitted
 from tests.support import library_tasks as tasks
 from tests.support.forks import in_a_fork
@@ -125,7 +125,7 @@ def test_the_time_that_a_file_was_closed_costs_no_lease(tmp_path: Path, clock: M
 def test_a_closed_queue_refuses_and_lets_nobody_wait(queue: JobQueue) -> None:
     with ThreadPoolExecutor(1) as threads:
         waits = threads.submit(queue.take, "w", wait=60)
-        eventually(lambda: queue._calls.takes._waiting)
+        eventually(lambda: queue._transport.long_polls._waiting)
         queue.close()
         with pytest.raises(Fault) as refused:
             waits.result(10)
@@ -256,7 +256,7 @@ def test_any_number_of_waits_keeps_nobody_from_calling() -> None:
         async with AsyncJobQueue.embedded() as queue:
             batch = await queue.batch()
             job = await batch.submit(tasks.plus, 1)
-            waits = [asyncio.create_task(batch.wait(60)) for _ in range(2 * async_client.THREADS)]
+            waits = [asyncio.create_task(batch.wait(60)) for _ in range(2 * async_client.THREAD_POOL_SIZE)]
             await asyncio.sleep(0)  # all of them begin
             await job.cancel()
             await batch.close()
@@ -266,9 +266,9 @@ def test_any_number_of_waits_keeps_nobody_from_calling() -> None:
 
 
 def test_those_who_wait_for_jobs_take_no_thread_from_others(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(async_client, "THREADS", 2)
-    monkeypatch.setattr(async_client, "POLL_S", 60.0)
-    monkeypatch.setattr(async_client, "SHORTEST_POLL_S", 60.0)
+    monkeypatch.setattr(async_client, "THREAD_POOL_SIZE", 2)
+    monkeypatch.setattr(async_client, "MAX_POLL_S", 60.0)
+    monkeypatch.setattr(async_client, "MIN_POLL_S", 60.0)
 
     async def program() -> None:
         async with AsyncJobQueue.embedded() as queue:
@@ -295,7 +295,7 @@ def test_who_waits_while_a_queue_is_closed_is_told_so() -> None:
     with JobQueue.embedded() as queue, ThreadPoolExecutor(1) as threads:
         job = queue.submit(tasks.plus, 1)
         waits = threads.submit(job.result)
-        eventually(lambda: queue._calls.finished._watches)
+        eventually(lambda: queue._transport.job_waiters._events_by_job)
         queue.close()
         with pytest.raises(Fault, match="this queue is closed"):
             waits.result(20)
@@ -323,7 +323,7 @@ with JobQueue.embedded() as queue:
     states = queue.stats()["states"]
     later = states["scheduled"]
     counted = states["ready"] + later
-    assert later and queue._calls.queue.connection.execute(rows).fetchone() == (counted, counted, later)
+    assert later and queue._transport.queue.connection.execute(rows).fetchone() == (counted, counted, later)
 """
 
 
@@ -364,7 +364,7 @@ def test_map_is_told_from_python_s_own() -> None:
 def test_a_disk_that_refuses_is_said_and_nothing_is_served_any_more(
     queue: JobQueue, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    calls = queue._calls
+    calls = queue._transport
     assert isinstance(calls, EmbeddedTransport)
 
     def refuse() -> None:
@@ -397,7 +397,7 @@ def test_whom_a_refusing_disk_does_not_concern_is_answered_and_who_waits_is_told
     queue: JobQueue, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """What was submitted is durable, and said to be, or it would be submitted again; the Takes behind it fail."""
-    calls = queue._calls
+    calls = queue._transport
     assert isinstance(calls, EmbeddedTransport)
     commits = iter([calls.queue.commit])
 
@@ -412,7 +412,7 @@ def test_whom_a_refusing_disk_does_not_concern_is_answered_and_who_waits_is_told
 
     with ThreadPoolExecutor() as threads:
         takes = [threads.submit(take, worker) for worker in "ab"]
-        eventually(lambda: len(calls.takes._waiting) == 2)
+        eventually(lambda: len(calls.long_polls._waiting) == 2)
         monkeypatch.setattr(calls.queue, "commit", commit_once)
         jobs = queue.submit_many([tasks.plus.spec(1), tasks.plus.spec(2)])
         for each in takes:
@@ -526,13 +526,13 @@ def test_waiting_for_many_ends_in_time(queue: JobQueue, monkeypatch: pytest.Monk
     """A hundred at a time are waited for, and all together no longer than was asked for."""
     jobs = queue.submit_many([("t", [])] * 1_000)
     waits_ms = []
-    call = queue._calls.call
+    call = queue._transport.call
 
     def note(method: str, some: str, wait_ms: int, **options: Any) -> Any:
         waits_ms.append(wait_ms)
         return call(method, some, wait_ms, **options)
 
-    monkeypatch.setattr(queue._calls, "call", note)
+    monkeypatch.setattr(queue._transport, "call", note)
     assert queue.wait(jobs, 0.2) == {}
     assert 0 < sum(waits_ms) <= 200
     assert len(waits_ms) <= 30
@@ -556,10 +556,10 @@ def test_a_batch_whose_results_are_pruned_is_not_taken_for_whole(queue: JobQueue
             batch.submit("t")
     for job in queue.take("w", count=3):
         queue.complete(job["id"], job["token"], 1)
-    assert len(results_of([batch], queue)) == 3
-    queue.purge(next(iter(results_of([batch], queue))))
+    assert len(fetch_dependency_results([batch], queue)) == 3
+    queue.purge(next(iter(fetch_dependency_results([batch], queue))))
     with pytest.raises(ResultsGone, match=r"of the 3 jobs .* 2 are left"):
-        results_of([batch], queue)
+        fetch_dependency_results([batch], queue)
 
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="this system does not fork")

@@ -6,10 +6,10 @@ import math
 import pytest
 
 from glassraft.evaluation.harness.analysis import (
-    UNREPORTED,
+    DEFAULT_LOSS_REASON,
     MessageCount,
-    measure,
-    measure_folder,
+    analyse_directory,
+    analyse_events,
     percentiles,
 )
 
@@ -52,7 +52,7 @@ def test_percentiles_are_samples_by_nearest_rank():
 
 
 def test_messages_are_sent_received_and_lost_by_kind():
-    numbers = measure(
+    numbers = analyse_events(
         [
             send(1, 0.1, "a"),
             send(1, 0.2, "b"),
@@ -65,35 +65,35 @@ def test_messages_are_sent_received_and_lost_by_kind():
     )
     assert numbers.messages == {"AppendEntries": MessageCount(3, 1), "RequestVote": MessageCount(1, 1)}
     assert numbers.messages["AppendEntries"].lost == 2
-    assert numbers.lost_why == {"connection refused": 1, UNREPORTED: 1}
+    assert numbers.loss_reasons == {"connection refused": 1, DEFAULT_LOSS_REASON: 1}
 
 
 def test_a_receipt_proves_a_send_that_a_kill_kept_from_the_file():
-    numbers = measure([receive(2, 0.2, "a")])
+    numbers = analyse_events([receive(2, 0.2, "a")])
     assert numbers.messages["AppendEntries"] == MessageCount(1, 1)
 
 
 def test_a_message_that_was_given_up_and_yet_arrived_is_not_lost():
     given_up = event(1, 0.4, "lost", to=2, kind="AppendEntries", id="a", why="no answer")
-    numbers = measure([send(1, 0.1, "a"), given_up, receive(2, 0.3, "a")])
+    numbers = analyse_events([send(1, 0.1, "a"), given_up, receive(2, 0.3, "a")])
     assert numbers.messages["AppendEntries"].lost == 0
-    assert numbers.lost_why == {}
+    assert numbers.loss_reasons == {}
 
 
 def test_what_was_sent_after_the_last_answer_is_no_loss():
     sent = [send(1, at / 10, f"m{at}") for at in range(1, 6)]
-    numbers = measure([*sent, receive(2, 0.11, "m1"), answer(0.31, 2.0), receive(3, 0.61, "late")])
+    numbers = analyse_events([*sent, receive(2, 0.11, "m1"), answer(0.31, 2.0), receive(3, 0.61, "late")])
     assert numbers.messages["AppendEntries"] == MessageCount(3, 1)
-    assert numbers.lost_why == {UNREPORTED: 2}
+    assert numbers.loss_reasons == {DEFAULT_LOSS_REASON: 2}
 
 
 def test_who_leads_once_the_cluster_is_stopped_is_not_counted():
-    numbers = measure([leads(), leads(2, at=0.2), answer(0.3, 2.0), leads(3, at=0.4)])
+    numbers = analyse_events([leads(), leads(2, at=0.2), answer(0.3, 2.0), leads(3, at=0.4)])
     assert numbers.elections == 2
 
 
 def test_commit_latency_is_from_the_leaders_append_to_its_commit():
-    numbers = measure(
+    numbers = analyse_events(
         [
             leads(),
             append(0.010, 1, what="Noop"),
@@ -119,16 +119,16 @@ def test_followers_and_deposed_leaders_give_no_commit_latency():
         leads(at=0.04),
         commit(0.05, 0, 1),
     ]
-    assert measure([*follower, *deposed]).commit_ms.count == 0
+    assert analyse_events([*follower, *deposed]).commit_ms.count == 0
 
 
 def test_a_new_process_has_another_clock():
     events = [leads(), append(50.0, 1), event(1, 0.1, "start"), leads(at=0.2), commit(0.3, 0, 1)]
-    assert measure(events).commit_ms.count == 0
+    assert analyse_events(events).commit_ms.count == 0
 
 
 def test_calls_give_latency_throughput_and_refusals():
-    numbers = measure(
+    numbers = analyse_events(
         [
             answer(1.000, 100.0, jobs=1),
             answer(1.900, 2.0, method="SubmitMany", jobs=50),
@@ -137,14 +137,14 @@ def test_calls_give_latency_throughput_and_refusals():
             answer(5.000, 9.0, method="Stats"),
         ]
     )
-    assert (numbers.calls, numbers.jobs, numbers.refused) == (2, 51, {"not_leader": 2})
+    assert (numbers.calls, numbers.jobs, numbers.rejected) == (2, 51, {"not_leader": 2})
     assert numbers.duration_s == pytest.approx(1.0)
     assert numbers.jobs_per_s == pytest.approx(51.0)
     assert (numbers.call_ms.p50, numbers.call_ms.p99) == (2.0, 100.0)
 
 
 def test_an_empty_log_gives_empty_numbers():
-    numbers = measure([])
+    numbers = analyse_events([])
     assert (numbers.jobs, numbers.messages, numbers.duration_s) == (0, {}, 0.0)
     assert math.isnan(numbers.jobs_per_s)
 
@@ -153,4 +153,4 @@ def test_files_of_all_nodes_in_a_folder_are_read(tmp_path):
     for node, events in {1: [send(1, 0.1, "a")], 2: [receive(2, 0.2, "a")]}.items():
         text = "".join(json.dumps(each) + "\n" for each in events)
         (tmp_path / f"node-{node}.jsonl").write_text(text)
-    assert measure_folder(tmp_path).messages == {"AppendEntries": MessageCount(1, 1)}
+    assert analyse_directory(tmp_path).messages == {"AppendEntries": MessageCount(1, 1)}

@@ -3,22 +3,22 @@
 import pytest
 
 from glassraft.errors import NoQuorum, OutcomeUnknown
-from glassraft.evaluation.harness.audit import Promises, audit
+from glassraft.evaluation.harness.audit import SubmissionLog, audit_jobs
 
 
 def job(mark: int, **change: object) -> dict[str, object]:
     return {"id": f"j{mark}", "state": "succeeded", "args": [mark], "result": mark, **change}
 
 
-def promises() -> Promises:
-    return Promises(acknowledged={1: "j1", 2: "j2"}, unknown={3}, refused={4})
+def promises() -> SubmissionLog:
+    return SubmissionLog(acknowledged={1: "j1", 2: "j2"}, unknown={3}, rejected={4})
 
 
 @pytest.mark.parametrize("in_doubt", [[], [job(3)]])
 def test_kept_promises_whether_or_not_a_job_in_doubt_is_there(in_doubt):
-    found = audit(promises(), [job(1), job(2), *in_doubt])
-    assert found.kept
-    assert found.sentences() == []
+    found = audit_jobs(promises(), [job(1), job(2), *in_doubt])
+    assert found.passed
+    assert found.describe_violations() == []
 
 
 @pytest.mark.parametrize(
@@ -36,17 +36,17 @@ def test_kept_promises_whether_or_not_a_job_in_doubt_is_there(in_doubt):
     ],
 )
 def test_a_broken_promise_is_named_by_its_kind_and_mark(jobs, name, marks):
-    found = audit(promises(), jobs)
-    assert not found.kept
+    found = audit_jobs(promises(), jobs)
+    assert not found.passed
     assert getattr(found, name) == marks
-    assert found.sentences() == [f"1 {name}: {marks[0]}"]
+    assert found.describe_violations() == [f"1 {name}: {marks[0]}"]
 
 
 def test_submission_is_recorded_by_its_outcome():
     def fail(error):
         raise error
 
-    recorded = Promises()
+    recorded = SubmissionLog()
     assert recorded.submit([1, 2], lambda: ["j1", "j2"])
     assert not recorded.submit([3], lambda: fail(OutcomeUnknown("no response")))
     assert not recorded.submit([4], lambda: fail(NoQuorum("no leader")))

@@ -4,7 +4,7 @@ import threading
 
 import pytest
 
-from glassraft.evaluation.harness.clients import Clients
+from glassraft.evaluation.harness.clients import ClientThreads
 
 
 def test_each_piece_of_work_is_done_once_by_all_together():
@@ -16,7 +16,7 @@ def test_each_piece_of_work_is_done_once_by_all_together():
             barrier.wait(10)  # only four at once get past
         done.append(work)
 
-    clients = Clients(4, range(100), do)
+    clients = ClientThreads(4, range(100), do)
     clients.join()
     assert sorted(done) == list(range(100))
     assert not clients.failed
@@ -30,7 +30,7 @@ def test_a_failure_stops_the_others_and_is_raised():
             raise ValueError("five")
         done.append(work)
 
-    clients = Clients(1, range(100), do)
+    clients = ClientThreads(1, range(100), do)
     with pytest.raises(ValueError, match="five"):
         clients.join()
     assert done == [0, 1, 2, 3, 4]

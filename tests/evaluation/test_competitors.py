@@ -6,32 +6,32 @@ from typing import ClassVar
 
 import pytest
 
-from glassraft.evaluation.benchmarks.machine_baseline import Floors
+from glassraft.evaluation.benchmarks.machine_baseline import HostBaseline
 from glassraft.evaluation.competitors import cli, workload
-from glassraft.evaluation.competitors.base import Peer, Replicated
-from glassraft.evaluation.competitors.cli import PEERS, Found
-from glassraft.evaluation.competitors.workload import Figures
+from glassraft.evaluation.competitors.base import Competitor, ReplicatedCompetitor
+from glassraft.evaluation.competitors.cli import COMPETITORS, CompetitorResults
+from glassraft.evaluation.competitors.workload import RoundResult
 from glassraft.evaluation.harness.analysis import percentiles
 
-FLOORS = Floors(percentiles([0.5]), percentiles([1.0]), percentiles([0.25]))
+FLOORS = HostBaseline(percentiles([0.5]), percentiles([1.0]), percentiles([0.25]))
 
 
-class InMemory(Replicated):
+class InMemory(ReplicatedCompetitor):
     """Two nodes that share a queue, of which the first fails once it is killed."""
 
     name: ClassVar = "In memory"
     settings: ClassVar = "none"
-    nodes: ClassVar = 2
+    node_count: ClassVar = 2
 
     def start(self, stack: ExitStack) -> None:
         self.jobs: queue.SimpleQueue[bytes] = queue.SimpleQueue()
         self.dead: set[int] = set()
         self.asked: list[int] = []
 
-    def client(self, node: int = 0) -> "User":
+    def make_client(self, node: int = 0) -> "User":
         return User(self, node)
 
-    def worker(self) -> "User":
+    def make_worker(self) -> "User":
         return User(self, 0)
 
     def kill_leader(self) -> None:
@@ -48,7 +48,7 @@ class User:
             raise OSError("it is dead")
         self.peer.jobs.put(payload)
 
-    def work(self) -> bool:
+    def process_one_job(self) -> bool:
         try:
             return bool(self.peer.jobs.get_nowait())
         except queue.Empty:
@@ -67,32 +67,34 @@ class Unstartable(InMemory):
 
 class NotHere(InMemory):
     name: ClassVar = "Not here"
-    packages: ClassVar = ("no_such_package",)
-    programs: ClassVar = ("no-such-program",)
-    install: ClassVar = "apt-get install it"
+    required_packages: ClassVar = ("no_such_package",)
+    required_executables: ClassVar = ("no-such-program",)
+    install_command: ClassVar = "apt-get install it"
 
 
 def test_all_of_the_work_is_measured_and_a_client_goes_on_to_the_next_node(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(workload, "BEFORE_S", 0.01)
-    monkeypatch.setattr(workload, "AFTER_S", 0.01)
+    monkeypatch.setattr(workload, "LOAD_BEFORE_KILL_S", 0.01)
+    monkeypatch.setattr(workload, "LOAD_AFTER_KILL_S", 0.01)
     with InMemory() as peer:
-        found = workload.measure(peer, workload.Amount(single=5, seconds=0.01, cycle=8))
+        found = workload.measure_round(
+            peer, workload.RoundSize(latency_jobs=5, throughput_duration_s=0.01, end_to_end_jobs=8)
+        )
         assert peer.asked[-1] == 1
     assert found.memory_mb is None
-    assert found.gap_s is not None
-    assert found.gap_s >= workload.PAUSE_S
-    assert found.processor_ms >= 0
-    assert all((found.single_ms, found.small_per_s, found.large_per_s, found.cycle_per_s))
+    assert found.failover_gap_s is not None
+    assert found.failover_gap_s >= workload.RETRY_DELAY_S
+    assert found.cpu_per_job_ms >= 0
+    assert all((found.latency_ms, found.small_jobs_per_s, found.large_jobs_per_s, found.end_to_end_per_s))
 
 
 def test_a_peer_that_fails_is_told_and_the_others_are_measured(monkeypatch: pytest.MonkeyPatch) -> None:
-    figures = Figures(2.0, 1.5, 1234.0, 99.5, None, 0.25, 40.0)
-    monkeypatch.setattr(workload, "measure", lambda peer, amount: figures)
+    figures = RoundResult(2.0, 1.5, 1234.0, 99.5, None, 0.25, 40.0)
+    monkeypatch.setattr(workload, "measure_round", lambda peer, amount: figures)
     steps: list[str] = []
     found = cli.measure(
-        [Unstartable, InMemory], 2, workload.QUICK, lambda steps_=1, note="": steps.append(note)
+        [Unstartable, InMemory], 2, workload.QUICK_ROUND, lambda steps_=1, note="": steps.append(note)
     )
     assert steps == ["Unstartable", "In memory"] * 2  # by turns
     assert found[InMemory].rounds == [figures, figures]
@@ -100,11 +102,11 @@ def test_a_peer_that_fails_is_told_and_the_others_are_measured(monkeypatch: pyte
 
 
 def test_the_table_has_medians_and_names_what_is_not_installed(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(cli, "PEERS", [InMemory, NotHere])
-    assert cli.installed() == [InMemory]
-    assert NotHere.missing() == ["no-such-program", "no_such_package"]
-    rounds = [Figures(ms, ms / 2, 1000 * ms, 99.5, None, 0.25, 40.0) for ms in (1.0, 9.0, 2.0)]
-    table, settings = cli.sections({InMemory: Found("1", rounds)}, FLOORS)
+    monkeypatch.setattr(cli, "COMPETITORS", [InMemory, NotHere])
+    assert cli.find_installed_competitors() == [InMemory]
+    assert NotHere.find_missing_dependencies() == ["no-such-program", "no_such_package"]
+    rounds = [RoundResult(ms, ms / 2, 1000 * ms, 99.5, None, 0.25, 40.0) for ms in (1.0, 9.0, 2.0)]
+    table, settings = cli.build_sections({InMemory: CompetitorResults("1", rounds)}, FLOORS)
     assert table.rows[1] == (
         "In memory",
         "2.00",
@@ -120,12 +122,14 @@ def test_the_table_has_medians_and_names_what_is_not_installed(monkeypatch: pyte
 
 
 @pytest.mark.thorough
-@pytest.mark.parametrize("kind", PEERS, ids=lambda peer: peer.name)
-def test_each_peer_that_is_installed_does_the_work(kind: type[Peer]) -> None:
-    if kind.missing():
-        pytest.skip(f"{' and '.join(kind.missing())} not installed: {kind.install}")
+@pytest.mark.parametrize("kind", COMPETITORS, ids=lambda peer: peer.name)
+def test_each_peer_that_is_installed_does_the_work(kind: type[Competitor]) -> None:
+    if kind.find_missing_dependencies():
+        pytest.skip(f"{' and '.join(kind.find_missing_dependencies())} not installed: {kind.install_command}")
     with kind() as peer:
         assert peer.version
-        found = workload.measure(peer, workload.Amount(single=5, seconds=0.1, cycle=8))
-    assert found.single_ms > 0
-    assert (found.gap_s is None) == (kind.nodes == 1)
+        found = workload.measure_round(
+            peer, workload.RoundSize(latency_jobs=5, throughput_duration_s=0.1, end_to_end_jobs=8)
+        )
+    assert found.latency_ms > 0
+    assert (found.failover_gap_s is None) == (kind.node_count == 1)

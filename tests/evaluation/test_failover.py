@@ -3,19 +3,19 @@
 import pytest
 
 from glassraft.evaluation.benchmarks import failover
-from glassraft.evaluation.benchmarks.failover import Call, Gap, noticed
+from glassraft.evaluation.benchmarks.failover import FailoverTimings, TimedCall, compute_timings
 
 
 def test_the_gap_is_between_answers_and_a_call_that_began_before_counts_whole() -> None:
     """Told to stop at 10, gone at 11. Answers at 9, 9.5, 10.25, 10.75: the longest pause is from 9.5 on."""
-    calls = [Call(8.75, 9.0), Call(9.0, 9.5), Call(9.25, 10.25), Call(10.25, 10.75)]
-    assert noticed(calls, 10.0, 11.0) == Gap(0.75, 1.0, 0.375, 1.0)
+    calls = [TimedCall(8.75, 9.0), TimedCall(9.0, 9.5), TimedCall(9.25, 10.25), TimedCall(10.25, 10.75)]
+    assert compute_timings(calls, 10.0, 11.0) == FailoverTimings(0.75, 1.0, 0.375, 1.0)
 
 
 @pytest.mark.thorough
 def test_whatever_befalls_a_leader_another_answers() -> None:
     """Who is paused or cut off is missed after a timeout; who hands over is not."""
-    found = failover.measure(failover.POSSIBLE, 1, lambda steps=1, note="": None)
-    assert list(found) == failover.POSSIBLE
-    silence_s = {fault: trials[0].silence_s for fault, trials in found.items()}
+    found = failover.measure(failover.SUPPORTED_FAULTS, 1, lambda steps=1, note="": None)
+    assert list(found) == failover.SUPPORTED_FAULTS
+    silence_s = {fault: trials[0].longest_gap_s for fault, trials in found.items()}
     assert silence_s["cut off"] > 0.5 > silence_s["handed over"] > 0

@@ -24,7 +24,7 @@ def test_what_several_nodes_do_one_after_another_is_one_line():
         event(1, 10.005, "answer", method="Submit", ms=4.0, outcome="ok", index=5),
         event(2, 10.006, "apply", first=3, last=4, jobs=[["a300", "ready", "running"]]),
     ]
-    told = [(line.nodes, line.text) for line in job_trace.life(events, "A3OO")]
+    told = [(line.nodes, line.text) for line in job_trace.trace_job(events, "A3OO")]
     assert told == [
         ([1, 2], "appended 3@1 Submit"),
         ([1], "committed 3"),
@@ -43,7 +43,7 @@ def test_a_job_of_a_real_cluster_is_followed_to_its_end(capsys):
             queue.complete(taken["id"], taken["token"], None, ())
             queue.purge(job)
         cluster.stop()
-        assert main(["job-trace", job, "--logs", str(cluster.logs)]) == 0
+        assert main(["job-trace", job, "--logs", str(cluster.log_directory)]) == 0
         told = capsys.readouterr().out
         steps = [
             "appended",
@@ -56,9 +56,9 @@ def test_a_job_of_a_real_cluster_is_followed_to_its_end(capsys):
         places = [told.index(step) for step in steps]
         assert places == sorted(places)
         assert "answered Submit after" in told
-        assert main(["job-trace", "c16j00", "--logs", str(cluster.logs)]) == 1
+        assert main(["job-trace", "c16j00", "--logs", str(cluster.log_directory)]) == 1
         assert (
-            main(["job-trace", f"{job[:-1]}5", "--logs", str(cluster.logs)]) == 1
+            main(["job-trace", f"{job[:-1]}5", "--logs", str(cluster.log_directory)]) == 1
         )  # of the same entry, which had one job
 
 

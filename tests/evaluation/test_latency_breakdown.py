@@ -4,7 +4,12 @@ import pytest
 
 from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.benchmarks import latency_breakdown
-from glassraft.evaluation.benchmarks.latency_breakdown import Call, entries, hops_s, middle
+from glassraft.evaluation.benchmarks.latency_breakdown import (
+    TimedCall,
+    build_timelines,
+    compute_step_durations_s,
+    interquartile_means,
+)
 
 
 def event(node, mono, what, **fields):
@@ -13,7 +18,7 @@ def event(node, mono, what, **fields):
 
 def one_submission():
     submitted = {"entries": [[3, 1, "command", "Submit"]]}
-    return entries(
+    return build_timelines(
         [
             event(1, 10.2, "append", **submitted),
             event(1, 10.3, "send", id="a", to=2, first=3, count=1),
@@ -35,18 +40,18 @@ def one_submission():
 
 
 def test_an_entry_goes_by_way_of_the_follower_that_makes_it_a_majority():
-    [hops] = hops_s([Call("a300", 10.0, 10.75)], one_submission(), first=0)
+    [hops] = compute_step_durations_s([TimedCall("a300", 10.0, 10.75)], one_submission(), id_base=0)
     assert [round(hop, 3) for hop in hops] == [0.1, 0.1, 0.11, 0.1, 0.19, 0.1, 0.01, 0.01, 0.01, 0.02]
-    assert len(hops) == len(latency_breakdown.HOPS)
+    assert len(hops) == len(latency_breakdown.STEP_LABELS)
 
 
 def test_an_answer_has_left_once_its_client_has_read_it_though_its_leader_notes_it_later():
-    [hops] = hops_s([Call("a300", 10.0, 10.725)], one_submission(), first=0)
+    [hops] = compute_step_durations_s([TimedCall("a300", 10.0, 10.725)], one_submission(), id_base=0)
     assert [round(hop, 3) for hop in hops[-3:]] == [0.01, 0.005, 0.0]
 
 
 def test_the_slowest_and_the_quickest_quarter_do_not_count():
-    assert middle([[9.0, 9.0], [1.0, 3.0], [2.0, 4.0], [0.0, 0.0]]) == [1.5, 3.5]
+    assert interquartile_means([[9.0, 9.0], [1.0, 3.0], [2.0, 4.0], [0.0, 0.0]]) == [1.5, 3.5]
 
 
 @pytest.mark.thorough
@@ -54,6 +59,6 @@ def test_the_hops_of_a_real_cluster_are_told(capsys):
     assert main(["latency-breakdown", "--submissions", "40"]) == 0
     *hops, whole = capsys.readouterr().out.splitlines()
     told = [float(line.split()[0]) for line in hops]
-    assert len(told) == len(latency_breakdown.HOPS)
+    assert len(told) == len(latency_breakdown.STEP_LABELS)
     assert min(told) >= 0
     assert sum(told) == pytest.approx(float(whole.split()[0]), abs=0.01)

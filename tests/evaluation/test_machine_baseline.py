@@ -12,5 +12,5 @@ def test_each_floor_is_measured_and_nothing_is_left(tmp_path: Path, monkeypatch:
     monkeypatch.setattr(tempfile, "tempdir", str(tmp_path))
     found = machine_baseline.measure(3)
     assert all(each.count == 3 and each.p50 > 0 for each in found)
-    assert found.multiples(found.fsync.p50).startswith("1.0 / ")
+    assert found.format_multiples(found.fsync.p50).startswith("1.0 / ")
     assert [*tmp_path.iterdir()] == []

@@ -7,12 +7,23 @@ import pytest
 
 from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.nemesis import checker, cli, plan
-from glassraft.evaluation.nemesis.cluster import in_force
-from glassraft.evaluation.nemesis.fault_control import WELL, Control, SkewedClock, tell
-from glassraft.evaluation.nemesis.faults import TO_A_NODE, TO_A_NODE_BESIDE, TO_THE_CLUSTER
-from glassraft.evaluation.nemesis.report import Happened, Wait, longest_wait_s, table, waits
-from glassraft.evaluation.nemesis.workload import Call, Load
-from glassraft.events.link_faults import CUT, WHOLE, LinkFault
+from glassraft.evaluation.nemesis.cluster import combine_link_faults
+from glassraft.evaluation.nemesis.fault_control import (
+    HEALTHY_HOST,
+    ControlFileReader,
+    SkewedClock,
+    write_conditions,
+)
+from glassraft.evaluation.nemesis.faults import CLUSTER_FAULTS, EXCLUSIVE_NODE_FAULTS, OVERLAPPING_NODE_FAULTS
+from glassraft.evaluation.nemesis.report import (
+    ClientWait,
+    FaultRecord,
+    compute_client_waits,
+    format_fault_table,
+    longest_wait_s,
+)
+from glassraft.evaluation.nemesis.workload import RequestRecord, Workload
+from glassraft.events.link_faults import CUT, NO_FAULT, LinkFault
 from glassraft.simulation.checks.linearizability import Operation
 
 # The plan
@@ -20,26 +31,32 @@ from glassraft.simulation.checks.linearizability import Operation
 
 @pytest.mark.parametrize(("nodes", "missing"), [(3, 1), (5, 2)])
 def test_so_many_hands_take_nodes_out_as_a_majority_can_do_without(nodes, missing):
-    firsts = [next(hand).kind for hand in plan.hands(1, nodes)]
-    assert [kind in plan.HARMS for kind in firsts] == [True] * missing + [False] * 2
+    firsts = [next(hand).kind for hand in plan.make_fault_schedules(1, nodes)]
+    assert [kind in plan.OUTAGE_FAULTS for kind in firsts] == [True] * missing + [False] * 2
 
 
 def test_a_seed_plans_the_same_again_and_each_round_has_every_kind():
     def first_round(seed):
-        return [list(islice(hand, len(plan.HARMS + plan.OFTENER))) for hand in plan.hands(seed, 3)]
+        return [
+            list(islice(hand, len(plan.OUTAGE_FAULTS + plan.FREQUENT_OUTAGE_FAULTS)))
+            for hand in plan.make_fault_schedules(seed, 3)
+        ]
 
     assert first_round(7) == first_round(7) != first_round(8)
-    assert {stroke.kind for stroke in first_round(7)[0]} == set(plan.HARMS)
+    assert {stroke.kind for stroke in first_round(7)[0]} == set(plan.OUTAGE_FAULTS)
 
 
 def test_whatever_is_planned_can_be_done():
-    assert {*TO_A_NODE, *TO_A_NODE_BESIDE, *TO_THE_CLUSTER} == {*plan.HARMS, *plan.NUISANCES}
+    assert {*EXCLUSIVE_NODE_FAULTS, *OVERLAPPING_NODE_FAULTS, *CLUSTER_FAULTS} == {
+        *plan.OUTAGE_FAULTS,
+        *plan.MINOR_FAULTS,
+    }
 
 
 def test_a_link_that_several_things_befall_has_the_worst_of_them():
-    assert in_force([]) == WHOLE
-    assert in_force([LinkFault(100, 5), LinkFault(20, 30)]) == LinkFault(120, 30)
-    assert in_force([LinkFault(100, 5), CUT]) == CUT
+    assert combine_link_faults([]) == NO_FAULT
+    assert combine_link_faults([LinkFault(100, 5), LinkFault(20, 30)]) == LinkFault(120, 30)
+    assert combine_link_faults([LinkFault(100, 5), CUT]) == CUT
 
 
 # A node's machine
@@ -51,14 +68,14 @@ def test_a_clock_that_runs_fast_does_not_jump_when_it_runs_right_again(tmp_path,
     monkeypatch.setattr("time.monotonic", lambda: now)
     monkeypatch.setattr("time.time", lambda: now)
     file = tmp_path / "machine.json"
-    clock = SkewedClock(Control(file))
-    tell(file, WELL._replace(rate=2.0, ahead_ms=5000))
+    clock = SkewedClock(ControlFileReader(file))
+    write_conditions(file, HEALTHY_HOST._replace(rate=2.0, ahead_ms=5000))
     now += 1
     assert clock.monotonic() == 1001
     now += 10
     assert clock.monotonic() == 1021
     assert clock.wall_ms() == 1021_000 + 5000
-    tell(file, WELL)
+    write_conditions(file, HEALTHY_HOST)
     now += 1
     assert clock.monotonic() == 1023
     now += 10
@@ -76,13 +93,13 @@ def op(client, call_at, return_at, kind, argument=None, result=None):
 def test_a_write_without_an_answer_may_show_late_or_never():
     lost = op("a", 0, None, "write", 1)
     written = op("b", 1, 2, "write", 2, 2)
-    assert not list(checker.of_registers([lost, written, op("c", 3, 4, "read", result=2)]))
-    assert not list(checker.of_registers([lost, written, op("c", 3, 4, "read", result=1)]))
+    assert not list(checker.check_registers([lost, written, op("c", 3, 4, "read", result=2)]))
+    assert not list(checker.check_registers([lost, written, op("c", 3, 4, "read", result=1)]))
 
 
 def test_a_read_of_what_was_overwritten_before_it_began_is_found():
     old, new = op("a", 0, 1, "write", 1, 1), op("a", 2, 3, "write", 2, 2)
-    [finding] = checker.of_registers([old, new, op("b", 4, 5, "read", result=1)])
+    [finding] = checker.check_registers([old, new, op("b", 4, 5, "read", result=1)])
     assert finding.at_s == 5
     assert "not linearizable" in finding.text
 
@@ -95,16 +112,16 @@ def test_a_value_that_goes_and_comes_back_was_written_twice():
         op("c", 4, 5, "read", result=2),
         op("c", 6, 7, "read", result=1),
     ]
-    assert len(list(checker.of_registers([lost, written, *reads]))) == 1
+    assert len(list(checker.check_registers([lost, written, *reads]))) == 1
 
 
 def test_what_was_refused_must_not_show():
     """A refused write is not in the history, so nobody can have written what is read."""
-    assert len(list(checker.of_registers([op("b", 4, 5, "read", result=1)]))) == 1
+    assert len(list(checker.check_registers([op("b", 4, 5, "read", result=1)]))) == 1
 
 
 def test_a_submission_that_made_two_jobs_is_found():
-    [finding] = checker.of_effects([("a", 1), ("b", 2), ("c", 1)], 9.0)
+    [finding] = checker.check_duplicate_effects([("a", 1), ("b", 2), ("c", 1)], 9.0)
     assert str(finding) == "after 9.0 s: submission 1 had its effect twice, as job a and as c"
 
 
@@ -113,25 +130,29 @@ def test_a_submission_that_made_two_jobs_is_found():
 
 def test_a_client_waits_from_its_first_call_without_an_answer_to_its_next_answer():
     calls = [
-        Call("a", "read", 1.0, 1.25, True),
-        Call("a", "read", 2.0, 4.0, False),
-        Call("a", "read", 4.5, 5.0, True),
-        Call("b", "submit", 3.0, 7.0, False),
+        RequestRecord("a", "read", 1.0, 1.25, True),
+        RequestRecord("a", "read", 2.0, 4.0, False),
+        RequestRecord("a", "read", 4.5, 5.0, True),
+        RequestRecord("b", "submit", 3.0, 7.0, False),
     ]
-    assert waits(calls) == [Wait("a", 1.0, 1.25), Wait("a", 2.0, 5.0), Wait("b", 3.0, 7.0)]
-    assert longest_wait_s(waits(calls), 0.0, 2.0) == 0.25
-    assert longest_wait_s(waits(calls), 4.9, 6.0) == 4.0
-    assert longest_wait_s(waits(calls), 8.0, 9.0) == 0.0
+    assert compute_client_waits(calls) == [
+        ClientWait("a", 1.0, 1.25),
+        ClientWait("a", 2.0, 5.0),
+        ClientWait("b", 3.0, 7.0),
+    ]
+    assert longest_wait_s(compute_client_waits(calls), 0.0, 2.0) == 0.25
+    assert longest_wait_s(compute_client_waits(calls), 4.9, 6.0) == 4.0
+    assert longest_wait_s(compute_client_waits(calls), 8.0, 9.0) == 0.0
 
 
 def test_the_table_has_each_kind_with_its_longest_wait():
-    calls = [Call("a", "read", 1.0, 1.5, True), Call("a", "read", 5.0, 7.0, True)]
+    calls = [RequestRecord("a", "read", 1.0, 1.5, True), RequestRecord("a", "read", 5.0, 7.0, True)]
     faults = [
-        Happened("killed", "n1", 0.0, 2.0),
-        Happened("killed", "n2", 6.0, 8.0),
-        Happened("paused", "n1", 1.0, 3.0),
+        FaultRecord("killed", "n1", 0.0, 2.0),
+        FaultRecord("killed", "n2", 6.0, 8.0),
+        FaultRecord("paused", "n1", 1.0, 3.0),
     ]
-    lines = table(faults, calls).splitlines()
+    lines = format_fault_table(faults, calls).splitlines()
     assert [line.split() for line in lines[2:4]] == [
         ["killed", "2", "2.00", "s"],
         ["paused", "1", "0.50", "s"],
@@ -156,10 +177,10 @@ def no_cluster(monkeypatch):
     found = []
 
     def play(run):
-        run.load = Load(None, "", 1, 0.0)
+        run.load = Workload(None, "", 1, 0.0)
         run.findings += found
 
-    monkeypatch.setattr(cli.Run, "play", play)
+    monkeypatch.setattr(cli.NemesisRun, "execute", play)
     return found
 
 

@@ -11,30 +11,30 @@ import pytest
 from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.benchmarks import catch_up, latency, load_and_payload
 from glassraft.evaluation.harness import plots
-from glassraft.evaluation.harness.results import Point
+from glassraft.evaluation.harness.results import RunSpec
 from glassraft.supervisor import Supervisor, local_cluster
-from glassraft.supervisor.local_cluster import LocalCluster, free_ports
+from glassraft.supervisor.local_cluster import LocalCluster, find_free_ports
 
-FEW = [Point("messages", 12, 64), Point("messages", 30, 64, kill=True), Point("payload", 6, 1024)]
+FEW = [RunSpec("messages", 12, 64), RunSpec("messages", 30, 64, kill=True), RunSpec("payload", 6, 1024)]
 
 
 @pytest.fixture
 def few_points(monkeypatch):
-    monkeypatch.setattr(load_and_payload, "points", lambda quick: FEW)
+    monkeypatch.setattr(load_and_payload, "plan_basic_runs", lambda quick: FEW)
 
 
 def test_points_of_both_comparisons_each_with_a_kill():
     for quick in (True, False):
-        found = load_and_payload.points(quick)
+        found = load_and_payload.plan_basic_runs(quick)
         assert {point.scenario for point in found if point.kill} == {"messages", "payload"}
         assert len(found) == len(set(found))
 
 
 @pytest.mark.parametrize("count", [0, 1, 16, 1000])
 def test_a_payload_has_exactly_its_size_and_follows_from_the_seed(count):
-    text = load_and_payload.payload(random.Random(1), count)
+    text = load_and_payload.make_payload(random.Random(1), count)
     assert len(text) == count
-    assert text == load_and_payload.payload(random.Random(1), count)
+    assert text == load_and_payload.make_payload(random.Random(1), count)
 
 
 @pytest.mark.thorough
@@ -60,8 +60,8 @@ def test_without_matplotlib_the_csv_is_written_all_the_same(monkeypatch, tmp_pat
     def none() -> object:
         raise plots.NoMatplotlib("matplotlib is not installed")
 
-    monkeypatch.setattr(load_and_payload, "points", lambda quick: FEW[:1])
-    monkeypatch.setattr(plots, "pyplot", none)
+    monkeypatch.setattr(load_and_payload, "plan_basic_runs", lambda quick: FEW[:1])
+    monkeypatch.setattr(plots, "import_pyplot", none)
     assert main(["--out", str(tmp_path)]) == 1
     assert (tmp_path / "evaluation.csv").stat().st_size > 0
     assert "matplotlib is not installed" in capsys.readouterr().err
@@ -69,7 +69,7 @@ def test_without_matplotlib_the_csv_is_written_all_the_same(monkeypatch, tmp_pat
 
 @pytest.mark.thorough
 def test_latency_prints_every_figure_with_its_floor(monkeypatch, capsys):
-    monkeypatch.setattr(latency, "WHOLE", latency.QUICK)
+    monkeypatch.setattr(latency, "FULL_RUN", latency.QUICK_RUN)
     assert main(["latency", "--runs", "1", "--json"]) == 0
     figures = json.loads(capsys.readouterr().out)
     assert figures["sqlite_commit_p50_ms"] > 0
@@ -79,9 +79,9 @@ def test_latency_prints_every_figure_with_its_floor(monkeypatch, capsys):
 
 def test_the_latency_table_compares_with_and_without_event_files():
     times = latency.percentiles([1.0, 2.0, 4.0])
-    slow = latency.Figures(0.2, times, 2000.0, 10_000.0)
-    fast = latency.Figures(0.2, times, 2200.0, 11_000.0)
-    text = latency.report(latency.percentiles([0.3]), slow, fast)
+    slow = latency.LatencyResult(0.2, times, 2000.0, 10_000.0)
+    fast = latency.LatencyResult(0.2, times, 2200.0, 11_000.0)
+    text = latency.format_report(latency.percentiles([0.3]), slow, fast)
     assert "2,000 submissions/s   2,200 submissions/s         +10 %" in text
     assert "floor: a bare SQLite commit, p50" in text
 
@@ -91,21 +91,21 @@ def test_the_latency_table_compares_with_and_without_event_files():
 def test_a_node_catches_up_as_it_should(by):
     found = catch_up.measure(by, 1_000, lambda steps=1, note="": None, is_quick=True)
     assert (found.snapshot_mb > 0) == (by == "snapshot")
-    assert found.behind > catch_up.QUICK_KEPT["kept_log_entries"]
-    assert found.took_s > 0
-    assert [len(row) for row in catch_up.rows({by: found})] == [2] * (len(found) + 1)
+    assert found.entries_behind > catch_up.QUICK_SNAPSHOT_LIMITS["kept_log_entries"]
+    assert found.duration_s > 0
+    assert [len(row) for row in catch_up.table_rows({by: found})] == [2] * (len(found) + 1)
 
 
 def test_the_worst_pause_is_the_longest_time_without_any_answer():
     answers = [catch_up.Submission(at - 0.03, at) for at in (1.0, 1.01, 1.2, 1.25)]
     assert catch_up.longest_pause_ms(answers) == pytest.approx(190)
-    assert catch_up.longest_wait_ms(answers) == pytest.approx(30)
-    assert catch_up.longest_pause_ms([]) == catch_up.longest_wait_ms([]) == 0
+    assert catch_up.max_latency_ms(answers) == pytest.approx(30)
+    assert catch_up.longest_pause_ms([]) == catch_up.max_latency_ms([]) == 0
 
 
 def test_a_cluster_leaves_nothing_behind():
     with LocalCluster(1) as cluster:
-        folder = cluster.folder
+        folder = cluster.directory
         pid = cluster.supervisor.node(1).pid
         assert pid
         assert (folder / "logs" / "node-1.jsonl").exists()
@@ -117,8 +117,10 @@ def test_a_cluster_leaves_nothing_behind():
 def test_other_ports_are_tried_where_one_was_taken_meanwhile(monkeypatch):
     """A cluster begins with all its nodes: the others would wait for the one that cannot serve."""
     with socket.create_server(("127.0.0.1", 0)) as somebody:
-        tries = iter([[*free_ports(1), somebody.getsockname()[1]]])
-        monkeypatch.setattr(local_cluster, "free_ports", lambda count: next(tries, None) or free_ports(count))
+        tries = iter([[*find_free_ports(1), somebody.getsockname()[1]]])
+        monkeypatch.setattr(
+            local_cluster, "find_free_ports", lambda count: next(tries, None) or find_free_ports(count)
+        )
         with LocalCluster(2) as cluster:
             assert cluster.config.node(2).port != somebody.getsockname()[1]
 
@@ -128,15 +130,15 @@ def test_other_ports_are_tried_where_a_node_met_a_stranger_before_the_port_was_m
     """Two evaluations began together: n1 was refused by the other's node, which had the port of n2."""
     ended = tmp_path / "ended"
     once_n1_has_ended = f"import os\nwhile not os.path.exists({str(ended)!r}): pass\n"
-    ends = {1: "exit(2)", 2: f"{once_n1_has_ended}exit({local_cluster.PORT_IN_USE})"}
+    ends = {1: "exit(2)", 2: f"{once_n1_has_ended}exit({local_cluster.EXIT_PORT_IN_USE})"}
     commands = iter([lambda node: [sys.executable, "-c", ends[node]], None])
 
     def supervise(config):
         return Supervisor(config, node_command=next(commands), on_exit=lambda _: ended.touch())
 
-    with LocalCluster(2, supervise=supervise) as cluster:
+    with LocalCluster(2, make_supervisor=supervise) as cluster:
         assert cluster.supervisor.alive() == [1, 2]
 
 
 def test_free_ports_differ():
-    assert len(set(free_ports(20))) == 20
+    assert len(set(find_free_ports(20))) == 20

@@ -21,7 +21,7 @@ def test_looking_at_files_changes_none(tmp_path):
 
 @pytest.mark.parametrize("name", ["evaluation.csv", "payload.png"])
 def test_files_that_cannot_be_written_are_told_before_the_comparisons(monkeypatch, tmp_path, capsys, name):
-    monkeypatch.setattr(load_and_payload, "run", never)
+    monkeypatch.setattr(load_and_payload, "run_benchmark", never)
     (tmp_path / name).mkdir()
     assert main(["--out", str(tmp_path)]) == 1
     assert name in capsys.readouterr().err
@@ -38,8 +38,8 @@ def test_a_report_that_cannot_be_written_is_told_before_it_all(monkeypatch, tmp_
 def test_a_plot_that_cannot_be_drawn_is_refused(monkeypatch, tmp_path, capsys, name):
     pytest.importorskip("matplotlib")
     (tmp_path / "folder.png").mkdir()
-    monkeypatch.setattr(simulated_elections, "measure_halves", never)
-    monkeypatch.setattr(nemesis, "Run", never)
+    monkeypatch.setattr(simulated_elections, "run_experiments", never)
+    monkeypatch.setattr(nemesis, "NemesisRun", never)
     for command in ("simulated-elections", "faults"):
         with pytest.raises(SystemExit):
             main([command, "--plot", str(tmp_path / name)])

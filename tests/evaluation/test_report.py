@@ -9,35 +9,35 @@ import pytest
 from glassraft.errors import GlassraftError
 from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.benchmarks import load_and_payload, machine_baseline
-from glassraft.evaluation.benchmarks.machine_baseline import Floors
+from glassraft.evaluation.benchmarks.machine_baseline import HostBaseline
 from glassraft.evaluation.harness import plots, report_document
 from glassraft.evaluation.harness.analysis import percentiles
 from glassraft.evaluation.harness.report_document import Section
-from glassraft.evaluation.harness.results import Point
+from glassraft.evaluation.harness.results import RunSpec
 from glassraft.evaluation.report import cli, comparison_sections
-from glassraft.evaluation.report.section_runner import Part
-from glassraft.util.progress_bar import Advance
+from glassraft.evaluation.report.section_runner import ReportPart
+from glassraft.util.progress_bar import ProgressCallback
 from tests.evaluation.test_results import RESULTS
 
 MORE = [
-    Point("nodes", 6, 64, nodes=1),
-    Point("clients", 6, 64, clients=2),
-    Point("loss", 20, 64, loss=20),
-    Point("delay", 6, 64, delay_ms=20),
+    RunSpec("nodes", 6, 64, nodes=1),
+    RunSpec("clients", 6, 64, clients=2),
+    RunSpec("loss", 20, 64, loss_percent=20),
+    RunSpec("delay", 6, 64, delay_ms=20),
 ]
-FLOORS = Floors(percentiles([0.2]), percentiles([0.4]), percentiles([0.1]))
+FLOORS = HostBaseline(percentiles([0.2]), percentiles([0.4]), percentiles([0.1]))
 
 
 def test_a_report_has_every_run_and_what_is_text_stays_text(tmp_path: Path) -> None:
     picture = tmp_path / "messages.png"
     picture.write_bytes(b"\x89PNG")
     sections = [
-        report_document.machine(FLOORS),
-        comparison_sections.section(RESULTS, "messages")._replace(picture=picture),
-        comparison_sections.multiples(RESULTS[:1], FLOORS),
+        report_document.build_host_section(FLOORS),
+        comparison_sections.build_scenario_section(RESULTS, "messages")._replace(plot_path=picture),
+        comparison_sections.build_multiples_section(RESULTS[:1], FLOORS),
         Section("a < b & c", "<script>"),
     ]
-    markdown, page = (file.read_text("utf-8") for file in report_document.write(sections, tmp_path))
+    markdown, page = (file.read_text("utf-8") for file in report_document.write_report(sections, tmp_path))
     for text in (markdown, page):
         assert "0.400 ms (p50)" in text
         assert text.count("100 x 64 B") == 3
@@ -52,25 +52,25 @@ def test_a_report_has_every_run_and_what_is_text_stays_text(tmp_path: Path) -> N
 def test_what_fails_is_told_and_the_rest_is_measured(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    def fails(advance: Advance) -> Iterator[Section]:
+    def fails(advance: ProgressCallback) -> Iterator[Section]:
         yield Section("Half of it", "is there")
         raise GlassraftError("no leader within 20 s")
 
-    def breaks(advance: Advance) -> Iterator[Section]:
+    def breaks(advance: ProgressCallback) -> Iterator[Section]:
         yield from {}["nothing"]
 
-    def works(advance: Advance) -> Iterator[Section]:
+    def works(advance: ProgressCallback) -> Iterator[Section]:
         advance(2, "at work")
         yield Section("The other", "works")
 
     monkeypatch.setattr(machine_baseline, "measure", lambda: FLOORS)
     monkeypatch.setattr(
         cli,
-        "parts",
+        "build_parts",
         lambda setting: [
-            Part("bad", 1, 30.0, fails),
-            Part("worse", 1, 30.0, breaks),
-            Part("good", 4, 60.0, works),
+            ReportPart("bad", 1, 30.0, fails),
+            ReportPart("worse", 1, 30.0, breaks),
+            ReportPart("good", 4, 60.0, works),
         ],
     )
     assert main(["all", "--out", str(tmp_path / "new")]) == 1
@@ -92,7 +92,7 @@ def test_who_interrupts_has_what_was_measured_until_then(
         raise KeyboardInterrupt
 
     monkeypatch.setattr(machine_baseline, "measure", lambda: FLOORS)
-    monkeypatch.setattr(cli, "parts", lambda setting: [Part("long", 1, 30.0, interrupted)])
+    monkeypatch.setattr(cli, "build_parts", lambda setting: [ReportPart("long", 1, 30.0, interrupted)])
     assert main(["all", "--out", str(tmp_path)]) == 130
     assert f"{tmp_path} has what was measured" in capsys.readouterr().err
     assert "0.400 ms (p50)" in (tmp_path / "report.md").read_text("utf-8")
@@ -107,10 +107,10 @@ def test_a_part_counts_on_the_bar_as_long_as_it_takes() -> None:
     seen: list[tuple[int, str]] = []
 
     class Bar:
-        def is_at(self, done: int, note: str = "") -> None:
+        def set_completed(self, done: int, note: str = "") -> None:
             seen.append((done, note))
 
-    steps = cli.Steps(Bar(), Part("good", 4, 60.0, lambda advance: iter(())), 30.0)
+    steps = cli.PartProgress(Bar(), ReportPart("good", 4, 60.0, lambda advance: iter(())), 30.0)
     steps.advance(1, "one")
     steps.advance(9)
     assert seen == [(45, "one"), (90, "")]
@@ -120,14 +120,16 @@ def test_a_part_counts_on_the_bar_as_long_as_it_takes() -> None:
 def test_comparisons_disturb_links_and_tell_what_came_of_it(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(load_and_payload, "points", lambda quick: [])
-    monkeypatch.setattr(load_and_payload, "more_points", lambda quick: MORE)
-    monkeypatch.setattr(cli, "parts", lambda setting: [comparison_sections.part(setting)])
+    monkeypatch.setattr(load_and_payload, "plan_basic_runs", lambda quick: [])
+    monkeypatch.setattr(load_and_payload, "plan_extra_runs", lambda quick: MORE)
+    monkeypatch.setattr(
+        cli, "build_parts", lambda setting: [comparison_sections.build_scenarios_part(setting)]
+    )
 
     def none() -> object:
         raise plots.NoMatplotlib("matplotlib is not installed")
 
-    monkeypatch.setattr(plots, "pyplot", none)
+    monkeypatch.setattr(plots, "import_pyplot", none)
     assert main(["all", "--quick", "--out", str(tmp_path)]) == 0
     assert "matplotlib is not installed" in capsys.readouterr().err
     assert sorted(path.name for path in tmp_path.iterdir()) == ["report.html", "report.md"]

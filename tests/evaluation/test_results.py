@@ -8,29 +8,29 @@ import sys
 import pytest
 
 from glassraft.evaluation.harness import plots
-from glassraft.evaluation.harness.analysis import MessageCount, Numbers, Percentiles, percentiles
-from glassraft.evaluation.harness.results import Point, Result, size, table, write_csv
+from glassraft.evaluation.harness.analysis import MessageCount, Percentiles, RunMetrics, percentiles
+from glassraft.evaluation.harness.results import RunResult, RunSpec, format_size, format_table, write_csv
 
 
-def result(point: Point, jobs: int = 100) -> Result:
-    numbers = Numbers(
+def result(point: RunSpec, jobs: int = 100) -> RunResult:
+    numbers = RunMetrics(
         jobs=jobs,
         calls=jobs,
-        refused={},
+        rejected={},
         duration_s=0.5,
         commit_ms=Percentiles(0.8, 1.2, 2.5, jobs),
         call_ms=Percentiles(1.0, 1.5, 3.0, jobs),
         messages={"AppendEntries": MessageCount(210, 200), "AppendEntriesReply": MessageCount(200, 199)},
-        lost_why={"connection refused": 11},
+        loss_reasons={"connection refused": 11},
         elections=1,
     )
-    return Result(point, nodes=3, seed=7, acknowledged=jobs, numbers=numbers)
+    return RunResult(point, nodes=3, seed=7, acknowledged=jobs, metrics=numbers)
 
 
 RESULTS = [
-    result(Point("messages", 100, 64)),
-    result(Point("messages", 100, 64, kill=True)),
-    result(Point("payload", 50, 1024)),
+    result(RunSpec("messages", 100, 64)),
+    result(RunSpec("messages", 100, 64, kill=True)),
+    result(RunSpec("payload", 50, 1024)),
 ]
 
 
@@ -46,14 +46,14 @@ def test_the_csv_has_a_row_a_run_with_units_in_its_names(tmp_path):
 
 
 def test_the_table_names_each_run():
-    text = table(RESULTS)
+    text = format_table(RESULTS)
     assert "100 x 64 B, leader killed" in text
     assert "50 x 1 KiB" in text
     assert len({len(line) for line in text.splitlines()[:-1]}) == 1
 
 
 def test_sizes_for_people():
-    assert [size(count) for count in (16, 1024, 10240, 1500)] == ["16 B", "1 KiB", "10 KiB", "1500 B"]
+    assert [format_size(count) for count in (16, 1024, 10240, 1500)] == ["16 B", "1 KiB", "10 KiB", "1500 B"]
 
 
 @pytest.mark.parametrize("scenario", ["messages", "payload"])
@@ -61,7 +61,7 @@ def test_sizes_for_people():
 def test_a_picture_is_drawn_at_readme_width(tmp_path, scenario):
     pytest.importorskip("matplotlib")
     path = tmp_path / "out.png"
-    plots.draw(RESULTS, scenario, path)
+    plots.plot_scenario(RESULTS, scenario, path)
     width, height = struct.unpack(">II", path.read_bytes()[16:24])
     assert 1200 <= width <= 2000
     assert height < width / 2
@@ -69,14 +69,14 @@ def test_a_picture_is_drawn_at_readme_width(tmp_path, scenario):
 
 def test_a_run_in_which_nothing_was_committed_can_be_drawn(tmp_path):
     pytest.importorskip("matplotlib")
-    empty = Numbers(0, 0, {"no_quorum": 3}, 0.0, percentiles([]), percentiles([]), {}, {}, 0)
-    nothing = Result(Point("messages", 10, 64), 3, 1, 0, empty)
+    empty = RunMetrics(0, 0, {"no_quorum": 3}, 0.0, percentiles([]), percentiles([]), {}, {}, 0)
+    nothing = RunResult(RunSpec("messages", 10, 64), 3, 1, 0, empty)
     assert math.isnan(empty.jobs_per_s)
-    plots.draw([nothing, RESULTS[0]], "messages", tmp_path / "out.png")
+    plots.plot_scenario([nothing, RESULTS[0]], "messages", tmp_path / "out.png")
     write_csv([nothing], tmp_path / "out.csv")
 
 
 def test_without_matplotlib_it_says_what_to_do(tmp_path, monkeypatch):
     monkeypatch.setitem(sys.modules, "matplotlib", None)
     with pytest.raises(plots.NoMatplotlib, match="pip install matplotlib"):
-        plots.draw(RESULTS, "messages", tmp_path / "out.png")
+        plots.plot_scenario(RESULTS, "messages", tmp_path / "out.png")

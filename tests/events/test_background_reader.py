@@ -5,15 +5,15 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.events import background_reader, by_time, read_all
-from glassraft.simulation.scenario import Scenario, played
+from glassraft.events import background_reader, merge_by_time, read_all
+from glassraft.simulation.scenario import Scenario, run_transcript
 
 
 @pytest.fixture
 def logs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     """A run of three nodes that counts as long, with a line that is no event."""
-    monkeypatch.setattr(background_reader, "LONG_BYTES", 0)
-    played("cluster 3 leader=n1\n" + "propose n1 a b\nheartbeat n1\n" * 60, Scenario(tmp_path))
+    monkeypatch.setattr(background_reader, "MIN_BACKGROUND_BYTES", 0)
+    run_transcript("cluster 3 leader=n1\n" + "propose n1 a b\nheartbeat n1\n" * 60, Scenario(tmp_path))
     with (tmp_path / "node-2.jsonl").open("a") as file:
         file.write("torn\n")
     return tmp_path
@@ -21,15 +21,15 @@ def logs(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 def test_another_process_reads_the_same(logs: Path) -> None:
     here, there = list[str](), list[str]()
-    events = list(read_all(logs, by_time, here))
-    assert len(events) > background_reader.TOGETHER
-    assert list(background_reader.read_beside(logs, by_time, there)) == events
+    events = list(read_all(logs, merge_by_time, here))
+    assert len(events) > background_reader.EVENT_BATCH_SIZE
+    assert list(background_reader.read_in_background(logs, merge_by_time, there)) == events
     assert there == here != []
     assert not multiprocessing.active_children()
 
 
 def test_whoever_stops_reading_leaves_no_process_behind(logs: Path) -> None:
-    events = background_reader.read_beside(logs, by_time, [])
+    events = background_reader.read_in_background(logs, merge_by_time, [])
     next(events)
     (reader,) = multiprocessing.active_children()
     events.close()
@@ -40,14 +40,14 @@ def test_whoever_stops_reading_leaves_no_process_behind(logs: Path) -> None:
 def test_a_file_that_cannot_be_read_is_said_here(logs: Path) -> None:
     (logs / "node-3.1.jsonl").mkdir()
     with pytest.raises(OSError, match="node-3"):
-        list(background_reader.read_beside(logs, by_time, []))
+        list(background_reader.read_in_background(logs, merge_by_time, []))
 
 
 def test_of_a_reader_that_was_killed_it_is_said_that_the_rest_is_missing(logs: Path) -> None:
     unread = list[str]()
-    events = background_reader.read_beside(logs, by_time, unread)
+    events = background_reader.read_in_background(logs, merge_by_time, unread)
     next(events)
     (reader,) = multiprocessing.active_children()
     reader.kill()
-    assert len(list(events)) < len(list(read_all(logs, by_time)))
+    assert len(list(events)) < len(list(read_all(logs, merge_by_time)))
     assert unread == ["the rest: the process that read it has ended"]

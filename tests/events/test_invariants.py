@@ -6,10 +6,10 @@ from typing import Any
 
 import pytest
 
-from glassraft.events import INVARIANTS, Fold, Invariants, read_all
+from glassraft.events import INVARIANTS, Fold, InvariantChecker, read_all
 from glassraft.events.__main__ import main
 from glassraft.simulation.run import simulate
-from glassraft.simulation.scenario import Scenario, clusters, played
+from glassraft.simulation.scenario import Scenario, run_transcript, split_by_cluster
 
 LESSONS = Path(__file__).parents[2] / "lessons" / "classic"
 
@@ -17,12 +17,12 @@ LESSONS = Path(__file__).parents[2] / "lessons" / "classic"
 def play(name: str, part: int, folder: Path) -> None:
     """Record this part of a lesson: event files tell of one cluster."""
     text = (LESSONS / f"{name}.txt").read_text("utf-8")
-    played(clusters(text)[part - 1], Scenario(folder))
+    run_transcript(split_by_cluster(text)[part - 1], Scenario(folder))
 
 
 def broken_in(folder: Path) -> list[str]:
     """The invariants that the run in the folder broke."""
-    fold, invariants = Fold(), Invariants()
+    fold, invariants = Fold(), InvariantChecker()
     for event in read_all(folder):
         fold.apply(event)
         invariants.take(event, fold.nodes[event["node"]])
@@ -58,7 +58,7 @@ class Told:
     """Events of three nodes, written by hand."""
 
     def __init__(self) -> None:
-        self.fold, self.invariants = Fold(), Invariants()
+        self.fold, self.invariants = Fold(), InvariantChecker()
         for node in (1, 2, 3):
             self.tell(node, "start", 0, pid=node, members=[1, 2, 3])
             self.tell(node, "state", 0, role="follower", commit_index=0, log=[], members=[1, 2, 3])

@@ -7,7 +7,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from glassraft.events import EventWriter, by_time, merge, nodes, read_all, read_node
+from glassraft.events import EventWriter, list_node_ids, merge, merge_by_time, read_all, read_node
 
 ACTIONS = st.lists(
     st.tuples(st.sampled_from(["work", "send", "receive", "restart"]), st.integers(1, 3), st.integers(1, 3)),
@@ -22,7 +22,7 @@ def open_writer(folder: pathlib.Path, node: int) -> EventWriter:
     )  # fmt: skip
 
 
-@pytest.mark.parametrize("merged_by", [merge, by_time])
+@pytest.mark.parametrize("merged_by", [merge, merge_by_time])
 @settings(deadline=None)
 @given(actions=ACTIONS)
 def test_no_receipt_comes_before_its_send_and_each_node_keeps_its_order(merged_by, actions):
@@ -49,7 +49,7 @@ def test_no_receipt_comes_before_its_send_and_each_node_keeps_its_order(merged_b
         for writer in writers.values():
             writer.close()
         merged = list(read_all(folder, merged_by))
-        alone = {node: list(read_node(folder, node)) for node in nodes(folder)}
+        alone = {node: list(read_node(folder, node)) for node in list_node_ids(folder)}
 
     for node, events in alone.items():
         assert [event for event in merged if event["node"] == node] == events
@@ -66,7 +66,7 @@ def test_by_time_a_node_that_was_cut_off_is_where_it_was():
     busy = [{"node": 1, "seq": n, "clock": 100 * n, "ts": float(n), "event": "timer"} for n in range(1, 5)]
     alone = [{"node": 2, "seq": n, "clock": n, "ts": n + 0.5, "event": "timer"} for n in range(1, 5)]
     assert [event["node"] for event in merge([busy, alone])] == [2, 2, 2, 2, 1, 1, 1, 1]
-    assert [event["node"] for event in by_time([busy, alone])] == [1, 2, 1, 2, 1, 2, 1, 2]
+    assert [event["node"] for event in merge_by_time([busy, alone])] == [1, 2, 1, 2, 1, 2, 1, 2]
 
 
 def test_merging_is_lazy():
@@ -84,7 +84,7 @@ def test_only_event_files_are_read(tmp_path):
     others = ["README.md", "node-x.jsonl", "node-2.jsonl.bak"]
     for name in ["node-10.jsonl", "node-2.jsonl", "node-2.1.jsonl", *others]:
         (tmp_path / name).write_text("")
-    assert nodes(tmp_path) == [2, 10]
+    assert list_node_ids(tmp_path) == [2, 10]
     assert list(read_node(tmp_path, 7)) == []
 
 

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from glassraft.events import Fold, NodeFold, problems, read_all, read_node
+from glassraft.events import Fold, ReplayedNode, read_all, read_node, validate_event
 from glassraft.rpc.client import Connection
 from glassraft.supervisor import ask_state, wait_for_leader
 from glassraft.supervisor.local_cluster import LocalCluster
@@ -26,7 +26,7 @@ def submit(cluster: LocalCluster, count: int) -> None:
     connection.close()
 
 
-def as_state_says(fold: NodeFold) -> dict[str, Any]:
+def as_state_says(fold: ReplayedNode) -> dict[str, Any]:
     """A fold in the words of State, where nobody is 0."""
     whole = fold.whole()
     return {
@@ -58,21 +58,21 @@ def run(tmp_path_factory):
         submit(cluster, 20)
         states = {node: ask_state(cluster.config, node, TIMEOUT_S) for node in (1, 2, 3)}
         cluster.stop()
-        events = {node: list(read_node(cluster.logs, node)) for node in (1, 2, 3)}
-        merged = list(read_all(cluster.logs))
+        events = {node: list(read_node(cluster.log_directory, node)) for node in (1, 2, 3)}
+        merged = list(read_all(cluster.log_directory))
     return killed, states, events, merged
 
 
 def test_everything_fits_the_schema(run):
     _killed, _states, events, _merged = run
-    found = {problem for each in events.values() for event in each for problem in problems(event)}
+    found = {problem for each in events.values() for event in each for problem in validate_event(event)}
     assert found == set()
 
 
 def test_the_fold_is_what_each_node_says_of_itself(run):
     _killed, states, events, _merged = run
     for node, state in states.items():
-        fold = NodeFold(node)
+        fold = ReplayedNode(node)
         for event in events[node]:
             if event["seq"] <= state["seq"]:
                 fold.apply(event)
@@ -82,7 +82,7 @@ def test_the_fold_is_what_each_node_says_of_itself(run):
 def test_each_state_line_is_what_was_folded_so_far(run):
     _killed, _states, events, _merged = run
     for node, each in events.items():
-        fold = NodeFold(node)
+        fold = ReplayedNode(node)
         compared = 0
         for event in each:
             before = fold.whole()

@@ -6,9 +6,9 @@ import tempfile
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from glassraft.events import Fold, NodeFold, read_node
+from glassraft.events import Fold, ReplayedNode, read_node
 from glassraft.events.link_faults import CUT, LinkFault
-from glassraft.events.replay import RECENT_ENTRIES, RECENT_MESSAGES
+from glassraft.events.replay import MAX_RECENT_ENTRIES, MAX_RECENT_MESSAGES
 from tests.events.conftest import ModelNode
 
 STEPS = st.one_of(
@@ -37,11 +37,11 @@ def test_folding_from_any_state_line_equals_folding_all_and_the_node_itself(step
         node.writer.close()
         events = list(read_node(pathlib.Path(folder), 1))
 
-    whole = NodeFold(1)
-    begun: list[NodeFold] = []
+    whole = ReplayedNode(1)
+    begun: list[ReplayedNode] = []
     for event in events:
         if event["event"] == "state":
-            begun.append(NodeFold(1))
+            begun.append(ReplayedNode(1))
         for fold in [whole, *begun]:
             fold.apply(event)
         assert all(fold.whole() == whole.whole() for fold in begun)
@@ -59,7 +59,7 @@ def event(name: str, seq: int = 1, term: int = 1, node: int = 1, **fields: objec
 
 
 def test_a_log_of_300_000_entries_is_a_few_runs():
-    fold = NodeFold(1)
+    fold = ReplayedNode(1)
     fold.apply(event("state", log=[[1, 299_000, 3], [299_001, 299_990, 7]], first_log_index=1))
     for index in range(299_991, 300_001):
         fold.apply(event("append", term=7, entries=[[index, 7, "command", "Submit"]]))
@@ -68,10 +68,10 @@ def test_a_log_of_300_000_entries_is_a_few_runs():
 
 
 def test_entries_remembered_are_bounded_and_follow_truncation():
-    fold = NodeFold(1)
-    for index in range(1, 3 * RECENT_ENTRIES):
+    fold = ReplayedNode(1)
+    for index in range(1, 3 * MAX_RECENT_ENTRIES):
         fold.apply(event("append", entries=[[index, 1, "command", "Take"]]))
-    assert len(fold.recent) <= RECENT_ENTRIES * 1.25
+    assert len(fold.recent) <= MAX_RECENT_ENTRIES * 1.25
     last = fold.last_index
     assert fold.recent[last] == ("command", "Take")
     fold.apply(event("truncate", **{"from": last - 1, "last": last}))
@@ -80,14 +80,14 @@ def test_entries_remembered_are_bounded_and_follow_truncation():
 
 
 def test_an_append_over_existing_entries_replaces_them():
-    fold = NodeFold(1)
+    fold = ReplayedNode(1)
     fold.apply(event("state", log=[[1, 5, 1]]))
     fold.apply(event("append", term=2, entries=[[4, 2, "noop", "Noop"]]))
     assert fold.log == [[1, 3, 1], [4, 4, 2]]
 
 
 def test_a_killed_nodes_next_start_begins_its_next_life():
-    fold = NodeFold(1)
+    fold = ReplayedNode(1)
     leader = {"role": "leader", "leader_id": 1, "peers": {"2": [6, 5]}}
     fold.apply(event("state", members=[1, 2, 3], log=[[1, 5, 1]], **leader))
     fold.apply(event("start", 2, pid=77, members=[1, 2, 3]))
@@ -97,7 +97,7 @@ def test_a_killed_nodes_next_start_begins_its_next_life():
 
 
 def test_links_are_cut_until_they_are_whole_or_their_node_starts_again():
-    fold = NodeFold(1)
+    fold = ReplayedNode(1)
     fold.apply(event("links", cut=[2, 3]))
     assert fold.cut == [2, 3]
     fold.apply(event("state", cut=[3]))
@@ -107,7 +107,7 @@ def test_links_are_cut_until_they_are_whole_or_their_node_starts_again():
 
 
 def test_each_way_of_a_link_is_told_by_itself_and_older_files_tell_of_cuts_alone():
-    fold = NodeFold(1)
+    fold = ReplayedNode(1)
     fold.apply(event("links", cut=[3]))
     assert fold.ways == {(1, 3): CUT, (3, 1): CUT}
     fold.apply(event("links", cut=[], ways=[[1, 2, 80, 30], [3, 1, 0, 100]]))
@@ -118,14 +118,14 @@ def test_each_way_of_a_link_is_told_by_itself_and_older_files_tell_of_cuts_alone
 
 
 def test_a_clean_stop_is_told_from_a_killed_node():
-    fold = NodeFold(1)
+    fold = ReplayedNode(1)
     fold.apply(event("state"))
     fold.apply(event("stop", reason="SIGTERM"))
     assert (fold.alive, fold.stop_reason) == (False, "SIGTERM")
 
 
 def test_a_new_leader_takes_up_its_peers_as_figure_2_says():
-    fold = NodeFold(2)
+    fold = ReplayedNode(2)
     fold.apply(event("state", members=[1, 2, 3], log=[[1, 5, 1]], role="candidate"))
     fold.apply(event("votes", granted=[2, 3], refused=[1], needed=2))
     assert fold.votes_granted == [2, 3]
@@ -136,7 +136,7 @@ def test_a_new_leader_takes_up_its_peers_as_figure_2_says():
 
 
 def test_who_elected_a_leader_is_not_said_of_a_later_term_whose_election_is_missing():
-    fold = NodeFold(1, members=[1, 2, 3])
+    fold = ReplayedNode(1, members=[1, 2, 3])
     fold.apply(event("role", 1, role="candidate"))
     fold.apply(event("votes", 2, granted=[1, 2], refused=[]))
     fold.apply(event("role", 3, role="leader"))
@@ -147,13 +147,13 @@ def test_who_elected_a_leader_is_not_said_of_a_later_term_whose_election_is_miss
 
 
 def test_a_timer_tells_when_it_started_and_how_long_it_runs():
-    fold = NodeFold(1)
+    fold = ReplayedNode(1)
     fold.apply(event("timer", 5, kind="election", duration=0.9))
     assert (fold.timer_kind, fold.timer_started, fold.timer_duration) == ("election", 105.0, 0.9)
 
 
 def test_a_log_that_is_compacted_begins_later():
-    fold = NodeFold(1)
+    fold = ReplayedNode(1)
     fold.apply(event("state", log=[[1, 5, 1], [6, 9, 2]], first_log_index=1))
     fold.apply(event("compact", first=8, was=1, base_term=2))
     assert (fold.first_log_index, fold.base_term, fold.log) == (8, 2, [[8, 9, 2]])
@@ -163,7 +163,7 @@ def test_a_log_that_is_compacted_begins_later():
 
 
 def test_an_installed_snapshot_takes_the_logs_place():
-    fold = NodeFold(1)
+    fold = ReplayedNode(1)
     fold.apply(event("state", log=[[1, 5, 1]], commit_index=3, last_applied=2))
     snapshot = {"index": 20, "base_term": 4, "id": "s", "size": 9}
     fold.apply(event("install", **snapshot, keeps_log=False))
@@ -172,7 +172,7 @@ def test_an_installed_snapshot_takes_the_logs_place():
 
 
 def test_what_follows_an_installed_snapshot_may_be_kept():
-    fold = NodeFold(1)
+    fold = ReplayedNode(1)
     fold.apply(event("state", log=[[1, 5, 1], [6, 30, 4]], commit_index=25, last_applied=2))
     fold.apply(event("install", index=20, base_term=4, id="s", size=9, keeps_log=True))
     assert (fold.commit_index, fold.last_applied, fold.log) == (25, 20, [[21, 30, 4]])
@@ -224,7 +224,7 @@ def test_messages_are_lost_by_their_sender_or_with_their_receiver():
 
 def test_messages_remembered_are_bounded():
     fold = Fold()
-    for number in range(RECENT_MESSAGES + 100):
+    for number in range(MAX_RECENT_MESSAGES + 100):
         fold.apply(event("send", number, to=2, id=f"n1-{number}", **HEARTBEAT))
-    assert len(fold.messages) == RECENT_MESSAGES
-    assert f"n1-{RECENT_MESSAGES + 99}" in fold.messages
+    assert len(fold.messages) == MAX_RECENT_MESSAGES
+    assert f"n1-{MAX_RECENT_MESSAGES + 99}" in fold.messages

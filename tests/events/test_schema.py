@@ -5,9 +5,9 @@ import subprocess
 
 import pytest
 
-from glassraft.events import EVENTS, problems
-from glassraft.events.docgen import with_tables
-from glassraft.events.types import COMMON, MESSAGE_FIELDS, TYPES
+from glassraft.events import EVENT_TYPES, validate_event
+from glassraft.events.docgen import update_tables
+from glassraft.events.types import COMMON_FIELDS, FIELD_TYPES, MESSAGE_FIELDS
 from tests.support.scripts import ROOT
 
 GOOD = {
@@ -18,24 +18,24 @@ GOOD = {
 
 def test_the_page_is_current():
     page = (ROOT / "docs" / "events.md").read_text(encoding="utf-8")
-    assert page == with_tables(page), "run: python -m glassraft.events.docgen docs/events.md"
+    assert page == update_tables(page), "run: python -m glassraft.events.docgen docs/events.md"
 
 
 def test_a_page_without_the_marks_is_refused():
     with pytest.raises(ValueError, match="no line"):
-        with_tables("# Events\n")
+        update_tables("# Events\n")
 
 
 def test_every_field_has_a_known_type_and_no_event_shadows_a_common_field():
-    for fields in [COMMON, *MESSAGE_FIELDS.values(), *(each.fields for each in EVENTS.values())]:
-        assert all(field.type in TYPES and field.help for field in fields.values())
-    for each in EVENTS.values():
-        assert not set(each.fields) & set(COMMON)
+    for fields in [COMMON_FIELDS, *MESSAGE_FIELDS.values(), *(each.fields for each in EVENT_TYPES.values())]:
+        assert all(field.type in FIELD_TYPES and field.help for field in fields.values())
+    for each in EVENT_TYPES.values():
+        assert not set(each.fields) & set(COMMON_FIELDS)
 
 
 def test_a_good_event_has_no_problems():
-    assert problems(GOOD) == []
-    assert problems({**GOOD, "why": "commit_index_by_majority", "holders": [1, 2]}) == []
+    assert validate_event(GOOD) == []
+    assert validate_event({**GOOD, "why": "commit_index_by_majority", "holders": [1, 2]}) == []
 
 
 @pytest.mark.parametrize(
@@ -50,19 +50,19 @@ def test_a_good_event_has_no_problems():
     ],
 )
 def test_a_misfit_is_named(change, problem):
-    assert problem in problems({**GOOD, **change})
+    assert problem in validate_event({**GOOD, **change})
 
 
 def test_a_missing_field_is_named():
     event = {name: value for name, value in GOOD.items() if name != "was"}
-    assert problems(event) == ["commit: was is missing"]
+    assert validate_event(event) == ["commit: was is missing"]
 
 
 def test_a_message_carries_its_kinds_fields():
     send = {**GOOD, "event": "send", "to": 2, "kind": "RequestVote", "id": "n1-1", "last": [1, 5]}
     del send["index"], send["was"]
-    assert problems(send) == []
-    assert problems({**send, "last": 5}) == ["send: last is 5, not [term, index] of an entry"]
+    assert validate_event(send) == []
+    assert validate_event({**send, "last": 5}) == ["send: last is 5, not [term, index] of an entry"]
 
 
 def one_liner(tool: str) -> str:

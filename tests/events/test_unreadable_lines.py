@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.events import by_time, read_all
+from glassraft.events import merge_by_time, read_all
 from glassraft.events.__main__ import main
-from glassraft.simulation.scenario import Scenario, played
+from glassraft.simulation.scenario import Scenario, run_transcript
 
 Check = Callable[[], tuple[int, str, str]]
 
@@ -19,7 +19,7 @@ RUN = "cluster 3 leader=n1\npropose n1 a b\nheartbeat n1\npropose n1 c\n"
 @pytest.fixture
 def logs(tmp_path: Path) -> Path:
     """A run of three nodes on which every invariant holds."""
-    played(RUN, Scenario(tmp_path))
+    run_transcript(RUN, Scenario(tmp_path))
     return tmp_path
 
 
@@ -84,9 +84,9 @@ def test_an_event_that_has_no_place_among_others_is_passed_over(
     lines = lines_of(file)
     at = next(at for at, line in enumerate(lines) if b'"event":"' + event in line)
     lines[at] = lines[at].replace(was, now)
-    whole, unread = sum(1 for _ in read_all(logs, by_time)), list[str]()
+    whole, unread = sum(1 for _ in read_all(logs, merge_by_time)), list[str]()
     file.write_bytes(b"".join(lines))
-    assert sum(1 for _ in read_all(logs, by_time, unread)) == whole - 1
+    assert sum(1 for _ in read_all(logs, merge_by_time, unread)) == whole - 1
     assert f"node-2.jsonl: lines that are no events of n2: 1, the first is line {at + 1}" in unread
 
 

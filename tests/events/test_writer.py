@@ -18,7 +18,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from glassraft.errors import StorageError
-from glassraft.events import EventWriter, problems, read, read_node
+from glassraft.events import EventWriter, read_file, read_node, validate_event
 
 
 def lines_of(path: pathlib.Path) -> list[dict[str, Any]]:
@@ -48,9 +48,9 @@ def test_everything_the_model_writes_fits_the_schema(model):
     node.follow(2)
     node.stop()
     node.writer.close()
-    events = list(read(node.path))
+    events = list(read_file(node.path))
     assert len(events) > 10
-    assert [problem for event in events for problem in problems(event)] == []
+    assert [problem for event in events for problem in validate_event(event)] == []
 
 
 def test_first_line_is_the_state_and_so_is_the_one_after_start(model):
@@ -78,7 +78,7 @@ def test_what_json_cannot_say_is_written_as_text(model):
     node.write("timer", kind="election", duration=float("inf"))
     node.write("odd", thing={1, 2}, path=pathlib.PurePosixPath("a"))
     node.writer.close()
-    assert [event.get("duration") for event in read(node.path)][1] == "inf"
+    assert [event.get("duration") for event in read_file(node.path)][1] == "inf"
 
 
 def test_seq_and_clock_go_on_after_a_restart(model):
@@ -142,7 +142,7 @@ def test_lines_longer_than_a_chunk_are_found_from_the_end(model):
 def last_written(path):
     """The number of the last event there; 0 while there is no file, as between two."""
     with contextlib.suppress(FileNotFoundError):
-        return max((event["seq"] for event in read(path)), default=0)
+        return max((event["seq"] for event in read_file(path)), default=0)
     return 0
 
 

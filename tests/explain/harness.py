@@ -25,7 +25,7 @@ class Stage:
         world = self.scenario.world
         up = [node for node in world.nodes.values() if node.replica is not None]
         for node in up:
-            node.writer.flush()
+            node.event_writer.flush()
         fold = Fold()
         for event in read_all(self.folder):
             fold.apply(event)
@@ -33,7 +33,7 @@ class Stage:
             fold,
             running={node.id for node in up if not node.paused},
             paused={node.id for node in up if node.paused},
-            held=[carried.item.origin.id for carried in world.network.held],
+            held=[carried.input_event.metadata.id for carried in world.network.held],
         )
 
     def broken(self) -> list[str]:

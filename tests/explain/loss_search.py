@@ -16,7 +16,7 @@ from glassraft.raft.log import Log
 from glassraft.raft.messages import AppendEntries, Entry, Message, RequestVote, RequestVoteReply
 from glassraft.raft.ready import HardState
 from glassraft.raft.server import Server
-from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
+from glassraft.simulation.scenario.commands.cluster import BASIC_RAFT_SETTINGS
 from glassraft.simulation.world.node import Node
 
 Frozen = tuple[Any, ...]
@@ -174,7 +174,7 @@ class Search:
             hard_state=HardState(term, vote),
             log=Log(terms=starts, tail=entries),
             applied=commit,
-            settings=AS_PRINTED,
+            settings=BASIC_RAFT_SETTINGS,
         )
         server.role, server.votes = role, dict(votes)
         if role == "leader":

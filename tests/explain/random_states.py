@@ -13,7 +13,7 @@ from pathlib import Path
 from random import Random
 from typing import NamedTuple
 
-from glassraft.explain import ClusterState, can_vanish, how_to_lose
+from glassraft.explain import ClusterState, assess_entry_loss, build_loss_scenario
 from glassraft.simulation.scenario import ScenarioError
 from tests.explain.harness import Stage
 from tests.explain.loss_search import Search, frozen_node, late
@@ -88,7 +88,9 @@ def an_entry(moment: ClusterState, random: Random) -> tuple[int, int] | None:
         for first, last, term in node.log
         for index in range(first, last + 1)
     )
-    open_ones = [entry for entry in sorted(counted) if can_vanish(moment, *entry).verdict != "committed"]
+    open_ones = [
+        entry for entry in sorted(counted) if assess_entry_loss(moment, *entry).verdict != "committed"
+    ]
     most = max((counted[entry] for entry in open_ones), default=0)
     if random.random() < 0.7:
         open_ones = [entry for entry in open_ones if counted[entry] == most]
@@ -104,9 +106,9 @@ def judge(seed: int, cap: int) -> Verdict | None:
             entry = an_entry(moment, random)
             if entry is None:
                 return None
-            verdict = can_vanish(moment, *entry).verdict
+            verdict = assess_entry_loss(moment, *entry).verdict
             if verdict == "can vanish":
-                return Verdict(verdict, _play(stage, entry, how_to_lose(moment, *entry)))
+                return Verdict(verdict, _play(stage, entry, build_loss_scenario(moment, *entry)))
             return Verdict(verdict, _search(stage, entry, cap))
         finally:
             stage.scenario.close()
@@ -131,7 +133,7 @@ def _search(stage: Stage, entry: tuple[int, int], cap: int) -> str:
     messages = [
         message
         for carried in world.network.held
-        if carried.life in (None, carried.receiver.life)
+        if carried.receiver_incarnation in (None, carried.receiver.incarnation)
         for message in late(carried.message)
     ]
     servers = [frozen_node(node) for node in world.nodes.values()]

@@ -6,9 +6,15 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.events import NodeFold
-from glassraft.explain import Answer, ClusterState, can_vanish, majorities, why_not_committed
-from glassraft.simulation.scenario import clusters, parse
+from glassraft.events import ReplayedNode
+from glassraft.explain import (
+    Answer,
+    ClusterState,
+    assess_entry_loss,
+    find_majority_overlap,
+    why_not_committed,
+)
+from glassraft.simulation.scenario import parse_transcript, split_by_cluster
 from tests.explain.harness import Stage
 
 LESSONS = Path(__file__).parents[2] / "lessons" / "classic"
@@ -18,7 +24,9 @@ Make = Callable[[str], Stage]
 def lesson(name: str, blocks: int | None = None) -> str:
     """The lines of the first blocks of a lesson's first part, without the last that only look."""
     text = (LESSONS / name).read_text(encoding="utf-8")
-    return "\n".join(line for block in parse(clusters(text)[0])[:blocks] for line in block.lines)
+    return "\n".join(
+        line for block in parse_transcript(split_by_cluster(text)[0])[:blocks] for line in block.lines
+    )
 
 
 def rows(answer: Answer) -> list[tuple[str, bool | None, str]]:
@@ -176,11 +184,11 @@ def forgotten(base_term: int, last: int, match: int = 0) -> ClusterState:
     """n1 leads term 3, and n2 follows: their logs begin at 100. n3 fell with entries of term 2, committed up to 40."""
     logs = {"log": [[100, 200, 3]], "first_log_index": 100, "base_term": base_term}
     nodes = [
-        NodeFold(
+        ReplayedNode(
             1, role="leader", term=3, commit_index=200, match_index={2: 200, 3: match}, **deepcopy(logs)
         ),
-        NodeFold(2, term=3, commit_index=200, **deepcopy(logs)),
-        NodeFold(3, term=2, commit_index=40, log=[[1, last, 2]]),
+        ReplayedNode(2, term=3, commit_index=200, **deepcopy(logs)),
+        ReplayedNode(3, term=2, commit_index=40, log=[[1, last, 2]]),
     ]
     for node in nodes:
         node.members = [1, 2, 3]
@@ -195,8 +203,8 @@ def forgotten(base_term: int, last: int, match: int = 0) -> ClusterState:
 def test_what_went_from_the_others_logs_is_committed(moment: ClusterState) -> None:
     answer = why_not_committed(moment, 50, 2, 3)
     assert answer.question == "Why does n3 not know that entry 50 is committed?"
-    assert can_vanish(moment, 50, 2).verdict == "committed"
-    assert majorities(moment, 50, 2).holders == (1, 2, 3)
+    assert assess_entry_loss(moment, 50, 2).verdict == "committed"
+    assert find_majority_overlap(moment, 50, 2).holders == (1, 2, 3)
     assert rows(why_not_committed(moment, 50, 2))[0] == ("on a majority", True, "n1 n2 n3")
 
 
@@ -205,7 +213,7 @@ def test_it_is_not_known_what_was_committed_in_the_place_of_an_entry_that_nobody
     answer = why_not_committed(moment, 50, 2, 3)
     assert answer.question == "Is entry 50 committed?"
     assert rows(answer) == [("a log tells which was committed there", False, "they begin at 100")]
-    assert can_vanish(moment, 50, 2).verdict == "not known"
+    assert assess_entry_loss(moment, 50, 2).verdict == "not known"
 
 
 def test_an_entry_of_a_later_term_than_what_went_is_another() -> None:
@@ -215,4 +223,4 @@ def test_an_entry_of_a_later_term_than_what_went_is_another() -> None:
         False,
         "the log of n1 begins at 100",
     )
-    assert can_vanish(moment, 50, 2).verdict == "can vanish"
+    assert assess_entry_loss(moment, 50, 2).verdict == "can vanish"

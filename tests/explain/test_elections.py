@@ -6,11 +6,11 @@ from glassraft.events import Fold, read_all
 from glassraft.explain import (
     Answer,
     ClusterState,
-    majorities,
-    who_could_win,
+    compute_election_chances,
+    find_majority_overlap,
     why_no_vote,
-    why_not_leading,
-    why_refused,
+    why_not_leader,
+    why_rejected,
     why_voted,
 )
 from tests.explain.harness import Stage
@@ -20,7 +20,9 @@ Make = Callable[[str], Stage]
 
 
 def chances(cluster: Stage) -> dict[int, tuple[tuple[int, ...], tuple[int, ...], int]]:
-    return {each.node: (each.now, each.later, each.term) for each in who_could_win(cluster.moment())}
+    return {
+        each.node: (each.now, each.later, each.term) for each in compute_election_chances(cluster.moment())
+    }
 
 
 def test_figure_7_who_could_win_and_who_votes_for_the_leader_at_the_top(stage: Make) -> None:
@@ -36,11 +38,11 @@ def test_figure_7_who_could_win_and_who_votes_for_the_leader_at_the_top(stage: M
         7: ((), (), 4),
     }
     moment = cluster.run("timeout n1").moment()
-    answer = why_not_leading(moment, 1)
+    answer = why_not_leader(moment, 1)
     assert answer.question == "Does n1 lead?"
     assert rows(answer)[0] == ("elected in term 8", True, "n1 n2 n3 n6")
     last = {flight.src: id for id, flight in moment.messages.items() if flight.kind == "RequestVoteReply"}
-    refused = {id: why_refused(moment, last[id]) for id in (4, 5)}
+    refused = {id: why_rejected(moment, last[id]) for id in (4, 5)}
     assert {id: (answer.section, answer.reason.values) for id, answer in refused.items()} == {
         4: ("§5.4.1", "10 of term 6, n4 has 11 of term 6"),
         5: ("§5.4.1", "10 of term 6, n5 has 12 of term 7"),
@@ -63,10 +65,10 @@ def test_figure_8_c_who_could_win_and_the_voter_in_both_majorities(stage: Make) 
         5: ((), (2, 3, 4, 5), 5),  # as (d) shows, once it is back
     }
     moment = cluster.moment()
-    both = majorities(moment, 2, 2)
+    both = find_majority_overlap(moment, 2, 2)
     assert (both.holders, both.electors, both.both) == ((1, 2, 3), (1, 2, 3), (1, 2, 3))
-    assert why_not_leading(moment, 5).conclusion == "n5 does not run."
-    assert why_not_leading(moment, 2).conclusion == "n2 follows n1, which it hears."
+    assert why_not_leader(moment, 5).conclusion == "n5 does not run."
+    assert why_not_leader(moment, 2).conclusion == "n2 follows n1, which it hears."
 
 
 def test_a_minority_elects_nobody(stage: Make) -> None:
@@ -86,7 +88,7 @@ def test_a_minority_elects_nobody(stage: Make) -> None:
         5: (three, three, 2),
     }
     moment = cluster.run("timeout n2").moment()
-    answer = why_not_leading(moment, 2)
+    answer = why_not_leader(moment, 2)
     assert rows(answer)[-1] == ("a majority has voted for it", False, "n1 n2: 2 of 5")
     assert answer.section == "§5.2"
     assert answer.conclusion == "1 more must vote for it. n3, n4 and n5: the request was lost."
@@ -99,19 +101,19 @@ def test_a_learner_and_a_removed_node_do_not_stand(stage: Make) -> None:
         crash n2 n3
         add n1 n4
     """).moment()
-    answer = why_not_leading(learning, 4)
+    answer = why_not_leader(learning, 4)
     assert (answer.section, answer.conclusion) == (
         "diss. §4.2.1",
         "n4 learns: only voters stand for election.",
     )
-    assert 4 not in {each.node for each in who_could_win(learning)}
+    assert 4 not in {each.node for each in compute_election_chances(learning)}
 
     removed = stage("""
         cluster 3 leader=n1
         heartbeat n1
         remove n1 n3
     """).moment()
-    assert why_not_leading(removed, 3).conclusion == "n3 is no member: only voters stand for election."
+    assert why_not_leader(removed, 3).conclusion == "n3 is no member: only voters stand for election."
 
 
 def of_last_request(moment: ClusterState, candidate: int, voter: int) -> Answer:
@@ -146,7 +148,7 @@ def test_who_is_asked_next_is_not_asked_yet(stage: Make) -> None:
         fold.apply(event)
         if event["event"] == "send" and event["kind"] == "RequestVote" and event["node"] == 2:
             break
-    said = why_not_leading(ClusterState.of(fold, {1, 2, 3}), 2).conclusion
+    said = why_not_leader(ClusterState.of(fold, {1, 2, 3}), 2).conclusion
     assert said == "1 more must vote for it. n1: the request is under way; n3: not asked yet."
 
 
@@ -170,12 +172,10 @@ def test_a_split_vote(stage: Make) -> None:
         release n1 -> n4
         release n4 -> n1
     """)
-    answer = why_not_leading(cluster.moment(), 1)
+    answer = why_not_leader(cluster.moment(), 1)
     assert answer.conclusion.startswith("1 more must vote for it.")
-    assert why_not_leading(cluster.moment(), 3).conclusion.startswith(
-        "It cannot win term 1 any more; n1 can."
-    )
-    answer = why_not_leading(cluster.run("release n2 -> n5\nflow").moment(), 1)
+    assert why_not_leader(cluster.moment(), 3).conclusion.startswith("It cannot win term 1 any more; n1 can.")
+    answer = why_not_leader(cluster.run("release n2 -> n5\nflow").moment(), 1)
     assert answer.conclusion == (
         "Split vote: nobody can win term 1 any more. The next timeout begins term 2."
         " n2, n3 and n5: voted for another in this term."
@@ -191,7 +191,7 @@ def test_why_one_won_and_not_the_other(stage: Make) -> None:
         release n5 -> n3
         flow
     """).moment()
-    answer = why_not_leading(moment, 5)
+    answer = why_not_leader(moment, 5)
     assert rows(answer) == [
         ("elected in term 1", True, "n2 n3 n5"),
         ("n4 stood in that term, too", True, "n1 n4: 2 of 5"),
@@ -200,7 +200,7 @@ def test_why_one_won_and_not_the_other(stage: Make) -> None:
     assert answer.conclusion == (
         "Yes. Each votes once in a term, for who asks first: n5 had a majority before n4."
     )
-    assert why_not_leading(moment, 4).conclusion == (
+    assert why_not_leader(moment, 4).conclusion == (
         "n4 follows n5, which it hears. It stood in term 1, too, but n2, n3 and n5 elected n5."
     )
 
@@ -210,7 +210,7 @@ def test_a_follower_says_when_it_last_heard_a_silent_leader(stage: Make) -> None
     moment = stage("cluster 3 leader=n1\nheartbeat n1").moment()
     heard = moment.node(2)
     heard.timer_started, heard.timer_duration = moment.now - 0.6, 1.0
-    assert why_not_leading(moment, 2).conclusion == "n2 follows n1, which it last heard 0.6 s ago."
+    assert why_not_leader(moment, 2).conclusion == "n2 follows n1, which it last heard 0.6 s ago."
 
 
 def test_the_shorter_log_is_the_more_up_to_date_one_if_it_ends_in_a_later_term(stage: Make) -> None:
@@ -244,7 +244,7 @@ def test_who_hears_a_leader_votes_for_no_other(stage: Make) -> None:
         heartbeat n1
         timeout n2
     """).moment()
-    answer = why_not_leading(moment, 2)
+    answer = why_not_leader(moment, 2)
     assert rows(answer)[-1] == ("a majority would vote for it", False, "n2: 1 of 3")
     assert (answer.section, answer.conclusion) == (
         "diss. §9.6",
@@ -268,7 +268,7 @@ def test_a_refusal_of_entries_names_the_one_that_is_missing(stage: Make) -> None
     """)
     moment = cluster.moment()
     [reply] = [flight for flight in moment.under_way if flight.kind == "AppendEntriesReply"]
-    answer = why_refused(moment, reply.id)
+    answer = why_rejected(moment, reply.id)
     assert answer.question == "Why did n3 refuse n2 entries?"
     assert answer.section == "§5.3"
     assert rows(answer) == [

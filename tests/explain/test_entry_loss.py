@@ -4,8 +4,8 @@ from collections.abc import Callable
 
 import pytest
 
-from glassraft.explain import Fate, can_vanish, how_to_keep, how_to_lose
-from glassraft.explain.cluster_state import holds
+from glassraft.explain import EntryLossRisk, assess_entry_loss, build_commit_scenario, build_loss_scenario
+from glassraft.explain.cluster_state import has_entry
 from tests.explain.harness import Stage
 from tests.explain.random_states import judge
 from tests.explain.test_commit import lesson
@@ -15,10 +15,10 @@ Make = Callable[[str], Stage]
 
 def play_the_loss(stage: Stage, index: int, term: int) -> tuple[str, ...]:
     """Its lines, after which another entry is committed there, and no running node has this one."""
-    lines = how_to_lose(stage.moment(), index, term)
+    lines = build_loss_scenario(stage.moment(), index, term)
     after = stage.run("\n".join(lines)).moment()
     assert any(node.commit_index >= index for node in after.nodes.values())
-    assert not [id for id in after.running if holds(after.node(id), index, term)]
+    assert not [id for id in after.running if has_entry(after.node(id), index, term)]
     assert stage.broken() == []
     return lines
 
@@ -28,7 +28,7 @@ FIGURE_8_C = "\n".join([lesson("06_an_old_entry_on_a_majority.txt", 4), "hold * 
 
 def test_figure_8_c_is_lost_by_n5_and_saved_by_an_entry_of_term_4(stage: Make) -> None:
     cluster = stage(FIGURE_8_C)
-    assert can_vanish(cluster.moment(), 2, 2) == Fate(
+    assert assess_entry_loss(cluster.moment(), 2, 2) == EntryLossRisk(
         "can vanish", "Yes: n5 can win with n3 and n4.", winner=5, voters=(5, 3, 4)
     )
     assert play_the_loss(cluster, 2, 2) == (
@@ -49,32 +49,32 @@ def test_figure_8_c_is_lost_by_n5_and_saved_by_an_entry_of_term_4(stage: Make) -
         "flow",
     )
     saved = stage(FIGURE_8_C)
-    saved.run("\n".join(how_to_keep(saved.moment(), 2, 2)))
-    assert can_vanish(saved.moment(), 2, 2).verdict == "committed"
+    saved.run("\n".join(build_commit_scenario(saved.moment(), 2, 2)))
+    assert assess_entry_loss(saved.moment(), 2, 2).verdict == "committed"
 
 
 def test_an_entry_of_the_leaders_own_term_on_a_majority_is_safe_before_anybody_knows(stage: Make) -> None:
     cluster = stage("cluster 5 leader=n1\nheartbeat n1\nhold * -> *\npropose n1 a")
-    assert can_vanish(cluster.moment(), 2, 1).conclusion == "Yes: n2 can win with n4 and n5."
+    assert assess_entry_loss(cluster.moment(), 2, 1).conclusion == "Yes: n2 can win with n4 and n5."
     cluster.run("release n1 -> n2\nrelease n1 -> n3")
-    assert can_vanish(cluster.moment(), 2, 1) == Fate(
+    assert assess_entry_loss(cluster.moment(), 2, 1) == EntryLossRisk(
         "safe", "No: all who can still win an election have it, though nobody knows that yet."
     )
     cluster.run("release n2 -> n1\nrelease n3 -> n1")
-    assert can_vanish(cluster.moment(), 2, 1).verdict == "committed"
-    assert how_to_lose(cluster.moment(), 2, 1) == ()
+    assert assess_entry_loss(cluster.moment(), 2, 1).verdict == "committed"
+    assert build_loss_scenario(cluster.moment(), 2, 1) == ()
 
 
 def test_half_of_an_even_cluster_can_make_an_entry_safe(stage: Make) -> None:
     cluster = stage("cluster 4 leader=n1\nheartbeat n1\nhold * -> *\npropose n1 a\nrelease n1 -> n2")
     assert (
-        can_vanish(cluster.moment(), 2, 1).verdict == "safe"
+        assess_entry_loss(cluster.moment(), 2, 1).verdict == "safe"
     )  # n3 and n4 are two of the three that are needed
 
 
 def test_who_leads_without_an_entry_needs_no_election_to_replace_it(stage: Make) -> None:
     cluster = stage("cluster 3 leader=n1\nheartbeat n1\ncut n1\npropose n1 a\ntimeout n3\nheartbeat n3")
-    assert can_vanish(cluster.moment(), 2, 1).conclusion == "Yes: n3 leads without it."
+    assert assess_entry_loss(cluster.moment(), 2, 1).conclusion == "Yes: n3 leads without it."
     assert "timeout n2" not in play_the_loss(cluster, 2, 1)
 
 
@@ -116,15 +116,15 @@ LATE_VOTES = """
 def test_late_votes_elect_who_could_not_win_by_its_log(stage: Make) -> None:
     cluster = stage(LATE_VOTES)
     moment = cluster.moment()
-    assert [holds(moment.node(id), 2, 1) for id in (1, 2, 3, 4, 5)] == [True, True, True, False, False]
-    fate = can_vanish(moment, 2, 1)
+    assert [has_entry(moment.node(id), 2, 1) for id in (1, 2, 3, 4, 5)] == [True, True, True, False, False]
+    fate = assess_entry_loss(moment, 2, 1)
     assert (fate.verdict, fate.winner) == ("can vanish", 5)
     assert fate.conclusion.endswith("once messages arrive that are under way.")
     lines = play_the_loss(cluster, 2, 1)
     assert lines[:2] == ("release n3 -> n5 RequestVoteReply", "release n4 -> n5 RequestVoteReply")
 
     lost = stage(LATE_VOTES + "drop\n")  # without the votes only logs count
-    assert can_vanish(lost.moment(), 2, 1).verdict == "safe"
+    assert assess_entry_loss(lost.moment(), 2, 1).verdict == "safe"
 
 
 LATE_ENTRIES = """
@@ -192,13 +192,13 @@ def test_late_entries_shorten_a_log_that_would_have_refused_its_vote(stage: Make
         [[1, 1, 1]],
         [[1, 1, 1]],
     ]
-    assert can_vanish(moment, 2, 2).conclusion == (
+    assert assess_entry_loss(moment, 2, 2).conclusion == (
         "Yes: n2 can win with n4 and n5 once messages arrive that are under way."
     )
     assert play_the_loss(cluster, 2, 2)[0] == "release n3 -> n2 AppendEntries"
 
     lost = stage(LATE_ENTRIES + "drop\n")
-    assert can_vanish(lost.moment(), 2, 2).verdict == "safe"
+    assert assess_entry_loss(lost.moment(), 2, 2).verdict == "safe"
 
 
 def test_a_learner_elects_nobody_and_a_removed_server_neither(stage: Make) -> None:
@@ -210,7 +210,7 @@ def test_a_learner_elects_nobody_and_a_removed_server_neither(stage: Make) -> No
         hold * -> *
         propose n1 a
     """)
-    assert can_vanish(learning.moment(), 3, 1).voters == (2, 3)
+    assert assess_entry_loss(learning.moment(), 3, 1).voters == (2, 3)
     play_the_loss(learning, 3, 1)
 
     removed = stage("""
@@ -225,8 +225,8 @@ def test_a_learner_elects_nobody_and_a_removed_server_neither(stage: Make) -> No
     """)
     moment = removed.moment()
     assert moment.node(4).members == [1, 2, 3, 4]  # nobody told it
-    assert [id for id in (1, 2, 3, 4) if holds(moment.node(id), 3, 1)] == [1, 2]
-    assert can_vanish(moment, 3, 1).verdict == "safe"  # two of the three that are left
+    assert [id for id in (1, 2, 3, 4) if has_entry(moment.node(id), 3, 1)] == [1, 2]
+    assert assess_entry_loss(moment, 3, 1).verdict == "safe"  # two of the three that are left
 
 
 @pytest.mark.parametrize(

@@ -2,8 +2,8 @@
 
 from collections.abc import Callable
 
-from glassraft.explain import known_by, why_read_waits
-from glassraft.playground.state_import import lines_of
+from glassraft.explain import get_peer_knowledge, why_read_waits
+from glassraft.playground.state_import import state_to_script
 from tests.explain.harness import Stage
 from tests.explain.test_commit import lesson, rows
 
@@ -46,19 +46,19 @@ def test_a_pre_vote_tells_the_term_before_the_one_that_it_is_for(stage: Make) ->
         timeout n2
         release n2 -> n3
     """).moment()
-    known = known_by(moment, 3)[2]
+    known = get_peer_knowledge(moment, 3)[2]
     assert known is not None
     assert (moment.node(2).term, known.term) == (1, 1)
 
 
 def test_who_was_taken_over_knows_its_dead_leader(stage: Make) -> None:
     before = stage("cluster 3 leader=n1\npropose n1 a\nheartbeat n1\ncrash n1").moment()
-    taken_over = stage("\n".join(lines_of(before)))
-    followed = known_by(taken_over.moment(), 2)[1]
+    taken_over = stage("\n".join(state_to_script(before)))
+    followed = get_peer_knowledge(taken_over.moment(), 2)[1]
     assert followed is not None
     assert (followed.term, followed.last_index) == (1, 2)
     moment = taken_over.run("timeout n3\nflow").moment()
-    known = known_by(moment, 3)[1]
+    known = get_peer_knowledge(moment, 3)[1]
     assert moment.node(3).role == "leader"
     assert known is not None
     assert (known.term, known.last_index) == (1, 2)
@@ -74,12 +74,12 @@ def test_a_node_knows_what_it_was_told_and_nothing_since(stage: Make) -> None:
     """)
     moment = cluster.moment()
     assert moment.node(2).term == 2
-    of_leader, of_third = known_by(moment, 2)[1], known_by(moment, 2)[3]
+    of_leader, of_third = get_peer_knowledge(moment, 2)[1], get_peer_knowledge(moment, 2)[3]
     assert of_leader is not None
     assert (of_leader.term, of_leader.last_index) == (1, 1), "not the entry that n1 got since"
     assert of_third is None, "they never spoke"
-    assert known_by(stage("cluster 3\nhold * -> *\ntimeout n1\nflow").moment(), 2)[3] is None
-    of_second = known_by(moment, 1)[2]
+    assert get_peer_knowledge(stage("cluster 3\nhold * -> *\ntimeout n1\nflow").moment(), 2)[3] is None
+    of_second = get_peer_knowledge(moment, 1)[2]
     assert of_second is not None
     assert (of_second.term, of_second.last_index) == (1, 1), "not its new term"
     assert of_second.as_of < moment.node(2).last_ts

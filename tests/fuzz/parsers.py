@@ -7,16 +7,23 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from glassraft.auth.accounts import accounts_in
-from glassraft.client.addresses import cluster_named
+from glassraft.auth.accounts import parse_accounts
+from glassraft.client.addresses import parse_cluster_location
 from glassraft.config import parse
 from glassraft.errors import BadArgument, ConfigError
 from glassraft.jobqueue import times
 from glassraft.jobqueue.commands.cron import check_cron
 from glassraft.rpc import codec
-from glassraft.rpc.codec import Malformed, decode_call, decode_reply, encode_call, encode_fault, encode_reply
+from glassraft.rpc.codec import (
+    MalformedMessage,
+    decode_call,
+    decode_reply,
+    encode_call,
+    encode_fault,
+    encode_reply,
+)
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.raft_codec import from_call, from_reply
+from glassraft.rpc.raft_codec import decode_request, reply_from_struct
 from glassraft.util import text_input
 
 MOST_S = 1.0
@@ -49,18 +56,18 @@ class Parser(NamedTuple):
 
 def _call_of_a_peer(data: bytes) -> None:
     method, params = decode_call(data)
-    slowly = codec._read(data)  # what is read at once, by its shape, is what the XML says
+    slowly = codec._parse_message(data)  # what is read at once, by its shape, is what the XML says
     assert (method, params) == (slowly.method, slowly.values)
     if method in ("RequestVote", "AppendEntries", "InstallSnapshot", "TimeoutNow"):
-        from_call(method, params, 1)
+        decode_request(method, params, 1)
 
 
 def _reply_of_a_peer(data: bytes) -> None:
     value = decode_reply(data)
-    assert value == codec._read(data).values[0]
+    assert value == codec._parse_message(data).values[0]
     for kind in ("RequestVote", "AppendEntries", "InstallSnapshot", "TimeoutNow"):
         try:
-            from_reply(kind, value, 1)
+            reply_from_struct(kind, value, 1)
         except BadArgument:
             continue
 
@@ -83,32 +90,34 @@ CONFIG = (
 )
 
 PARSERS = {
-    "a call": Parser(_call_of_a_peer, CALLS, (Malformed, BadArgument)),
-    "a reply": Parser(_reply_of_a_peer, REPLIES, (Malformed, Fault)),
+    "a call": Parser(_call_of_a_peer, CALLS, (MalformedMessage, BadArgument)),
+    "a reply": Parser(_reply_of_a_peer, REPLIES, (MalformedMessage, Fault)),
     "JSON": Parser(
-        _of_text(lambda text: text_input.parse(text, "f")), _texts(CONFIG, "[1, 2.5e3, null]"), (BadArgument,)
+        _of_text(lambda text: text_input.parse_json(text, "f")),
+        _texts(CONFIG, "[1, 2.5e3, null]"),
+        (BadArgument,),
     ),
     "JSON lines": Parser(
-        _of_text(lambda text: list(text_input.values(text, "f"))),
+        _of_text(lambda text: list(text_input.iter_json_values(text, "f"))),
         _texts('{"a": 1}\n{"b": [2]}\n', "[1,\n2]"),
         (BadArgument,),
     ),
     "config.json": Parser(
         _of_text(lambda text: parse(text, Path("/c/config.json"))), _texts(CONFIG), (ConfigError,)
     ),
-    "secrets": Parser(_of_text(lambda text: accounts_in(text, "f")), _texts(ACCOUNTS), (ConfigError,)),
+    "secrets": Parser(_of_text(lambda text: parse_accounts(text, "f")), _texts(ACCOUNTS), (ConfigError,)),
     "cron": Parser(
         _of_text(check_cron),
         _texts("*/5 2-4,6 1 jan mon-fri", "0 3 1 * *", "15 9 * * 7"),
         (BadArgument,),
     ),
-    "a time": Parser(_of_text(times.seconds), _texts("1h30m", "90", "1.5s", "7d"), (BadArgument,)),
+    "a time": Parser(_of_text(times.parse_duration), _texts("1h30m", "90", "1.5s", "7d"), (BadArgument,)),
     "a moment": Parser(
-        _of_text(times.instant),
+        _of_text(times.parse_timestamp),
         _texts("2026-12-24T18:00", "2026-12-24T18:00:01.5+01:00", "1700000000"),
         (BadArgument,),
     ),
     "addresses": Parser(
-        _of_text(cluster_named), _texts("a:1,[::1]:2", "https://a:b@c.example:7401/RPC2"), ()
+        _of_text(parse_cluster_location), _texts("a:1,[::1]:2", "https://a:b@c.example:7401/RPC2"), ()
     ),
 }

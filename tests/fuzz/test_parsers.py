@@ -20,7 +20,7 @@ def fault_of(parser: Parser, data: bytes) -> str:
     try:
         parser.run(data)
     except parser.refusals as error:
-        if not console.in_line(str(error)).isprintable():
+        if not console.escape_line(str(error)).isprintable():
             return f"its refusal cannot be printed: {error!r}"
     except Exception as error:
         return f"{type(error).__name__}: {error}"

@@ -11,8 +11,8 @@ from typing import Any
 import pytest
 
 from glassraft.explanation import Answer, Condition
-from glassraft.gui.controllers.base import Action, Link, NodeChange
-from glassraft.gui.event_sources.base import Source
+from glassraft.gui.controllers.base import Action, Link, NodeOperation
+from glassraft.gui.event_sources.base import EventSource
 
 SIZE = (1440, 960)
 
@@ -57,9 +57,9 @@ class Hands:
         self.threads.add(threading.current_thread().name)
         self.asked.append((what, id))
 
-    def change(self, what: NodeChange, id: int) -> None:
+    def change_node(self, operation: NodeOperation, id: int) -> None:
         """Remember."""
-        self._note(what, id)
+        self._note(operation, id)
 
     def add_node(self) -> str:
         """Remember."""
@@ -74,7 +74,7 @@ class Hands:
         self._note(("cut" if cut else how) + " one way" * one_way, len(links))
         self.links = list(links)
 
-    def submit_samples(self) -> str | None:
+    def submit_sample_jobs(self) -> str | None:
         """Remember."""
         self._note("submit", 0)
         return "6 sample jobs were submitted"
@@ -85,7 +85,7 @@ class Hands:
         taken = Condition("one of them is free", False, "4 of its queue run")
         return Answer(f"Why does job {job} wait?", (taken,), "It is next.")
 
-    def can(self, action: Action, id: int) -> tuple[bool, str]:
+    def can_perform(self, action: Action, id: int) -> tuple[bool, str]:
         """Whatever is not refused."""
         return action not in self.refusals, self.refusals.get(action, "")
 
@@ -119,23 +119,23 @@ class Person(AtTheScreen):
     """Someone at the cluster's window."""
 
     def __init__(self, window: "object", display: str) -> None:
-        from glassraft.gui.windows.main import Window
+        from glassraft.gui.windows.main import MainWindow
 
-        assert isinstance(window, Window)
+        assert isinstance(window, MainWindow)
         super().__init__(window.root, display)
         self.window = window
 
     def waits_for_frames(self, count: int) -> None:
         """Let the window draw so many frames."""
-        wanted = self.window.frames + count
-        self.waits(lambda: self.window.frames >= wanted)
+        wanted = self.window.frame_count + count
+        self.waits(lambda: self.window.frame_count >= wanted)
 
     def clicks(self, panel: str, what: tuple[str | int, ...], button: int = 1) -> None:
         """Move the real pointer to a place in a panel and press its button."""
-        spot = next(spot for spot in self.window.panels.spots[panel] if spot.what == what)
+        spot = next(spot for spot in self.window.panels.hit_areas[panel] if spot.target == what)
         canvas = self.window.panels.painters[panel].canvas
-        x = canvas.winfo_rootx() + round((spot.box.x0 + spot.box.x1) / 2)
-        y = canvas.winfo_rooty() + round((spot.box.y0 + spot.box.y1) / 2)
+        x = canvas.winfo_rootx() + round((spot.region.x0 + spot.region.x1) / 2)
+        y = canvas.winfo_rooty() + round((spot.region.y0 + spot.region.y1) / 2)
         self.does("mousemove", str(x), str(y), "click", str(button))
 
     def drags(self, panel: str, *places: tuple[float, float]) -> None:
@@ -192,12 +192,12 @@ def hands(tmp_path: Path) -> Hands:
 def open_window(display: str, hands: Hands, monkeypatch: pytest.MonkeyPatch) -> Iterator[OpenWindow]:
     """`open_window(source, members)`: a window, and a person at it; closed after the test."""
     monkeypatch.setenv("DISPLAY", display)
-    from glassraft.gui.windows.main import Window
+    from glassraft.gui.windows.main import MainWindow
 
-    opened: list[Window] = []
+    opened: list[MainWindow] = []
 
-    def open_it(source: Source, members: list[int], **more: Any) -> Person:
-        window = Window("Glassraft", members, hands, source, **more)
+    def open_it(source: EventSource, members: list[int], **more: Any) -> Person:
+        window = MainWindow("Glassraft", members, hands, source, **more)
         opened.append(window)
         person = Person(window, display)
         person.points(1400, 950)

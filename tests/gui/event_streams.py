@@ -8,7 +8,7 @@ import time
 from typing import Any
 
 from glassraft.events import Event
-from glassraft.gui.event_sources.base import Batch, Item, Standing
+from glassraft.gui.event_sources.base import EventBatch, NodeStatus, SourceItem
 
 MEMBERS = [1, 2, 3, 4, 5]
 
@@ -239,7 +239,7 @@ class CalmCluster:
         self._taken = 0
         self._beat = self._entry = 0.0
         self._committed = 0
-        self._standings: list[Standing] = [Standing(id, "running", 0.0) for id in self.members]
+        self._standings: list[NodeStatus] = [NodeStatus(id, "running", 0.0) for id in self.members]
 
     def start(self) -> None:
         """Elect a leader at once."""
@@ -253,7 +253,7 @@ class CalmCluster:
     def kill(self, id: int, state: str = "refusing") -> None:
         """The node is gone from now on; "silent" for one that is paused."""
         self.gone[id] = state
-        self._standings.append(Standing(id, state, time.time()))  # type: ignore[arg-type]
+        self._standings.append(NodeStatus(id, state, time.time()))  # type: ignore[arg-type]
 
     def back(self, id: int) -> None:
         """The node is there again."""
@@ -262,19 +262,19 @@ class CalmCluster:
             self.script.ends[id] = 0
             self.script.term(id, self.script.terms[self.leader])
             self.script.append(id, self.script.ends[self.leader], term=self.script.terms[self.leader])
-        self._standings.append(Standing(id, "running", time.time()))
+        self._standings.append(NodeStatus(id, "running", time.time()))
 
-    def take(self) -> list[Item]:
+    def drain(self) -> list[SourceItem]:
         """What has happened since."""
         self._go_on(time.time())
         fresh = self.script.events[self._taken :]
         self._taken = len(self.script.events)
         standings, self._standings = self._standings, []
-        items: list[Item] = list(standings)
+        items: list[SourceItem] = list(standings)
         for id in self.members:
             events = [event for event in fresh if event["node"] == id]
             if events:
-                items.append(Batch(id, events, time.time()))
+                items.append(EventBatch(id, events, time.time()))
         return items
 
     def stop(self) -> None:

@@ -6,9 +6,9 @@ Not a test. Five nodes, logs of 10,000 entries that grow, and as many messages o
 import sys
 import time
 
-from glassraft.gui.event_sources.base import Batch, Item, Standing
+from glassraft.gui.event_sources.base import EventBatch, NodeStatus, SourceItem
 from glassraft.gui.state.model import Model
-from glassraft.gui.windows.main import Window
+from glassraft.gui.windows.main import MainWindow
 from tests.gui.conftest import Hands
 from tests.gui.event_streams import MEMBERS, Script
 
@@ -37,10 +37,12 @@ class BusyCluster:
     def start(self) -> None: ...
     def stop(self) -> None: ...
 
-    def take(self) -> list[Item]:
+    def drain(self) -> list[SourceItem]:
         """What has happened since the last call."""
         script, now = self._script, time.time()
-        items: list[Item] = [] if self._has_begun else [Standing(id, "running", now) for id in MEMBERS]
+        items: list[SourceItem] = (
+            [] if self._has_begun else [NodeStatus(id, "running", now) for id in MEMBERS]
+        )
         self._has_begun = True
         script.at = now - script.zero
         due = int(script.at * VOTES_A_SECOND)
@@ -54,16 +56,16 @@ class BusyCluster:
                     script.replicate(1, follower, 1)
         script.append(1, 1)
         events, script.events = script.events, []
-        items += [Batch(id, [each for each in events if each["node"] == id], now) for id in MEMBERS]
+        items += [EventBatch(id, [each for each in events if each["node"] == id], now) for id in MEMBERS]
         return items
 
 
-class Timed(Window):
+class Timed(MainWindow):
     """A window that notes how long its steps take, by the clock and by the processor."""
 
-    def _step(self) -> None:
+    def _run_frame_step(self) -> None:
         wall, used = time.perf_counter(), time.thread_time()
-        super()._step()
+        super()._run_frame_step()
         TOOK.append((time.perf_counter() - wall, time.thread_time() - used))
         FLYING.append(_flying(self.model))
 
@@ -73,7 +75,7 @@ FLYING: list[int] = []
 
 
 def _flying(model: Model) -> int:
-    return sum(glide.share(model.now) >= 0 for glide in model.traffic.glides.values())
+    return sum(glide.progress(model.now) >= 0 for glide in model.traffic.animations.values())
 
 
 def main() -> None:
@@ -88,7 +90,9 @@ def main() -> None:
         times = sorted(took[at] * 1000 for took in steps)
         print(f"{name}: p50 {times[len(times) // 2]:.1f} ms, p99 {times[len(times) * 99 // 100]:.1f} ms")
     flying = sorted(FLYING)[len(FLYING) // 2]
-    print(f"{len(steps)} steps in {window.frames} frames, {flying} messages on their way, {sys.platform}")
+    print(
+        f"{len(steps)} steps in {window.frame_count} frames, {flying} messages on their way, {sys.platform}"
+    )
 
 
 if __name__ == "__main__":

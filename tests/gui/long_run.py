@@ -14,7 +14,7 @@ from pathlib import Path
 
 from glassraft.gui.controllers.base import ReadOnlyControls
 from glassraft.gui.event_sources.base import RecordedSource
-from glassraft.gui.windows.main import Window
+from glassraft.gui.windows.main import MainWindow
 from tests.gui.event_streams import MEMBERS, Script
 
 ENTRIES_A_TERM = 2000
@@ -55,7 +55,7 @@ def _reach_all(script: Script, what: str) -> None:
     script.write(leader, "answer", method="Submit", ms=1.0 + last % 7 / 10, outcome="ok", index=last, jobs=1)
 
 
-class Timed(Window):
+class Timed(MainWindow):
     """A window that says how long the first picture and the last took, and closes."""
 
     def __init__(self, folder: Path) -> None:
@@ -63,12 +63,12 @@ class Timed(Window):
         source = RecordedSource(folder)
         super().__init__("long", source.ids, ReadOnlyControls("the run is over", folder), source)
 
-    def _step(self) -> None:
-        super()._step()
+    def _run_frame_step(self) -> None:
+        super()._run_frame_step()
         passed_s = time.perf_counter() - self.began
-        if self.frames and not self.first_s:
+        if self.frame_count and not self.first_s:
             self.first_s = passed_s
-        if self.frames and self._unread is None:
+        if self.frame_count and self._unloaded_events is None:
             count = sum(node.last_seq for node in self.model.fold.nodes.values())
             print(
                 f"{count:,} events: the first picture after {self.first_s:.1f} s, all after {passed_s:.1f} s"

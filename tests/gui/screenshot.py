@@ -17,7 +17,7 @@ from pathlib import Path
 
 import visualizer
 from glassraft.client.client import JobQueue
-from glassraft.gui.controllers.live import SAMPLES, ProcessControls
+from glassraft.gui.controllers.live import SAMPLE_JOBS, ProcessControls
 from tests.support.live_cluster import Cluster, Ports, write_config
 
 SCREEN = "1360x900x24"
@@ -31,7 +31,7 @@ def submit(cluster: Cluster, ended: threading.Event) -> None:
     """Sample jobs, one after the other."""
     with JobQueue(tuple(cluster.config.addresses().values())) as queue:
         while not ended.wait(SUBMIT_EVERY_S):
-            queue.submit_many(SAMPLES)
+            queue.submit_many(SAMPLE_JOBS)
 
 
 def direct(cluster: Cluster, file: Path, ended: threading.Event) -> None:

@@ -11,7 +11,7 @@ import pytest
 import visualizer
 from glassraft.errors import GlassraftError
 from glassraft.gui.event_sources.base import RecordedSource
-from glassraft.util.console import command_line
+from glassraft.util.console import quote_command
 from tests.gui.event_files import write_logs
 
 
@@ -29,7 +29,7 @@ def test_it_has_all_that_the_folder_has(packed: Path) -> None:
     assert source.ids == folder.ids
     assert list(source.events()) == list(folder.events())
     source.stop()
-    assert not source.folder.exists()
+    assert not source.directory.exists()
 
 
 def test_how_it_is_opened_can_be_pasted(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -37,8 +37,8 @@ def test_how_it_is_opened_can_be_pasted(tmp_path: Path, capsys: pytest.CaptureFi
     file = tmp_path / "a run.pyz"
     visualizer.pack_run(file, tmp_path)
     said = capsys.readouterr().out
-    assert f"`{command_line('python', file)}`" in said
-    assert command_line("--logs", file) in said
+    assert f"`{quote_command('python', file)}`" in said
+    assert quote_command("--logs", file) in said
 
 
 def test_it_opens_by_itself_where_nothing_else_is(packed: Path, tmp_path: Path) -> None:

@@ -2,19 +2,19 @@
 
 import pytest
 
-from glassraft.gui.state.client_latency import Calls
+from glassraft.gui.state.client_latency import ClientLatency
 
 
-def told(*rows: tuple[float, float, str]) -> Calls:
+def told(*rows: tuple[float, float, str]) -> ClientLatency:
     """Of answers as (when, after how many milliseconds, outcome)."""
-    calls = Calls()
+    calls = ClientLatency()
     for at, ms, outcome in rows:
         event = {"event": "answer", "method": "Submit", "ms": ms, "outcome": outcome}
-        calls.take(event | ({"index": 1} if outcome == "ok" else {}), at)
+        calls.record_event(event | ({"index": 1} if outcome == "ok" else {}), at)
     return calls
 
 
-def outages(calls: Calls) -> list[tuple[float, float]]:
+def outages(calls: ClientLatency) -> list[tuple[float, float]]:
     return [(round(each.start, 3), round(each.end, 3)) for each in calls.outages]
 
 
@@ -40,11 +40,11 @@ def test_where_nobody_asks_again_an_outage_ends_with_the_last_refusal() -> None:
 
 def test_a_fault_of_the_caller_is_no_outage_and_a_read_no_command() -> None:
     calls = told((10, 1, "not_found"), (11, 1, "bad_argument"))
-    calls.take({"event": "answer", "method": "List", "ms": 1.0, "outcome": "ok"}, 12)
+    calls.record_event({"event": "answer", "method": "List", "ms": 1.0, "outcome": "ok"}, 12)
     assert not calls
 
 
 @pytest.mark.parametrize(("most", "expected"), [(100, [1, 30, 2]), (2, [30, 2]), (1, [30])])
 def test_of_each_part_the_slowest_answer_counts(most: int, expected: list[float]) -> None:
     calls = told((10.01, 1, "ok"), (10.31, 30, "ok"), (10.35, 4, "ok"), (11.71, 2, "ok"), (99, 7, "ok"))
-    assert [ms for _, ms in calls.slowest(10, 12, most)] == expected
+    assert [ms for _, ms in calls.peak_latencies(10, 12, most)] == expected

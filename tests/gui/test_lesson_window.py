@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.learning.course import parts_of
-from glassraft.learning.playground_runner import Guide
+from glassraft.learning.course import read_lesson_parts
+from glassraft.learning.playground_runner import PlaygroundLessonRunner
 from tests.gui.conftest import Person
 
 pytestmark = pytest.mark.skipif(shutil.which("xdotool") is None, reason="xdotool is not installed")
@@ -36,8 +36,8 @@ def pupil(display: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iter
     from glassraft.gui.windows.lesson import LessonWindow
 
     (tmp_path / "24_two.txt").write_text(LESSON, "utf-8")
-    guide = Guide(parts_of(tmp_path / "24_two.txt"))
-    window = LessonWindow(guide, moves=False)
+    guide = PlaygroundLessonRunner(read_lesson_parts(tmp_path / "24_two.txt"))
+    window = LessonWindow(guide, animate=False)
     person = Person(window, display)
     person.points(700, 400)  # keys go to the window under the pointer
     window.start()
@@ -50,20 +50,20 @@ def pupil(display: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iter
 def test_a_letter_pressed_too_late_changes_no_cluster(pupil: Person) -> None:
     guide = pupil.window.guide
     pupil.presses("b")
-    pupil.waits(lambda: guide.guess == 1)
+    pupil.waits(lambda: guide.selected_choice == 1)
     pupil.presses("space")
-    pupil.waits(lambda: guide.has_happened)
-    happened = guide.playground.here
+    pupil.waits(lambda: guide.has_step_run)
+    happened = guide.playground.current
     pupil.presses("a", "v")  # a letter that is no answer still does what it does elsewhere
     pupil.waits(lambda: pupil.window.view.tab == "messages")
-    assert (guide.playground.here, guide.guess) == (happened, 1)
+    assert (guide.playground.current, guide.selected_choice) == (happened, 1)
 
 
 def test_a_step_that_cannot_be_carried_out_says_why(pupil: Person) -> None:
     window, guide = pupil.window, pupil.window.guide
-    while guide.at < guide.count - 1:
-        guide.go_on()
+    while guide.step_index < guide.step_count - 1:
+        guide.advance()
     pupil.presses("space")
     pupil.waits(lambda: window.view.notice != "")
     assert window.view.notice.startswith("'timeot n1': 'timeot' is no word of a scenario")
-    assert (guide.at, guide.has_happened) == (guide.count - 1, False)
+    assert (guide.step_index, guide.has_step_run) == (guide.step_count - 1, False)

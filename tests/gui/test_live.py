@@ -12,7 +12,7 @@ from glassraft.gui.event_sources.live import LiveSource
 from glassraft.gui.state.model import Model
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import Supervisor, ask_state
-from glassraft.supervisor.admin_client import make_leader, remove_server
+from glassraft.supervisor.admin_client import remove_server, transfer_leadership
 from tests.conftest import MakeCluster
 
 
@@ -29,8 +29,8 @@ def watch(model: Model, source: LiveSource, until: Callable[[], bool]) -> None:
     """Go on as a window would, until something has come about."""
     deadline = time.monotonic() + 20
     while not until():
-        assert time.monotonic() < deadline, {id: model.state(id) for id in model.ids}
-        model.put(source.take())
+        assert time.monotonic() < deadline, {id: model.node_state(id) for id in model.ids}
+        model.enqueue(source.drain())
         model.advance(time.time())
         time.sleep(0.01)
 
@@ -43,21 +43,23 @@ def test_a_real_cluster_is_watched_through_a_kill_and_a_pause(
     source, model = LiveSource(cluster.config.nodes, cluster.config.log_file), Model([1, 2, 3])
     sources.append(source)
     source.start()
-    watch(model, source, lambda: model.leader is not None and all(map(model.runs, model.ids)))
+    watch(model, source, lambda: model.leader is not None and all(map(model.is_running, model.ids)))
     first = model.leader
     assert first is not None
     cluster.supervisor.kill(first.id)
-    watch(model, source, lambda: model.state(first.id) == "killed")
+    watch(model, source, lambda: model.node_state(first.id) == "killed")
     written = list(read_node(cluster.config.folders.logs, first.id))
     assert model.node(first.id).last_seq == written[-1]["seq"], "also what it could tell nobody"
     watch(model, source, lambda: model.leader is not None)
     second = model.leader
     assert second is not None
     assert second.id != first.id
-    assert model.lanes[first.id].open is None
+    assert model.timelines[first.id].current_span is None
     cluster.supervisor.restart(first.id)
     watch(
-        model, source, lambda: model.runs(first.id) and model.node(first.id).last_index >= second.last_index
+        model,
+        source,
+        lambda: model.is_running(first.id) and model.node(first.id).last_index >= second.last_index,
     )
     told = [sentence.text for sentence in model.sentences if sentence.node == first.id]
     assert "was killed; its log stays on disk" in told
@@ -78,18 +80,18 @@ def test_who_joined_elsewhere_is_watched_and_who_is_removed_is_marked(
     source, model = LiveSource(cluster.config.nodes[:2]), Model([1, 2])
     sources.append(source)
     source.start()
-    watch(model, source, lambda: model.ids == (1, 2, 3) and model.runs(3))
+    watch(model, source, lambda: model.ids == (1, 2, 3) and model.is_running(3))
     with closing(LeaderClient(list(cluster.config.addresses().values()))) as calls:
-        make_leader(calls, 1)
+        transfer_leadership(calls, 1)
         watch(model, source, lambda: model.leader is not None and model.leader.id == 1)
         remove_server(calls, 3, timeout_s=20)
-    watch(model, source, lambda: model.state(3) == "outside")
+    watch(model, source, lambda: model.node_state(3) == "outside")
 
 
 def pause_and_resume(model: Model, source: LiveSource, supervisor: Supervisor, id: int) -> None:
     """A paused node is silent, which is not the same as gone; its lane says from when to when."""
     supervisor.pause(id)
-    watch(model, source, lambda: model.state(id) == "paused")
+    watch(model, source, lambda: model.node_state(id) == "paused")
     supervisor.resume(id)
-    watch(model, source, lambda: model.runs(id))
-    assert any(span.paused for span in model.lanes[id].spans)
+    watch(model, source, lambda: model.is_running(id))
+    assert any(span.paused for span in model.timelines[id].spans)

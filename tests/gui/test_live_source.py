@@ -14,7 +14,7 @@ import pytest
 
 from glassraft.config import NodeAddress
 from glassraft.events import Event
-from glassraft.events.reader import read_after
+from glassraft.events.reader import read_events_after
 from glassraft.gui.event_sources import live
 from glassraft.gui.event_sources.live import LiveSource
 from glassraft.gui.state.model import Model
@@ -49,7 +49,7 @@ class Watched:
         deadline = time.monotonic() + PATIENCE_S
         while not is_so(self.model):
             assert time.monotonic() < deadline, [each.text for each in self.model.sentences]
-            self.model.put(self.source.take())
+            self.model.enqueue(self.source.drain())
             self.model.advance(time.time())
             time.sleep(0.01)
 
@@ -85,7 +85,7 @@ def test_the_window_says_why_a_node_tells_it_nothing(watch: Watch) -> None:
     watched.until(lambda model: model.sentences)
     [said] = watched.model.sentences
     assert said.text == "tells nothing: apps may not call Events: that takes the right watch"
-    assert watched.model.state(1) == "unknown"
+    assert watched.model.node_state(1) == "unknown"
 
 
 def test_what_is_over_in_a_moment_is_not_told(watch: Watch) -> None:
@@ -113,11 +113,11 @@ def test_a_window_that_stood_still_itself_takes_no_node_for_paused(
             time.sleep(0.1)
         return []
 
-    monkeypatch.setattr(live, "SILENT_AFTER_S", 0.05)
+    monkeypatch.setattr(live, "RESPONSE_TIMEOUT_S", 0.05)
     monkeypatch.setattr(live, "wall_clock", lambda: true_clock() + lost_s[0])
     source = watch(answer).source
     eventually(lambda: len(asked) > 1)
-    assert "silent" not in [getattr(item, "state", "") for item in source.take()][:1]
+    assert "silent" not in [getattr(item, "state", "") for item in source.drain()][:1]
 
 
 def test_a_node_whose_events_cannot_be_read_is_asked_again_and_told_of(watch: Watch) -> None:
@@ -141,7 +141,7 @@ def test_the_queue_is_asked_about_again_though_an_answer_cannot_be_read(
         asked.append(stale)
         return {}
 
-    monkeypatch.setattr(live, "OVERVIEW_S", 0.01)
+    monkeypatch.setattr(live, "OVERVIEW_INTERVAL_S", 0.01)
     watched = watch(lambda since: [])
     watched.server.register_function(stats, "Stats")
     watched.until(lambda model: len(asked) > 2)
@@ -163,10 +163,10 @@ def test_a_node_that_stops_was_not_killed_though_it_says_so_after_it_has_ceased_
 
     def look(log: Path, seq: int) -> list[Event]:
         looks.append(seq)
-        return read_after(log, seq)
+        return read_events_after(log, seq)
 
-    monkeypatch.setattr(live, "read_after", look)
-    monkeypatch.setattr(live, "STOPS_WITHIN_S", PATIENCE_S)
+    monkeypatch.setattr(live, "read_events_after", look)
+    monkeypatch.setattr(live, "NODE_SHUTDOWN_TIMEOUT_S", PATIENCE_S)
     script, log = Script(time.time(), [1]), tmp_path / "node-1.jsonl"
     script.start(1)
     pid = os.getpid() if stops else ended_process()
@@ -174,17 +174,17 @@ def test_a_node_that_stops_was_not_killed_though_it_says_so_after_it_has_ceased_
         event["pid"] = pid
     log.write_text("".join(json.dumps(event) + "\n" for event in script.events))
     watched = watch(lambda since: script.events[since:], log)
-    watched.until(lambda model: model.runs(1))
+    watched.until(lambda model: model.is_running(1))
     watched.server.stop(0.0)
     if stops:
         watched.until(lambda model: len(looks) > 3)
-        assert watched.model.runs(1)
+        assert watched.model.is_running(1)
         with log.open("a") as file:
             file.write(json.dumps(script.write(1, "stop", reason="stopped by SIGINT")) + "\n")
-    watched.until(lambda model: not model.runs(1))
+    watched.until(lambda model: not model.is_running(1))
     seen = "stopped" if stops else "killed"
-    assert watched.model.state(1) == seen
-    assert [mark.kind for mark in watched.model.lanes[1].marks] == [seen]
+    assert watched.model.node_state(1) == seen
+    assert [mark.kind for mark in watched.model.timelines[1].markers] == [seen]
 
 
 def test_a_window_begins_anew_with_another_cluster(open_window: OpenWindow) -> None:
@@ -210,13 +210,13 @@ def test_a_window_begins_anew_with_another_cluster(open_window: OpenWindow) -> N
     try:
         person = open_window(LiveSource([NodeAddress(1, "127.0.0.1", server.port)]), [1])
         window = person.window
-        person.waits(lambda: window.model.measures.submitted == 7)
+        person.waits(lambda: window.model.metrics.submitted == 7)
         person.presses("1", "Right")
         running[0] = new
-        person.waits(lambda: window.model.measures.submitted == 2)
+        person.waits(lambda: window.model.metrics.submitted == 2)
         assert (window.model.commit_index, window.model.ids, window.view.selected) == (3, (1,), None)
-        assert window.model.zero == new.zero
-        assert set(window.model.measures.jobs) == {"new0", "new1"}
+        assert window.model.start_time == new.zero
+        assert set(window.model.metrics.jobs) == {"new0", "new1"}
         person.waits(lambda: "another cluster runs here now" in shown(person, "cluster"))
     finally:
         server.stop(0.0)
@@ -237,7 +237,7 @@ def test_a_clock_that_is_set_back_stops_no_picture(
     try:
         person = open_window(LiveSource([NodeAddress(1, "127.0.0.1", server.port)]), [1])
         model = person.window.model
-        person.waits(lambda: model.runs(1))
+        person.waits(lambda: model.is_running(1))
         monkeypatch.setattr(time, "time", lambda: true_time() - 600)
         script.zero, seen = time.time(), model.now
         script.term(1, 7)

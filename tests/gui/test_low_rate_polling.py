@@ -13,19 +13,24 @@ from types import SimpleNamespace
 import pytest
 
 from glassraft import JobQueue
-from glassraft.events import Event, EventWriter, nodes, read_node
+from glassraft.events import Event, EventWriter, list_node_ids, read_node
 from glassraft.gui.event_sources import poll_policy
-from glassraft.gui.event_sources.base import Batch
-from glassraft.gui.event_sources.fast_scan import Skimmed, rare_in_routine, skim
+from glassraft.gui.event_sources.base import EventBatch
+from glassraft.gui.event_sources.fast_scan import ScannedBatch, match_routine_events, scan_batch
 from glassraft.gui.event_sources.live import LiveSource
-from glassraft.gui.event_sources.poll_policy import ATTENDS_S, BUSY_BYTES_PER_S, Attention, is_crowded
-from glassraft.gui.scene.playback_controls import GLANCES
+from glassraft.gui.event_sources.poll_policy import (
+    BUSY_BYTES_PER_S,
+    FULL_RATE_DURATION_S,
+    PollPolicy,
+    has_too_few_cpus,
+)
+from glassraft.gui.scene.playback_controls import LOW_RATE_NOTICE
 from glassraft.gui.state import event_history as tapes
 from glassraft.gui.state.event_history import EventHistory
 from glassraft.gui.state.model import Model
 from glassraft.gui.state.playback import Playback
 from glassraft.simulation.run import simulate
-from glassraft.simulation.scenario import Scenario, clusters, played
+from glassraft.simulation.scenario import Scenario, run_transcript, split_by_cluster
 from glassraft.simulation.world import recording
 from glassraft.supervisor import ask_state
 from tests.conftest import MakeCluster
@@ -42,10 +47,10 @@ def as_answer(lines: list[str]) -> str:
     return f"[{','.join(lines)}]"
 
 
-def skimmed(lines: list[str], until: float = float("inf")) -> Skimmed | None:
+def skimmed(lines: list[str], until: float = float("inf")) -> ScannedBatch | None:
     """As a poller would have it; None where they are no routine."""
-    rare = rare_in_routine(as_answer(lines), len(lines))
-    return None if rare is None else skim(as_answer(lines), rare, until)
+    rare = match_routine_events(as_answer(lines), len(lines))
+    return None if rare is None else scan_batch(as_answer(lines), rare, until)
 
 
 def known(model: Model, id: int) -> object:
@@ -65,7 +70,7 @@ def test_the_gist_of_routine_folds_to_the_state_that_all_of_it_does(
     monkeypatch.setattr(recording, "EventWriter", with_many_states)
     simulate(seed, record=tmp_path)
     chance, passed_over = Random(seed), 0
-    for id in nodes(tmp_path):
+    for id in list_node_ids(tmp_path):
         lines, following, glancing = lines_of(tmp_path, id), Model([id]), Model([id])
         has_started = True
         while lines:
@@ -75,9 +80,9 @@ def test_the_gist_of_routine_folds_to_the_state_that_all_of_it_does(
             routine = None if has_started else routine  # a window attends to what comes after a start
             has_started = events[-1]["event"] == "start"
             for event in events:
-                following.happens(event["ts"], event, following=True)
+                following.apply_item(event["ts"], event, animate=True)
             for what in [routine] if routine else events:
-                glancing.happens(events[-1]["ts"], what, following=True)
+                glancing.apply_item(events[-1]["ts"], what, animate=True)
             passed_over += len(some) if routine else 0
             assert known(glancing, id) == known(following, id), some
         assert glancing.invariants is not None
@@ -93,7 +98,9 @@ def busy(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """The event files of three nodes that commit job after job, some together."""
     folder = tmp_path_factory.mktemp("busy")
     jobs = "".join(f"propose n1 {' '.join(f'j{n}x{m}' for m in range(1 + n % 3))}\n" for n in range(60))
-    played(clusters(f"cluster 3\ntimeout n1\n{jobs}heartbeat n1\n")[0], Scenario(record=folder))
+    run_transcript(
+        split_by_cluster(f"cluster 3\ntimeout n1\n{jobs}heartbeat n1\n")[0], Scenario(record=folder)
+    )
     return folder
 
 
@@ -107,7 +114,9 @@ def watched(folder: Path, *, glances: bool, every_s: float = 1.0) -> Playback:
             lines = list(together)
             events = [json.loads(line) for line in lines]
             end = max(end, events[-1]["ts"])
-            model.put([(glances and skimmed(lines)) or Batch(id, events, events[-1]["ts"], caught_up=False)])
+            model.enqueue(
+                [(glances and skimmed(lines)) or EventBatch(id, events, events[-1]["ts"], caught_up=False)]
+            )
     begin = next(read_node(folder, 1))["ts"] // every_s * every_s
     for step in range(-2, round((end - begin) / every_s) + 3):
         model.advance(begin + step * every_s + 0.18, budget_s=10)
@@ -116,29 +125,29 @@ def watched(folder: Path, *, glances: bool, every_s: float = 1.0) -> Playback:
 
 def test_all_jobs_are_counted_and_told(busy: Path) -> None:
     model = watched(busy, glances=True).present
-    assert model.measures.submitted == watched(busy, glances=False).present.measures.submitted == 120
-    assert model.measures.by_state() == {"ready": 120}
-    assert model.measures.commit_p50_ms() is not None
+    assert model.metrics.submitted == watched(busy, glances=False).present.metrics.submitted == 120
+    assert model.metrics.job_counts_by_state() == {"ready": 120}
+    assert model.metrics.commit_p50_ms() is not None
     runs = [each.text.partition(": ")[2] for each in model.sentences if each.text.startswith("runs ")]
     assert sum(1 if each.startswith("job ") else int(each.split()[0]) for each in runs) == 120
     assert not [each.text for each in model.sentences if "not committed" in each.text]
 
 
-@pytest.mark.parametrize("piece", [tapes.PIECE, 16])
+@pytest.mark.parametrize("piece", [tapes.CHUNK_SIZE, 16])
 def test_any_moment_of_what_was_skimmed_is_seen_again_as_it_was(
     piece: int, busy: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(tapes, "PIECE", piece)
+    monkeypatch.setattr(tapes, "CHUNK_SIZE", piece)
     glanced, followed = watched(busy, glances=True), watched(busy, glances=False)
     assert glanced.present.version < followed.present.version / 2, "less was read"
     moments = [event["ts"] for event in read_node(busy, 2) if event["event"] == "append"]
     for moment in Random(1).sample(moments, 12):
         for playback in (glanced, followed):
-            playback.go_to(moment + 0.001)
+            playback.seek(moment + 0.001)
         assert [known(glanced.model, id) for id in IDS] == [known(followed.model, id) for id in IDS]
     everything = moments[0], moments[-1], 100_000
-    assert [thing.what for thing in glanced.happened(*everything)] == [
-        thing.what for thing in followed.happened(*everything)
+    assert [thing.item for thing in glanced.items_between(*everything)] == [
+        thing.item for thing in followed.items_between(*everything)
     ]
 
 
@@ -148,7 +157,7 @@ def test_routine_ends_at_the_moment_that_all_nodes_are_seen_at(busy: Path) -> No
     part = skimmed(lines, until=events[29]["ts"])
     assert part is not None
     assert json.loads(part.text) == events[:30]
-    assert (part.count, part.seq, part.begins, part.ends) == (
+    assert (part.count, part.seq, part.first_ts, part.last_ts) == (
         30,
         events[29]["seq"],
         events[0]["ts"],
@@ -160,7 +169,7 @@ def test_routine_ends_at_the_moment_that_all_nodes_are_seen_at(busy: Path) -> No
 
 def test_only_the_commits_of_a_leader_that_all_follow_are_routine(tmp_path: Path) -> None:
     script = "cluster 3\ntimeout n1\ncut n3\npropose n1 a\nheal\ntimeout n2\npropose n2 b\n"
-    played(clusters(script)[0], Scenario(record=tmp_path))
+    run_transcript(split_by_cluster(script)[0], Scenario(record=tmp_path))
     turns: Counter[str] = Counter()
     for id in IDS:
         for line in lines_of(tmp_path, id):
@@ -185,9 +194,9 @@ def test_clients_who_are_not_served_are_no_routine(outcome: str, is_routine: boo
 
 def test_what_is_spelt_otherwise_or_comes_behind_a_gap_is_no_routine(busy: Path) -> None:
     lines = lines_of(busy, 1)[-20:]
-    assert rare_in_routine(as_answer(lines), 20) is not None
-    assert rare_in_routine(as_answer(lines), 21) is None
-    assert rare_in_routine(json.dumps([json.loads(line) for line in lines]), 20) is None
+    assert match_routine_events(as_answer(lines), 20) is not None
+    assert match_routine_events(as_answer(lines), 21) is None
+    assert match_routine_events(json.dumps([json.loads(line) for line in lines]), 20) is None
 
 
 # When
@@ -199,41 +208,41 @@ class Clock:
         monkeypatch.setattr(poll_policy, "wall_clock", lambda: self.now)
         monkeypatch.setattr(poll_policy, "time", SimpleNamespace(time=lambda: self.now + self.set_by))
 
-    def passes(self, seconds: float, paid: Attention, bytes_per_s: float) -> bool:
+    def passes(self, seconds: float, paid: PollPolicy, bytes_per_s: float) -> bool:
         """Three nodes write so much together; whether the window glances afterwards."""
         for _ in range(round(seconds * 4)):
             self.now += 0.25
             for id in IDS:
-                paid.came(id, round(bytes_per_s / 12))
-        return paid.glance(self.now) is not None
+                paid.record_bytes(id, round(bytes_per_s / 12))
+        return paid.low_rate_tick(self.now) is not None
 
 
 def test_it_glances_only_at_a_busy_cluster_and_when_left_alone(monkeypatch: pytest.MonkeyPatch) -> None:
     clock, busy, calm = Clock(monkeypatch), 2 * BUSY_BYTES_PER_S, BUSY_BYTES_PER_S / 2
-    paid = Attention(may_glance=True)
-    assert not clock.passes(2 * ATTENDS_S, paid, calm)
+    paid = PollPolicy(allow_low_rate=True)
+    assert not clock.passes(2 * FULL_RATE_DURATION_S, paid, calm)
     assert clock.passes(2, paid, busy)
-    assert paid.glance(1022.7) == 1022.0
-    paid.attend()
-    assert not clock.passes(ATTENDS_S - 1, paid, busy)
+    assert paid.low_rate_tick(1022.7) == 1022.0
+    paid.request_full_rate()
+    assert not clock.passes(FULL_RATE_DURATION_S - 1, paid, busy)
     assert clock.passes(2, paid, busy)
     assert not clock.passes(2, paid, calm)
     assert not clock.passes(3, paid, busy), "it does not flicker"
-    assert clock.passes(ATTENDS_S, paid, busy)
+    assert clock.passes(FULL_RATE_DURATION_S, paid, busy)
     clock.set_by = -600.0
     assert not clock.passes(1, paid, busy)
-    assert not clock.passes(2 * ATTENDS_S, Attention(may_glance=False), busy)
+    assert not clock.passes(2 * FULL_RATE_DURATION_S, PollPolicy(allow_low_rate=False), busy)
 
 
 def test_who_dozes_between_glances_is_woken_by_a_touch(monkeypatch: pytest.MonkeyPatch) -> None:
-    clock, paid = Clock(monkeypatch), Attention(may_glance=True)
-    assert clock.passes(2 * ATTENDS_S, paid, 2 * BUSY_BYTES_PER_S)
-    paid.doze(0.001)
-    dozer = threading.Thread(target=paid.doze, args=(3600,), daemon=True)
+    clock, paid = Clock(monkeypatch), PollPolicy(allow_low_rate=True)
+    assert clock.passes(2 * FULL_RATE_DURATION_S, paid, 2 * BUSY_BYTES_PER_S)
+    paid.sleep(0.001)
+    dozer = threading.Thread(target=paid.sleep, args=(3600,), daemon=True)
     dozer.start()
     dozer.join(0.05)
     assert dozer.is_alive()
-    paid.attend()
+    paid.request_full_rate()
     dozer.join(30)
     assert not dozer.is_alive()
 
@@ -252,7 +261,7 @@ def test_it_glances_only_where_it_takes_processors_from_the_nodes(
     processors: int, hosts: list[str], is_so: bool, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(os, "sched_getaffinity", lambda pid: range(processors), raising=False)
-    assert is_crowded(hosts) == is_so
+    assert has_too_few_cpus(hosts) == is_so
 
 
 @pytest.fixture
@@ -281,15 +290,15 @@ def test_a_window_glances_at_real_nodes_until_it_is_touched_or_one_is_killed(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(poll_policy, "BUSY_BYTES_PER_S", 1)
-    monkeypatch.setattr(poll_policy, "ATTENDS_S", 1.5)
+    monkeypatch.setattr(poll_policy, "FULL_RATE_DURATION_S", 1.5)
     cluster = make_cluster(3)
     source = LiveSource(cluster.config.nodes, cluster.config.log_file)
-    source.attention.may_glance = True  # however many processors there are
+    source.poll_policy.allow_low_rate = True  # however many processors there are
     person = open_window(source, list(IDS))
     model = person.window.model
 
     def glances() -> bool:
-        return GLANCES in shown(person, "time")
+        return LOW_RATE_NOTICE in shown(person, "time")
 
     with JobQueue(cluster.config.path) as queue:
         submitting.append(queue)
@@ -297,11 +306,11 @@ def test_a_window_glances_at_real_nodes_until_it_is_touched_or_one_is_killed(
         since, committed = model.now, model.commit_index
         person.waits(lambda: glances() and model.commit_index > committed + 20 and model.now > since + 1, 60)
         person.points(300, 300)
-        person.waits(lambda: not glances() and bool(model.traffic.glides))
+        person.waits(lambda: not glances() and bool(model.traffic.animations))
         kinds = {
-            thing.what["event"]
-            for thing in person.window.playback.happened(since, since + 1, 10_000)
-            if isinstance(thing.what, dict)
+            thing.item["event"]
+            for thing in person.window.playback.items_between(since, since + 1, 10_000)
+            if isinstance(thing.item, dict)
         }
         assert kinds >= {"send", "receive", "append", "commit", "apply"}
         person.waits(glances, 60)
@@ -315,7 +324,7 @@ def test_a_window_glances_at_real_nodes_until_it_is_touched_or_one_is_killed(
         submitting.clear()
         person.waits(
             lambda: (
-                model.measures.submitted
+                model.metrics.submitted
                 and model.commit_index == ask_state(cluster.config, model.leader.id)["commit_index"]
             ),
             60,

@@ -5,19 +5,19 @@ from collections import Counter, deque
 
 from glassraft.events import Fold
 from glassraft.gui.narration import phrases
-from glassraft.gui.narration.narrator import Narrator, Sentence, insert
-from glassraft.gui.narration.phrases import SECTIONS, entries, names
+from glassraft.gui.narration.narrator import Narrator, Sentence, insert_sentence
+from glassraft.gui.narration.phrases import SECTIONS_BY_RULE, format_entry_range, format_nodes
 from tests.gui.event_streams import MEMBERS, Script, story
 
 
 def tell(script: Script) -> list[Sentence]:
     narrator, fold, told = Narrator(), Fold(), deque[Sentence]()
     for event in script.events:
-        for sentence in narrator.take(event, fold):
-            insert(told, sentence)
+        for sentence in narrator.narrate(event, fold):
+            insert_sentence(told, sentence)
         fold.apply(event)
-    for sentence in narrator.rest():
-        insert(told, sentence)
+    for sentence in narrator.flush():
+        insert_sentence(told, sentence)
     return list(told)
 
 
@@ -288,15 +288,15 @@ def test_snapshots_and_what_the_log_forgets() -> None:
 def test_sentences_are_numbered_and_in_order() -> None:
     told = tell(story())
     assert [sentence.serial for sentence in told] == list(range(1, len(told) + 1))
-    assert {sentence.section for sentence in told} <= {*SECTIONS.values(), ""}
+    assert {sentence.section for sentence in told} <= {*SECTIONS_BY_RULE.values(), ""}
 
 
 def test_a_job_that_is_gone_may_have_been_purged_or_pruned() -> None:
-    assert phrases.told((Counter({("dead", ""): 1}), "a100")) == "job a100 is removed"
+    assert phrases.describe_job_transitions((Counter({("dead", ""): 1}), "a100")) == "job a100 is removed"
 
 
 def test_words() -> None:
-    assert names([2]) == "n2"
-    assert names([3, 1, 2], self_id=1) == "n2, n3 and itself"
-    assert entries(4, 4) == "entry 4"
-    assert entries(4, 6) == "entries 4 to 6"
+    assert format_nodes([2]) == "n2"
+    assert format_nodes([3, 1, 2], self_id=1) == "n2, n3 and itself"
+    assert format_entry_range(4, 4) == "entry 4"
+    assert format_entry_range(4, 6) == "entries 4 to 6"

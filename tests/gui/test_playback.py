@@ -6,26 +6,26 @@ from collections.abc import Callable, Iterable
 
 import pytest
 
-from glassraft.gui.event_sources.base import Batch, Standing
+from glassraft.gui.event_sources.base import EventBatch, NodeStatus
 from glassraft.gui.state import event_history as tapes
 from glassraft.gui.state.event_history import EventHistory
 from glassraft.gui.state.model import Model
 from glassraft.gui.state.playback import Playback
-from glassraft.gui.state.traffic import arrivals_in
+from glassraft.gui.state.traffic import find_arrival_times
 from tests.gui.event_streams import MEMBERS, Script, story
 
 FRAME_S = 0.02
 
 
-def watch(script: Script, until_s: float, *standings: Standing, live: bool = True) -> Playback:
+def watch(script: Script, until_s: float, *standings: NodeStatus, live: bool = True) -> Playback:
     """A window's model that has seen the script up to then, frame by frame."""
     history = EventHistory()
     model = Model(MEMBERS, history)
     model.advance(script.zero - 10)
     for node in MEMBERS:
         events = [event for event in script.events if event["node"] == node]
-        model.put([Batch(node, events, script.zero + script.at, caught_up=False)])
-    model.put(standings)
+        model.enqueue([EventBatch(node, events, script.zero + script.at, caught_up=False)])
+    model.enqueue(standings)
     for frame in range(round((until_s + 1) / FRAME_S) + 1):
         model.advance(script.zero - 1 + frame * FRAME_S, budget_s=10)
     return Playback(model, history, live=live)
@@ -38,23 +38,25 @@ def script() -> Script:
     return script
 
 
-@pytest.fixture(params=[tapes.PIECE, 16, 1], ids=lambda size: f"pieces of {size}")
+@pytest.fixture(params=[tapes.CHUNK_SIZE, 16, 1], ids=lambda size: f"pieces of {size}")
 def watched(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch, script: Script) -> Playback:
-    monkeypatch.setattr(tapes, "PIECE", request.param)
-    return watch(script, 15.0, Standing(4, "refusing", script.zero + 12.5))
+    monkeypatch.setattr(tapes, "CHUNK_SIZE", request.param)
+    return watch(script, 15.0, NodeStatus(4, "refusing", script.zero + 12.5))
 
 
 def facts(model: Model) -> dict[int, object]:
-    return {id: (model.node(id).whole(), model.state(id), model.last_heard_s(id)) for id in MEMBERS}
+    return {
+        id: (model.node(id).whole(), model.node_state(id), model.seconds_since_activity(id)) for id in MEMBERS
+    }
 
 
 def test_a_past_moment_is_as_it_was_then(watched: Playback, script: Script) -> None:
     """To and fro, against a window that was not told of anything later."""
     for at_s in (14.0, 0.5, 2.95, 7.7, 11.5, 3.0, 13.9, 7.55):
-        watched.go_to(script.zero + at_s)
-        then = watch(script, at_s + 0.18, Standing(4, "refusing", script.zero + 12.5)).present
+        watched.seek(script.zero + at_s)
+        then = watch(script, at_s + 0.18, NodeStatus(4, "refusing", script.zero + 12.5)).present
         assert watched.model.now == pytest.approx(then.now, abs=FRAME_S)
-        watched.go_to(then.now)
+        watched.seek(then.now)
         assert facts(watched.model) == facts(then), at_s
         assert [each.text for each in watched.sentences()] == [each.text for each in then.sentences], at_s
 
@@ -64,8 +66,8 @@ def test_a_node_is_killed_when_it_was_last_heard_though_that_is_found_out_later(
 ) -> None:
     states = []
     for at_s in (11.9, 12.0):
-        watched.go_to(script.zero + at_s)
-        states.append(watched.model.state(4))
+        watched.seek(script.zero + at_s)
+        states.append(watched.model.node_state(4))
     assert states == ["running", "killed"]
 
 
@@ -82,10 +84,10 @@ def test_what_comes_in_late_is_shown_at_its_own_time(script: Script) -> None:
     model.advance(script.zero - 10)
     for node, at_s in ((1, 5.8), (3, 6.0), (4, 6.0), (5, 6.0), (2, 6.1)):
         events = [event for event in script.events if event["node"] == node]
-        model.put([Batch(node, events, script.zero + at_s, caught_up=False)])
+        model.enqueue([EventBatch(node, events, script.zero + at_s, caught_up=False)])
         model.advance(script.zero + at_s, budget_s=10)
     watched = Playback(model, history, live=True)
-    watched.go_to(script.zero + 5.4)
+    watched.seek(script.zero + 5.4)
     assert watched.model.leader is not None
     assert watched.model.leader.id == 2
     told = []
@@ -98,12 +100,12 @@ def test_what_comes_in_late_is_shown_at_its_own_time(script: Script) -> None:
 
 
 def test_messages_are_on_their_way_as_they_were(watched: Playback, script: Script) -> None:
-    watched.go_to(script.zero + 12.1)
-    glides = watched.model.traffic.glides.values()
+    watched.seek(script.zero + 12.1)
+    glides = watched.model.traffic.animations.values()
     kinds = Counter(glide.flight.kind for glide in glides)
     assert kinds["RequestVote"] == 4
     assert all(
-        0 <= glide.share(watched.model.now) < 1 for glide in glides if glide.flight.kind == "RequestVote"
+        0 <= glide.progress(watched.model.now) < 1 for glide in glides if glide.flight.kind == "RequestVote"
     )
 
 
@@ -126,16 +128,16 @@ def test_turns_are_elections_leaders_and_nodes_that_come_or_go(watched: Playback
     assert watched.sentences()[-1].text == "was killed; its log stays on disk"
     seen = []
     for _ in range(3):
-        watched.step(-1, turns=True)
+        watched.step(-1, major_only=True)
         seen.append(watched.sentences()[-1].text.partition(":")[0])
     assert seen == [
         "heard no leader for 11.49 s, so it starts an election in term 4",
         "has the votes of n1, n2 and itself",
         "heard no leader for 7.19 s, so it starts an election in term 4",
     ]
-    watched.step(1, turns=True)
-    watched.step(1, turns=True)
-    watched.step(1, turns=True)
+    watched.step(1, major_only=True)
+    watched.step(1, major_only=True)
+    watched.step(1, major_only=True)
     assert watched.sentences()[-1].text == "was killed; its log stays on disk"
 
 
@@ -144,8 +146,8 @@ def test_a_step_shows_a_leader_only_after_its_requests_have_arrived(watched: Pla
     while "so it leads term 4" not in (text := watched.sentences()[-1].text):
         watched.step(-1)
     for _ in range(7):
-        glides = watched.model.traffic.glides.values()
-        shares = [(glide.flight.kind, round(glide.share(watched.model.now), 2)) for glide in glides]
+        glides = watched.model.traffic.animations.values()
+        shares = [(glide.flight.kind, round(glide.progress(watched.model.now), 2)) for glide in glides]
         seen.append((text.split(",")[0], {each for each in shares if "Vote" in each[0]}))
         watched.step(-1)
         text = watched.sentences()[-1].text
@@ -164,12 +166,12 @@ def test_what_is_seen_stays_as_it_is_while_time_stands(script: Script) -> None:
         script.commit(3, index, index - 1, [1, 2, 3])
         script.apply(3, index, index, (f"a{index}", "", "ready"))
     watched = watch(script, 14.4)
-    watched.hold()
+    watched.toggle_pause()
     seen = [each.text for each in watched.sentences()]
     assert seen[-1].startswith("runs entries 18 to ")
     watched.present.advance(script.zero + 20, budget_s=10)
     assert [each.text for each in watched.sentences()] == seen
-    watched.to_present()
+    watched.go_to_present()
     assert " to 39: " in watched.sentences()[-1].text
     assert " 18 " not in watched.sentences()[-1].text
 
@@ -180,8 +182,8 @@ def test_a_remark_can_be_read_before_time_goes_on(script: Script) -> None:
     script.at = 15.0
     script.timer(1)
     watched = watch(script, 16.0)
-    watched.go_to(script.zero + 13.9)
-    watched.hold()
+    watched.seek(script.zero + 13.9)
+    watched.toggle_pause()
     watched.advance(0.2)
     assert watched.sentences()[-1].text.startswith("five words")
     moments = []
@@ -192,22 +194,22 @@ def test_a_remark_can_be_read_before_time_goes_on(script: Script) -> None:
 
 
 def test_time_stands_still_while_the_present_goes_on(watched: Playback, script: Script) -> None:
-    watched.hold()
+    watched.toggle_pause()
     moment = watched.model.now
     watched.present.advance(script.zero + 20)
     watched.advance(1.0)
-    assert (watched.model.now, watched.plays) == (moment, False)
-    watched.to_present()
+    assert (watched.model.now, watched.is_playing) == (moment, False)
+    watched.go_to_present()
     assert watched.model.now == pytest.approx(script.zero + 20, abs=0.2)
 
 
 def test_the_past_is_played_at_any_speed_and_ends_in_the_present(watched: Playback, script: Script) -> None:
-    watched.go_to(script.zero + 10)
-    watched.hold()
+    watched.seek(script.zero + 10)
+    watched.toggle_pause()
     watched.advance(0.5)
     assert watched.model.now == pytest.approx(script.zero + 10.5)
-    watched.slower()
-    watched.slower()
+    watched.cycle_speed()
+    watched.cycle_speed()
     watched.advance(1.0)
     assert watched.model.now == pytest.approx(script.zero + 10.6)
     watched.advance(100.0)
@@ -216,8 +218,8 @@ def test_the_past_is_played_at_any_speed_and_ends_in_the_present(watched: Playba
 
 def test_a_finished_run_is_played_from_its_beginning(script: Script) -> None:
     watched = watch(script, 15.0, live=False)
-    watched.hold()
-    assert watched.plays
+    watched.toggle_pause()
+    assert watched.is_playing
     assert watched.model.now == pytest.approx(script.zero)
 
 
@@ -231,8 +233,8 @@ def test_in_a_finished_run_a_node_is_killed_when_it_was(script: Script) -> None:
     past = watch(script, script.at + 1.0, live=False)
     states = []
     for moment in (killed_at - 0.1, killed_at + 0.5, killed_at + 1.5):
-        past.go_to(moment)
-        states.append(past.model.state(5))
+        past.seek(moment)
+        states.append(past.model.node_state(5))
     assert states == ["running", "killed", "running"]
 
 
@@ -240,7 +242,7 @@ def recorded(script: Script) -> Playback:
     """A finished run, read to its end."""
     history = EventHistory()
     model = Model(script.members, history)
-    assert model.load(iter(script.events), budget_s=math.inf)
+    assert model.load_events(iter(script.events), budget_s=math.inf)
     return Playback(model, history, live=False)
 
 
@@ -259,14 +261,14 @@ def led_by_3(followers: Iterable[int], count: int = 0) -> Script:
 def test_a_node_whose_file_ends_early_was_not_killed_while_others_heard_it() -> None:
     script = led_by_3([1, 2], 1)
     script.events = [event for event in script.events if event["node"] != 3 or event["ts"] < script.zero + 5]
-    assert recorded(script).present.state(3) == "running"
+    assert recorded(script).present.node_state(3) == "running"
     script.at = 15
     script.timer(1)
     past = recorded(script)
     states = []
     for at in (6.0, 9.9, 10.1):
-        past.go_to(script.zero + at)
-        states.append(past.model.state(3))
+        past.seek(script.zero + at)
+        states.append(past.model.node_state(3))
     assert states == ["running", "running", "killed"]
 
 
@@ -276,7 +278,7 @@ def test_a_leader_without_work_is_killed_when_it_was_last_heard() -> None:
     script.at = 12
     script.write(3, "start", pid=77, members=script.members)
     past = recorded(script)
-    [killed] = [each.ts for each in past.present.lanes[3].marks if each.kind == "killed"]
+    [killed] = [each.ts for each in past.present.timelines[3].markers if each.kind == "killed"]
     assert killed == pytest.approx(script.zero + 10, abs=0.01)
 
 
@@ -291,52 +293,59 @@ def test_what_a_node_tells_of_that_is_met_later_can_be_seen_again_though_it_came
     end = script.zero + script.at
     for met, wall in (([1, 2, 3, 4], end + 1), ([5], end + 2)):
         model.advance(wall - 0.5)
-        model.put([Batch(id, [e for e in script.events if e["node"] == id], wall, False) for id in met])
+        model.enqueue(
+            [EventBatch(id, [e for e in script.events if e["node"] == id], wall, False) for id in met]
+        )
         model.advance(wall, budget_s=10)
         model.advance(wall + 0.5, budget_s=10)
-    assert model.zero == script.zero
+    assert model.start_time == script.zero
     past = Playback(model, history, live=True)
     for _ in model.sentences:
         past.step(-1)
     assert past.model.now == script.zero
-    assert [past.model.state(id) for id in (1, 5)] == ["unknown", "running"]
-    past.go_to(script.zero + 50)
+    assert [past.model.node_state(id) for id in (1, 5)] == ["unknown", "running"]
+    past.seek(script.zero + 50)
     assert past.model.now == script.zero + 50
-    assert past.model.runs(5)
+    assert past.model.is_running(5)
 
 
 def test_what_is_too_long_ago_is_forgotten(monkeypatch: pytest.MonkeyPatch, script: Script) -> None:
-    monkeypatch.setattr(tapes, "PIECE", 20)
-    monkeypatch.setattr(tapes, "PIECES_KEPT", 3)
+    monkeypatch.setattr(tapes, "CHUNK_SIZE", 20)
+    monkeypatch.setattr(tapes, "MAX_CHUNKS", 3)
     watched = watch(script, 15.0)
     ways: list[Callable[[], None]] = [
-        lambda: watched.go_to(script.zero),
+        lambda: watched.seek(script.zero),
         lambda: [watched.step(-1) for _ in range(60)] and None,
     ]
     for way in ways:
         way()
         assert watched.model.now > script.zero + 5
         assert watched.model.node(3).term >= 3
-        watched.to_present()
+        watched.go_to_present()
 
 
 def test_before_anything_has_happened_there_is_no_past() -> None:
     history = EventHistory()
     watched = Playback(Model(MEMBERS, history), history, live=True)
-    for way in (watched.hold, lambda: watched.step(-1), lambda: watched.step(1), lambda: watched.go_to(5.0)):
+    for way in (
+        watched.toggle_pause,
+        lambda: watched.step(-1),
+        lambda: watched.step(1),
+        lambda: watched.seek(5.0),
+    ):
         way()
         assert watched.is_present
 
 
 def test_messages_of_a_scenario_arrive_when_they_were_received(script: Script) -> None:
-    arrivals = arrivals_in(script.events)
+    arrivals = find_arrival_times(script.events)
     slow = {id: at + 0.2 for id, at in arrivals.items()}
     finished = watch(script, script.at + 1.0, live=False)
-    played = Playback(finished.present, finished._history, live=False, arrivals=slow)
+    played = Playback(finished.present, finished._history, live=False, arrival_times=slow)
     sent = next(
         event for event in reversed(script.events) if event["event"] == "send" and event["id"] in slow
     )
-    played.go_to(sent["ts"] + 0.1)
-    glide = played.model.traffic.glides[sent["id"]]
-    assert glide.start + glide.takes_s == pytest.approx(slow[sent["id"]])
-    assert 0.3 < glide.share(played.model.now) < 0.7
+    played.seek(sent["ts"] + 0.1)
+    glide = played.model.traffic.animations[sent["id"]]
+    assert glide.start + glide.duration_s == pytest.approx(slow[sent["id"]])
+    assert 0.3 < glide.progress(played.model.now) < 0.7

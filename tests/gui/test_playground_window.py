@@ -7,10 +7,10 @@ from pathlib import Path
 import pytest
 
 from glassraft.events import Fold
-from glassraft.gui.drawing.layout import Around
+from glassraft.gui.drawing.layout import Annulus
 from glassraft.playground.playground import Playground
-from glassraft.simulation.scenario import play
-from glassraft.util.console import command_line
+from glassraft.simulation.scenario import regenerate_transcript
+from glassraft.util.console import quote_command
 from tests.gui.conftest import Person, shown
 
 pytestmark = pytest.mark.skipif(shutil.which("xdotool") is None, reason="xdotool is not installed")
@@ -22,13 +22,13 @@ class Player(Person):
     def clicks(self, panel: str, what: tuple[str | int, ...]) -> None:
         """A place in a panel, or on the card that lies over them; on a ring, where it begins."""
         panels = self.window.panels
-        self.waits(lambda: any(spot.what == what for spot in panels.spots[panel]))
-        box = next(spot.box for spot in panels.spots[panel] if spot.what == what)
-        if isinstance(box, Around):
+        self.waits(lambda: any(spot.target == what for spot in panels.hit_areas[panel]))
+        box = next(spot.region for spot in panels.hit_areas[panel] if spot.target == what)
+        if isinstance(box, Annulus):
             x, y = box.x + (box.inner + box.outer) / 2, box.y + 1
         else:
             x, y = (box.x0 + box.x1) / 2, (box.y0 + box.y1) / 2
-        canvas = panels.list if panel == "list" else panels.painters[panel].canvas
+        canvas = panels.overlay if panel == "list" else panels.painters[panel].canvas
         self.does(
             "mousemove",
             str(canvas.winfo_rootx() + round(x)),
@@ -39,9 +39,9 @@ class Player(Person):
 
     def after(self, act: Callable[[], None]) -> None:
         """Do something, and wait until a step came of it."""
-        before = self.playground.here
+        before = self.playground.current
         act()
-        self.waits(lambda: self.playground.here is not before)
+        self.waits(lambda: self.playground.current is not before)
         self.waits_for_frames(2)
 
     @property
@@ -62,8 +62,8 @@ class Player(Person):
 
     def message(self, chosen: str, does: str) -> None:
         """Click the message that is called so, the last that was sent, and say what becomes of it."""
-        waiting = self.playground.here.waiting
-        at = max(at for at, each in enumerate(waiting) if each.chosen.rpartition(" ")[0] == chosen)
+        waiting = self.playground.current.held_messages
+        at = max(at for at, each in enumerate(waiting) if each.selector.rpartition(" ")[0] == chosen)
 
         def act() -> None:
             self.clicks("cluster", ("message", at))
@@ -104,7 +104,7 @@ def player(display: str, monkeypatch: pytest.MonkeyPatch) -> Iterator[Player]:
     monkeypatch.setenv("DISPLAY", display)
     from glassraft.gui.windows.playground import PlaygroundWindow
 
-    playground = Playground.of(5)
+    playground = Playground.with_nodes(5)
     window = PlaygroundWindow(playground)
     player = Player(window, display)
     player.points(1400, 950)
@@ -118,54 +118,54 @@ def player(display: str, monkeypatch: pytest.MonkeyPatch) -> Iterator[Player]:
 
 def test_a_click_on_a_timer_lets_it_run_out(player: Player) -> None:
     player.times_out(2)
-    assert player.playground.here.line == "timeout n2"
-    assert len(player.playground.here.waiting) == 4
+    assert player.playground.current.line == "timeout n2"
+    assert len(player.playground.current.held_messages) == 4
 
 
 def test_a_message_is_lost_by_its_menu(player: Player) -> None:
     player.times_out(2)
     player.message("n2 -> n1 RequestVote", "Lose it")
-    assert player.playground.here.line == "drop n2 -> n1 RequestVote 1"
-    assert len(player.playground.here.waiting) == 3
+    assert player.playground.current.line == "drop n2 -> n1 RequestVote 1"
+    assert len(player.playground.current.held_messages) == 3
 
 
 def test_keys_let_messages_arrive_and_take_steps_back(player: Player) -> None:
     player.times_out(1)
     player.after(lambda: player.presses("space"))
-    assert player.playground.here.line == "release n1 -> n2 RequestVote 1"
+    assert player.playground.current.line == "release n1 -> n2 RequestVote 1"
     player.after(lambda: player.presses("f"))
-    assert player.playground.here.line == "flow"
+    assert player.playground.current.line == "flow"
     player.after(lambda: player.presses("comma"))
     player.after(lambda: player.presses("comma"))
-    assert player.playground.here.line == "timeout n1"
+    assert player.playground.current.line == "timeout n1"
     player.after(lambda: player.presses("period"))
-    assert player.playground.here.line == "release n1 -> n2 RequestVote 1"
+    assert player.playground.current.line == "release n1 -> n2 RequestVote 1"
 
 
 def test_a_message_that_is_gone_is_no_longer_pointed_at(player: Player) -> None:
     """The picture goes on, though the pointer rests where the message was."""
     player.times_out(1)
     window = player.window
-    window.view.over = ("message", 3)
+    window.view.hovered = ("message", 3)
     player.after(lambda: player.presses("g"))
     player.waits_for_frames(3)
-    assert not window.playground.here.waiting
-    assert window.view.over is None
-    assert window._failures == set()
+    assert not window.playground.current.held_messages
+    assert window.view.hovered is None
+    assert window._reported_tracebacks == set()
 
 
 def test_a_long_script_is_scrolled_to_its_beginning(player: Player) -> None:
     """Also where its lines tell nothing of which a sentence could be made."""
-    player.after(lambda: [player.playground.act("wait 0.1") for _ in range(60)])
+    player.after(lambda: [player.playground.run_holding_messages("wait 0.1") for _ in range(60)])
     player.window.view.tab = "script"
     player.window.scroll(1_000)
-    player.waits(lambda: ("step", 0) in {spot.what for spot in player.window.panels.spots["tabs"]})
+    player.waits(lambda: ("step", 0) in {spot.target for spot in player.window.panels.hit_areas["tabs"]})
 
 
 def test_a_click_on_a_step_goes_there(player: Player) -> None:
     player.times_out(1)
     player.after(lambda: player.clicks("time", ("step", 0)))
-    assert player.playground.here is player.playground.start
+    assert player.playground.current is player.playground.root
 
 
 def test_a_run_keeps_its_name_when_it_goes_on(player: Player, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -175,7 +175,7 @@ def test_a_run_keeps_its_name_when_it_goes_on(player: Player, monkeypatch: pytes
         names.append(now)
         return "hello"
 
-    monkeypatch.setattr(type(player.window.panels), "ask_words", asked)
+    monkeypatch.setattr(type(player.window.panels), "ask_string", asked)
     player.times_out(1)
     player.presses("n")
     player.waits(lambda: "hello" in shown(player, "time"))
@@ -208,12 +208,14 @@ def test_a_node_and_a_refusal_are_asked_about(player: Player) -> None:
     assert card.answer.conclusion == (
         "n1 has won term 1. n1, n3 and n5: the request is under way; n2: voted for another in this term."
     )
-    assert card.also == "Who could win an election now? n1, n2, n3, n4 and n5."
+    assert card.note == "Who could win an election now? n1, n2, n3, n4 and n5."
     player.clicks("list", ("answer", 0))
     player.waits(lambda: player.window.panels.card not in (None, card))
     assert player.window.panels.card.answer.question == "Why does a read at n4 get no answer?"
     at = next(
-        at for at, each in enumerate(player.playground.here.waiting) if (each.sender, each.receiver) == (2, 4)
+        at
+        for at, each in enumerate(player.playground.current.held_messages)
+        if (each.sender, each.receiver) == (2, 4)
     )
     player.clicks("cluster", ("message", at))
     player.chooses("Why did n2 refuse n4 its vote?")
@@ -251,9 +253,9 @@ def test_what_plays_a_saved_run_can_be_pasted(
     player: Player, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     file = tmp_path / "a run.txt"
-    monkeypatch.setattr(type(player.window.panels), "ask_file", lambda panels, usual: file)
-    player.window.save()
-    assert command_line("python", "visualizer.py", "--play", file) in player.window.view.notice
+    monkeypatch.setattr(type(player.window.panels), "ask_save_path", lambda panels, usual: file)
+    player.window.save_script()
+    assert quote_command("python", "visualizer.py", "--play", file) in player.window.view.notice
 
 
 @pytest.mark.parametrize("key", ["i", "w", "n"])
@@ -293,21 +295,21 @@ def test_an_entry_shows_the_majority_behind_it_and_who_elected_the_leader(player
 
 def test_a_loss_lies_ahead_of_where_one_stands_and_is_gone_through_step_by_step(player: Player) -> None:
     player.elects(1, 2, 3)
-    before = player.playground.here
+    before = player.playground.current
     player.clicks("logs", ("cell", 1, 1, 0))
     player.waits(lambda: player.window.panels.card is not None)
     player.clicks("list", ("answer", 0))  # "Show me how"
-    player.waits(lambda: bool(before.after))
-    assert player.playground.here is before
-    assert before.after[0].beginning.name == "how entry 1 is lost"
+    player.waits(lambda: bool(before.children))
+    assert player.playground.current is before
+    assert before.children[0].branch_start.branch_name == "how entry 1 is lost"
     player.after(lambda: player.controls("."))
-    assert player.playground.here is before.after[0]
+    assert player.playground.current is before.children[0]
     player.presses("comma")
-    player.waits(lambda: player.playground.here is before)
+    player.waits(lambda: player.playground.current is before)
     player.waits_for_frames(2)
     steps = len(before.path)
     player.does("click", "--repeat", "2", "--delay", "30", "1")  # too quick to be two clicks for Tk
-    player.waits(lambda: len(player.playground.here.path) == steps + 2)
+    player.waits(lambda: len(player.playground.current.path) == steps + 2)
 
 
 @pytest.mark.thorough
@@ -336,11 +338,11 @@ def test_figure_8_with_the_mouse_alone(player: Player, tmp_path: Path) -> None:
     player.waits(lambda: player.window.panels.card is not None)
     answer = player.window.panels.card.answer
     assert (answer.question, answer.section) == ("Why is entry 2 not committed?", "§5.4.2")
-    before = player.playground.here
+    before = player.playground.current
     player.clicks("list", ("answer", 0))  # "Show me how"
-    player.waits(lambda: bool(before.after))
-    assert player.playground.here is before
-    while player.playground.here.after:
+    player.waits(lambda: bool(before.children))
+    assert player.playground.current is before
+    while player.playground.current.children:
         player.after(lambda: player.controls("."))
     assert player.log(3)[1] != 2, "it is lost"
     player.after(lambda: player.playground.go_to(before))
@@ -353,4 +355,4 @@ def test_figure_8_with_the_mouse_alone(player: Player, tmp_path: Path) -> None:
     assert [player.log(id) for id in (2, 3, 4, 5)] == [[1, 3, 5]] * 4
     player.playground.save(tmp_path / "figure_8.txt")
     text = (tmp_path / "figure_8.txt").read_text(encoding="utf-8")
-    assert play(text) == text
+    assert regenerate_transcript(text) == text

@@ -77,7 +77,7 @@ def test_a_png_has_the_size_and_the_colours_that_are_asked_for(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     try:
-        typeface.typeface("sans", False)
+        typeface.load_typeface("sans", False)
     except visualizer.GlassraftError as error:
         pytest.skip(str(error))
     write_logs(tmp_path)
@@ -85,7 +85,7 @@ def test_a_png_has_the_size_and_the_colours_that_are_asked_for(
     assert run(monkeypatch, "--logs", tmp_path, "--size", "1024x640", "--dark", "--png", file) == 0
     size, colours = pixels(file.read_bytes())
     assert size == (1024, 640)
-    for colour, least in ((DARK.panel, 200_000), (DARK.term(4), 1_000), (DARK.ink, 300)):
+    for colour, least in ((DARK.panel, 200_000), (DARK.term_colour(4), 1_000), (DARK.ink, 300)):
         assert colours.get(bytes.fromhex(colour[1:]), 0) >= least, colour
 
 
@@ -143,7 +143,7 @@ def test_a_lesson_on_processes_says_that_tk_is_missing(
     monkeypatch.setattr("sys.argv", ["cluster.py", "--lesson", "4"])
     monkeypatch.setitem(sys.modules, "glassraft.gui.windows.live_lesson", None)
     monkeypatch.delattr(glassraft.gui.windows, "live_lesson", raising=False)
-    assert cluster.main() == cluster.REFUSED
+    assert cluster.main() == cluster.EXIT_ERROR
     assert "install it (python3-tk on Debian)" in capsys.readouterr().err
 
 
@@ -165,7 +165,7 @@ def test_options_that_make_no_sense_are_refused(options: list[str], monkeypatch:
 def test_what_users_wrote_is_text_and_nothing_else() -> None:
     written = '</text><script>alert("1")</script> & \x00\x1b[31m \ud800 ü'
     picture = DisplayList((Text("user's", 5, 5, written, LIGHT.ink),))
-    whole = svg.svg(written, (100, 100), LIGHT.window, [(Box(0, 0, 100, 100), picture)])
+    whole = svg.render_svg(written, (100, 100), LIGHT.window, [(Box(0, 0, 100, 100), picture)])
     root = ElementTree.fromstring(whole.encode())
     gap = "\ufffd"
     assert [each.text for each in root.iter(f"{SVG}text")] == [
@@ -187,7 +187,9 @@ def test_each_kind_of_shape_is_drawn_where_it_is() -> None:
         "triangle": Polygon("p", 50, 50, ((0, 0), (20, 0), (0, 20)), fill=red),
     }
     for name, shape in shapes.items():
-        _, colours = pixels(png.png((100, 100), "#000000", [(Box(0, 0, 100, 100), DisplayList((shape,)))]))
+        _, colours = pixels(
+            png.render_png((100, 100), "#000000", [(Box(0, 0, 100, 100), DisplayList((shape,)))])
+        )
         area[name] = sum(colour[0] / 255 * count for colour, count in colours.items())
     assert area == pytest.approx(
         {

@@ -7,13 +7,13 @@ import pytest
 from glassraft.events import Event
 from glassraft.gui.drawing.shapes import DisplayList, Line, Text
 from glassraft.gui.drawing.theme import LIGHT
-from glassraft.gui.scene import PANELS, RenderContext
-from glassraft.gui.scene.context import Offer
-from glassraft.gui.state.causality import arrows, led_to
-from glassraft.gui.state.event_history import EventHistory, Thing
+from glassraft.gui.scene import PANEL_RENDERERS, RenderContext
+from glassraft.gui.scene.context import WindowFeatures
+from glassraft.gui.state.causality import build_arrows, causal_past
+from glassraft.gui.state.event_history import EventHistory, TimedItem
 from glassraft.gui.state.model import Model
 from glassraft.gui.state.playback import Playback
-from glassraft.gui.state.view_state import View
+from glassraft.gui.state.view_state import ViewState
 from tests.gui.conftest import OpenWindow, shown
 from tests.gui.event_streams import MEMBERS, CalmCluster, Script
 from tests.gui.test_window import needs_xdotool
@@ -28,9 +28,9 @@ def received(node: int, clock: int, id: str, source: int, at: int) -> Event:
     return {**common, "from": source, "sent": at, "sent_ts": float(at)}
 
 
-def told(*events: Event) -> list[Thing]:
+def told(*events: Event) -> list[TimedItem]:
     """Each at the moment that its clock says."""
-    return [Thing(float(event["clock"]), event) for event in events]
+    return [TimedItem(float(event["clock"]), event) for event in events]
 
 
 def test_what_led_to_an_event_goes_back_along_the_messages_before_it() -> None:
@@ -45,15 +45,15 @@ def test_what_led_to_an_event_goes_back_along_the_messages_before_it() -> None:
         received(3, 7, "c", 1, 4),
         received(1, 8, "d", 3, 6),
     )
-    messages = arrows(run).values()
-    assert led_to(3, 5, messages) == {3: 5, 2: 3, 1: 1}
-    assert led_to(1, 8, messages) == {1: 8, 3: 6, 2: 3}
-    assert led_to(3, 7, messages) == {3: 7, 1: 4, 2: 3}
-    assert led_to(1, 4, messages) == {1: 4}
+    messages = build_arrows(run).values()
+    assert causal_past(3, 5, messages) == {3: 5, 2: 3, 1: 1}
+    assert causal_past(1, 8, messages) == {1: 8, 3: 6, 2: 3}
+    assert causal_past(3, 7, messages) == {3: 7, 1: 4, 2: 3}
+    assert causal_past(1, 4, messages) == {1: 4}
 
 
 def test_a_message_arrives_or_is_lost_or_is_under_way() -> None:
-    found = arrows(
+    found = build_arrows(
         told(
             sent(1, 1, "arrives", 2),
             sent(1, 2, "lost", 2),
@@ -63,7 +63,7 @@ def test_a_message_arrives_or_is_lost_or_is_under_way() -> None:
             received(2, 9, "its sender was killed", 3, 7),
         )
     )
-    assert {id: (each.sent, each.ended, each.is_lost) for id, each in found.items()} == {
+    assert {id: (each.sent_at, each.ended_at, each.is_lost) for id, each in found.items()} == {
         "arrives": (1, 4, False),
         "lost": (2, 5, True),
         "under way": (3, None, False),
@@ -88,37 +88,37 @@ def script() -> Script:
 def draw(script: Script, **view: Any) -> DisplayList:
     history = EventHistory()
     model = Model(script.members, history)
-    assert model.load(iter(script.events), budget_s=10)
+    assert model.load_events(iter(script.events), budget_s=10)
     context = RenderContext(
         model,
-        View(tab="messages", **view),
+        ViewState(tab="messages", **view),
         LIGHT,
         lambda text, font: 6.0 * len(text),
         600,
         270,
-        offer=Offer(live=False),
+        features=WindowFeatures(is_live=False),
         playback=Playback(model, history, live=False),
     )
-    return PANELS["tabs"](context)
+    return PANEL_RENDERERS["tabs"](context)
 
 
 def test_all_that_led_to_a_commit_lights_up_and_nothing_else(script: Script) -> None:
     commit = next(event for event in script.events if event["event"] == "commit")
     lines = {
         shape.key.removeprefix("m "): shape.colour
-        for shape in draw(script, cause=(1, commit["clock"])).shapes
+        for shape in draw(script, highlighted_event=(1, commit["clock"])).shapes
         if isinstance(shape, Line) and shape.key.startswith("m ")
     }
     messages = {
         event["id"]: event["clock"] < commit["clock"] for event in script.events if event["event"] == "send"
     }
     assert len(lines) == len(messages) == 8
-    assert {id: colour == LIGHT.term(1) for id, colour in lines.items()} == messages
+    assert {id: colour == LIGHT.term_colour(1) for id, colour in lines.items()} == messages
 
 
 def test_pointing_at_a_message_says_what_it_is(script: Script) -> None:
     receipt = next(event for event in script.events if event["event"] == "receive" and event.get("count"))
-    picture = draw(script, over=("cause", 2, receipt["clock"]))
+    picture = draw(script, hovered=("cause", 2, receipt["clock"]))
     words = next(shape.text for shape in picture.shapes if isinstance(shape, Text) and shape.key == "words")
     assert words.startswith("n1 to n2 at 0.1")
     assert words.endswith("AppendEntries with 1 entries of term 1, took 0.5 ms")
@@ -130,18 +130,18 @@ def test_a_message_is_chosen_by_a_click_and_let_go_by_a_key(open_window: OpenWin
     window = person.window
     person.points(300, 300)
     person.presses("v")
-    person.waits(lambda: window.view.tab == "messages" and window.view.messages_s is not None)
+    person.waits(lambda: window.view.tab == "messages" and window.view.messages_span_s is not None)
     person.presses("space")
     person.waits(lambda: not window.playback.is_present)
-    shows_s = window.view.messages_s
+    shows_s = window.view.messages_span_s
     person.presses("Up")
-    person.waits(lambda: window.view.messages_s == shows_s / 2)
+    person.waits(lambda: window.view.messages_span_s == shows_s / 2)
     person.waits_for_frames(2)  # what was in sight before may be no longer
-    person.waits(lambda: any(spot.what[0] == "cause" for spot in window.panels.spots["tabs"]))
-    what = next(spot.what for spot in window.panels.spots["tabs"] if spot.what[0] == "cause")
+    person.waits(lambda: any(spot.target[0] == "cause" for spot in window.panels.hit_areas["tabs"]))
+    what = next(spot.target for spot in window.panels.hit_areas["tabs"] if spot.target[0] == "cause")
     person.clicks("tabs", what)
-    person.waits(lambda: window.view.cause is not None)
+    person.waits(lambda: window.view.highlighted_event is not None)
     person.waits_for_frames(2)
     assert not any("click a message" in text for text in shown(person, "tabs"))
     person.presses("Escape")
-    person.waits(lambda: window.view.cause is None)
+    person.waits(lambda: window.view.highlighted_event is None)

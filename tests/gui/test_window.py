@@ -20,15 +20,15 @@ import pytest
 
 import visualizer
 from glassraft.errors import GlassraftError
-from glassraft.explain import why_not_leading
+from glassraft.explain import why_not_leader
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.shapes import DisplayList, Text
-from glassraft.gui.drawing.theme import DARK, LIGHT, mix
+from glassraft.gui.drawing.theme import DARK, LIGHT, blend
 from glassraft.gui.event_sources.base import RecordedSource
 from glassraft.gui.event_sources.live import LiveSource
 from glassraft.gui.state.view_state import TABS
 from glassraft.gui.windows import canvas
-from glassraft.gui.windows.canvas import Fonts, Painter, Sprites, open_root
+from glassraft.gui.windows.canvas import Fonts, ImageCache, Painter, create_root_window
 from glassraft.simulation.scenario import Scenario
 from tests.gui.conftest import Hands, OpenWindow, Person, shown
 from tests.gui.event_files import write_logs
@@ -44,7 +44,7 @@ def calm(open_window: OpenWindow) -> tuple[Person, CalmCluster]:
     source = CalmCluster()
     person = open_window(source, MEMBERS)
     person.waits(
-        lambda: person.window.model.leader is not None and bool(person.window.panels.spots.get("cluster"))
+        lambda: person.window.model.leader is not None and bool(person.window.panels.hit_areas.get("cluster"))
     )
     return person, source
 
@@ -89,11 +89,13 @@ def test_the_button_submits_jobs(calm: tuple[Person, CalmCluster], hands: Hands)
 
 def test_a_click_on_the_sign_lists_what_must_always_hold(calm: tuple[Person, CalmCluster]) -> None:
     person, _ = calm
-    person.waits(lambda: ("invariants",) in {spot.what for spot in person.window.panels.spots["header"]})
+    person.waits(
+        lambda: ("invariants",) in {spot.target for spot in person.window.panels.hit_areas["header"]}
+    )
     person.clicks("header", ("invariants",))
-    person.waits(lambda: person.window.panels.list is not None)
+    person.waits(lambda: person.window.panels.overlay is not None)
     person.presses("Escape")
-    person.waits(lambda: person.window.panels.list is None)
+    person.waits(lambda: person.window.panels.overlay is None)
 
 
 def test_a_node_is_added_by_a_click_and_removed_by_a_key(
@@ -111,7 +113,7 @@ def test_a_window_that_only_looks_on_has_no_button(open_window: OpenWindow, hand
     hands.refusals["submit"] = "this window did not start the nodes"
     person = open_window(CalmCluster(), MEMBERS)
     person.waits_for_frames(5)
-    assert ("key", "s") not in {spot.what for spot in person.window.panels.spots["header"]}
+    assert ("key", "s") not in {spot.target for spot in person.window.panels.hit_areas["header"]}
 
 
 def test_keys(calm: tuple[Person, CalmCluster], hands: Hands) -> None:
@@ -128,9 +130,9 @@ def test_keys(calm: tuple[Person, CalmCluster], hands: Hands) -> None:
     person.presses("r")
     person.waits(lambda: "cannot restart n4: it runs" in shown(person, "cluster"))
     person.presses("question")
-    person.waits(lambda: window.panels.list is not None)
+    person.waits(lambda: window.panels.overlay is not None)
     person.presses("question")
-    person.waits(lambda: window.panels.list is None)
+    person.waits(lambda: window.panels.overlay is None)
     person.presses("Escape")
     person.waits(lambda: window.view.selected is None)
     person.presses("Right")
@@ -181,7 +183,7 @@ def test_a_line_drawn_around_nodes_parts_them_and_one_button_heals_all(
 ) -> None:
     person, source = calm
     box = person.window.panels.boxes["cluster"]
-    centres = layout.ring(box.width, box.height, tuple(MEMBERS)).centres
+    centres = layout.layout_ring(box.width, box.height, tuple(MEMBERS)).centres
     (x4, y4), (x5, y5) = centres[4], centres[5]
     around = [
         (x5 - 80, y5 - 70),
@@ -227,15 +229,15 @@ def test_time_is_stopped_and_gone_through_by_mouse_and_keys(
     person.waits(lambda: "this is the past: N goes back to where you can act" in shown(person, "cluster"))
     assert hands.asked == []
     person.clicks("time", ("key", " "))
-    person.waits(lambda: playback.plays and playback.model.now > earlier)
+    person.waits(lambda: playback.is_playing and playback.model.now > earlier)
     person.clicks("time", ("moment",))
-    person.waits(lambda: not playback.plays)
+    person.waits(lambda: not playback.is_playing)
     person.presses("n")
     person.waits(lambda: playback.is_present)
 
 
 def places(person: Person) -> set[tuple[str | int, ...]]:
-    return {spot.what for spot in person.window.panels.spots.get("time", ())}
+    return {spot.target for spot in person.window.panels.hit_areas.get("time", ())}
 
 
 def test_tabs_are_chosen_by_a_click_and_entries_read_by_pointing(calm: tuple[Person, CalmCluster]) -> None:
@@ -244,9 +246,9 @@ def test_tabs_are_chosen_by_a_click_and_entries_read_by_pointing(calm: tuple[Per
         person.waits_for_frames(3)
         person.clicks("tabs", ("tab", tab))
         person.waits(lambda tab=tab: person.window.view.tab == tab)  # type: ignore[misc]
-    person.waits(lambda: bool(person.window.panels.spots["logs"]))
+    person.waits(lambda: bool(person.window.panels.hit_areas["logs"]))
     person.clicks("logs", ("cell", source.leader, 1, 0))
-    person.waits(lambda: person.window.view.over == ("cell", source.leader, 1, 0))
+    person.waits(lambda: person.window.view.hovered == ("cell", source.leader, 1, 0))
     person.waits(lambda: "entry 1, term 1: the empty entry of its term" in " ".join(shown(person, "logs")))
 
 
@@ -256,7 +258,9 @@ def test_it_is_really_on_the_screen(calm: tuple[Person, CalmCluster]) -> None:
     source.kill(1)
     source.kill(5, "silent")
     person.waits(
-        lambda: person.window.model.state(1) == "killed" and person.window.model.state(5) == "paused"
+        lambda: (
+            person.window.model.node_state(1) == "killed" and person.window.model.node_state(5) == "paused"
+        )
     )
     person.waits_for_frames(5)
     colours = person.looks()
@@ -264,7 +268,7 @@ def test_it_is_really_on_the_screen(calm: tuple[Person, CalmCluster]) -> None:
     for colour, least in (
         (LIGHT.window, 20_000),
         (LIGHT.panel, 200_000),
-        (LIGHT.term(1), 500),
+        (LIGHT.term_colour(1), 500),
         (LIGHT.dead_fill, 2_000),
         (LIGHT.timer, 100),
     ):
@@ -281,12 +285,12 @@ def test_the_dark_theme_has_no_edges_of_the_light_one(calm: tuple[Person, CalmCl
     colours = person.looks()
     assert colours.get(bytes.fromhex(DARK.panel[1:]), 0) > 200_000
     assert colours.get(bytes.fromhex(LIGHT.window[1:]), 0) == 0
-    edge = mix(LIGHT.term(1), LIGHT.panel, 0.2)
+    edge = blend(LIGHT.term_colour(1), LIGHT.panel, 0.2)
     assert colours.get(bytes.fromhex(edge[1:]), 0) < 20
 
 
 @pytest.mark.parametrize("count", [1, 5, 7])
-@pytest.mark.parametrize("size", [layout.MINIMUM, layout.WISHED])
+@pytest.mark.parametrize("size", [layout.MIN_WINDOW_SIZE, layout.DEFAULT_WINDOW_SIZE])
 def test_no_text_is_cut_off_or_lies_on_another(
     open_window: OpenWindow, size: tuple[int, int], count: int
 ) -> None:
@@ -300,7 +304,7 @@ def test_no_text_is_cut_off_or_lies_on_another(
         window.view.tab = tab
         window.panels.redraw()
         person.waits_for_frames(4)
-        for panel in layout.PANELS:
+        for panel in layout.PANEL_NAMES:
             check_texts(person, panel)
 
 
@@ -333,7 +337,7 @@ def test_items_are_kept_and_not_drawn_again(calm: tuple[Person, CalmCluster]) ->
     person.waits_for_frames(60)
     assert all(painter._painted[key].item == item for key, item in items.items() if key in painter._painted)
     assert len(painter.canvas.find_all()) < count + 60, "messages come and go on the same items"
-    assert painter.touched < len(painter._painted) / 2, "only what changed is touched"
+    assert painter.changed_item_count < len(painter._painted) / 2, "only what changed is touched"
 
 
 class CoreFont(tkinter.font.Font):
@@ -348,10 +352,10 @@ def test_what_the_font_lacks_is_written_in_plainer_characters(
 ) -> None:
     monkeypatch.setenv("DISPLAY", display)
     monkeypatch.setattr(tkinter.font, "Font", CoreFont)
-    root = open_root()
+    root = create_root_window()
     try:
         canvas, fonts = tkinter.Canvas(root), Fonts(root, 1.0)
-        painter = Painter(canvas, fonts, Sprites(root), 1.0, "white")
+        painter = Painter(canvas, fonts, ImageCache(root), 1.0, "white")
         words = {"keys": "← →", "play": "▶", "cut": "All 66 rules", "own": "§5.2 · für"}
         painter.paint(
             DisplayList(tuple(Text(key, 9, 9, text, "black", max_width=60) for key, text in words.items()))
@@ -382,10 +386,12 @@ def test_frozen_and_dead_nodes_freeze_nothing(open_window: OpenWindow) -> None:
 
         def long_enough() -> bool:
             gaps.append(time.monotonic())
-            return person.window.model.state(1) == "paused" and person.window.model.state(2) == "down"
+            return (
+                person.window.model.node_state(1) == "paused" and person.window.model.node_state(2) == "down"
+            )
 
-        wanted = person.window.frames + 30
-        person.waits(lambda: long_enough() and person.window.frames >= wanted)
+        wanted = person.window.frame_count + 30
+        person.waits(lambda: long_enough() and person.window.frame_count >= wanted)
         # A window that waited for its nodes would do so in every frame; a busy machine holds up a few.
         assert statistics.median(after - before for before, after in pairwise(gaps)) < 0.25
         person.window.close()
@@ -394,9 +400,9 @@ def test_frozen_and_dead_nodes_freeze_nothing(open_window: OpenWindow) -> None:
 def test_a_recorded_run_may_be_played_at_once(open_window: OpenWindow, tmp_path: Path) -> None:
     write_logs(tmp_path)
     source = RecordedSource(tmp_path)
-    person = open_window(source, list(source.ids), plays=True)
+    person = open_window(source, list(source.ids), autoplay=True)
     playback = person.window.playback
-    person.waits(lambda: playback.plays)
+    person.waits(lambda: playback.is_playing)
     began = playback.model.now
     person.waits(lambda: playback.model.now > began + 0.1)
     assert playback.model.now < playback.present.now
@@ -421,8 +427,8 @@ def test_a_pre_vote_that_is_under_way_is_not_called_lost(open_window: OpenWindow
     source = RecordedSource(tmp_path)
     person = open_window(source, list(source.ids))
     playback = person.window.playback
-    playback.go_to(playback.present.now)
-    assert "n1 and n3: the request is under way" in why_not_leading(person.window.moment, 2).conclusion
+    playback.seek(playback.present.now)
+    assert "n1 and n3: the request is under way" in why_not_leader(person.window.cluster_state, 2).conclusion
 
 
 def test_what_was_not_read_of_a_recorded_run_is_said(
@@ -440,9 +446,9 @@ def test_what_was_not_read_of_a_recorded_run_is_said(
 
 def test_ctrl_c_closes_it(display: str, monkeypatch: pytest.MonkeyPatch, hands: Hands) -> None:
     monkeypatch.setenv("DISPLAY", display)
-    from glassraft.gui.windows.main import Window
+    from glassraft.gui.windows.main import MainWindow
 
-    window = Window("Glassraft", MEMBERS, hands, CalmCluster())
+    window = MainWindow("Glassraft", MEMBERS, hands, CalmCluster())
     window.root.after(300, lambda: signal.raise_signal(signal.SIGINT))
     before = signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background jobs ignore it
     try:
@@ -465,10 +471,10 @@ def test_a_closed_window_leaves_nothing_of_tk_to_other_threads(open_window: Open
 
 COLLECTED_ELSEWHERE = """
 import gc, threading
-from glassraft.gui.windows.canvas import open_root
+from glassraft.gui.windows.canvas import create_root_window
 
 gc.disable()
-root = open_root()
+root = create_root_window()
 root.destroy()
 root.itself = root
 del root
@@ -484,9 +490,9 @@ thread.join()
 def test_large_text_and_a_small_screen_leave_room_for_the_whole_window(
     screen: tuple[int, int], scale: float, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(canvas, "scale_of", lambda root: 1.0)
-    monkeypatch.setattr(canvas, "room_of", lambda root: screen)
-    assert canvas.zoomed(None, 1.5) == scale
+    monkeypatch.setattr(canvas, "display_scale", lambda root: 1.0)
+    monkeypatch.setattr(canvas, "usable_screen_size", lambda root: screen)
+    assert canvas.zoomed_scale(None, 1.5) == scale
 
 
 def test_another_thread_may_collect_what_is_left_of_a_closed_window(display: str) -> None:
@@ -522,18 +528,18 @@ def test_a_scenario_is_played_without_processes(
         controls: object,
         source: RecordedSource,
         label: str,
-        plays: bool,
+        autoplay: bool,
         theme: object,
         config: object,
     ) -> None:
         person = open_window(source, list(members))
-        person.waits(lambda: person.window._unread is None)
+        person.waits(lambda: person.window._unloaded_events is None)
         person.waits_for_frames(3)
         titles.append(title)
-        assert plays
+        assert autoplay
         assert "Leader Completeness is broken" in header(person)
 
-    monkeypatch.setattr(visualizer, "_show", show)
+    monkeypatch.setattr(visualizer, "_show_main_window", show)
     monkeypatch.setattr("sys.argv", ["visualizer.py", "--play"])
     assert visualizer.main() == 0
     listed = capsys.readouterr().out.splitlines()
@@ -583,8 +589,8 @@ def test_a_click_on_a_job_asks_why_it_waits(calm: tuple[Person, CalmCluster], ha
     panels = person.window.panels
 
     def clicks_a_job() -> str:
-        person.waits(lambda: any(spot.what[0] == "job" for spot in panels.spots["tabs"]))
-        job = next(spot.what for spot in panels.spots["tabs"] if spot.what[0] == "job")
+        person.waits(lambda: any(spot.target[0] == "job" for spot in panels.hit_areas["tabs"]))
+        job = next(spot.target for spot in panels.hit_areas["tabs"] if spot.target[0] == "job")
         person.clicks("tabs", job)
         person.waits(lambda: panels.card is not None)
         assert panels.card is not None
@@ -596,6 +602,6 @@ def test_a_click_on_a_job_asks_why_it_waits(calm: tuple[Person, CalmCluster], ha
     assert threading.main_thread().name not in hands.threads
     person.presses("space")
     person.waits(lambda: not person.window.playback.is_present)
-    panels.close_list()
+    panels.close_overlay()
     assert clicks_a_job().startswith("It is ready: any worker may take it. Events do not tell more")
     assert hands.asked == [("why", 0)]

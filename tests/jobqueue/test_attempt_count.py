@@ -1,22 +1,22 @@
 """How people count a job's tries: what was given back is none."""
 
 from glassraft.cli.format import jobs
-from glassraft.jobqueue.attempt_count import of_events, tried
+from glassraft.jobqueue.attempt_count import attempt_numbers, format_attempts_used
 from tests.support.queue_driver import QueueDriver
 
 
 def test_what_was_given_back_is_no_try(queue: QueueDriver) -> None:
     """Two of two fail, and a worker that did not know the task had the job before each: five attempts would be news."""
     job = queue.submit(max_attempts=2, backoff={"base_ms": 0})
-    seen = [tried(queue.get(job))]
+    seen = [format_attempts_used(queue.get(job))]
     for _ in range(2):
         queue.release(*queue.take_one(), reason="no such task")
         queue.fail(*queue.take_one())
-        seen.append(tried(queue.get(job)))
+        seen.append(format_attempts_used(queue.get(job)))
     shown = queue.get(job)
     assert (shown["state"], shown["attempt"]) == ("dead", 4)
     assert seen == ["0 of 2", "1 of 2", "2 of 2"]
-    text = jobs.job(shown)
+    text = jobs.format_job_details(shown)
     assert "  tries            2 of 2\n" in text
     assert "attempt" not in text
     assert [line.partition("try ")[2][:1] for line in text.splitlines() if "try " in line] == [*"11112222"]
@@ -24,7 +24,7 @@ def test_what_was_given_back_is_no_try(queue: QueueDriver) -> None:
 
 def test_a_retry_by_hand_counts_anew_also_where_only_the_end_of_a_history_is_kept() -> None:
     events = ["taken", "failed", "taken", "timed_out", "retried", "taken", "failed", "taken"]
-    assert of_events(events, failures=1) == [1, 1, 2, 2, 1, 1, 1, 2]
-    assert of_events(["failed", "taken", "lease_expired", "taken"], failures=7) == [6, 7, 7, 8]
+    assert attempt_numbers(events, failures=1) == [1, 1, 2, 2, 1, 1, 1, 2]
+    assert attempt_numbers(["failed", "taken", "lease_expired", "taken"], failures=7) == [6, 7, 7, 8]
     job = {"state": "running", "failures": 0, "max_attempts": 10, "attempts_allowed": 1}
-    assert tried(job) == "1 of 1"
+    assert format_attempts_used(job) == "1 of 1"

@@ -7,12 +7,12 @@ from hypothesis import strategies as st
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 
-numbers = st.builds(ids.number, st.integers(1, ids.MAX_INDEX), st.integers(0, ids.POSITIONS - 1))
+numbers = st.builds(ids.make_id, st.integers(1, ids.MAX_INDEX), st.integers(0, ids.IDS_PER_ENTRY - 1))
 
 
 def test_an_id_is_short() -> None:
-    assert ids.to_text(ids.number(1, 0)) == "a100"
-    assert ids.to_text(ids.number(1234, 0)) == "c16j00"
+    assert ids.to_text(ids.make_id(1, 0)) == "a100"
+    assert ids.to_text(ids.make_id(1234, 0)) == "c16j00"
 
 
 @given(numbers)
@@ -20,9 +20,9 @@ def test_an_id_makes_the_round_trip(number: int) -> None:
     assert ids.from_text(ids.to_text(number)) == number
 
 
-@given(st.sets(numbers | st.integers(ids.POSITIONS, 4 * ids.POSITIONS)))
+@given(st.sets(numbers | st.integers(ids.IDS_PER_ENTRY, 4 * ids.IDS_PER_ENTRY)))
 def test_ids_that_are_joined_read_as_each_alone(jobs: set[int]) -> None:
-    assert ids.joined(sorted(jobs), ", ") == ", ".join(map(ids.to_text, sorted(jobs)))
+    assert ids.join_ids(sorted(jobs), ", ") == ", ".join(map(ids.to_text, sorted(jobs)))
 
 
 @given(numbers, numbers)

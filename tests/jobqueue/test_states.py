@@ -8,8 +8,8 @@ from glassraft.jobqueue import states
 def test_the_table_speaks_of_states_alone() -> None:
     tables = states.TRANSITIONS.values()
     named = {state for moves in tables for before in moves for state in (before, *moves[before])}
-    assert named == {states.NOWHERE, *states.STATES}
-    assert set(states.MEANING) == set(states.STATES)
+    assert named == {states.NONEXISTENT, *states.STATES}
+    assert set(states.STATE_DESCRIPTIONS) == set(states.STATES)
 
 
 def test_every_state_is_entered_and_left() -> None:
@@ -21,6 +21,6 @@ def test_every_state_is_entered_and_left() -> None:
 
 
 def test_a_move_that_is_not_in_the_table_is_an_error() -> None:
-    states.check("taken", states.READY, states.RUNNING)
+    states.check_transition("taken", states.READY, states.RUNNING)
     with pytest.raises(states.ImpossibleTransition, match="'taken' leads from 'dead' to 'running'"):
-        states.check("taken", states.DEAD, states.RUNNING)
+        states.check_transition("taken", states.DEAD, states.RUNNING)

@@ -8,11 +8,11 @@ from datetime import UTC, datetime, timedelta
 import pytest
 
 from glassraft.cli import options
-from glassraft.client.cluster_settings import settings_as_wire
-from glassraft.client.queue_settings import settings_in_ms
+from glassraft.client.cluster_settings import cluster_settings_to_wire
+from glassraft.client.queue_settings import queue_settings_to_wire
 from glassraft.errors import BadArgument
 from glassraft.jobqueue import times
-from glassraft.tasks.job_specs import as_wire
+from glassraft.tasks.job_specs import job_to_wire
 
 HOUR_S = 3_600
 
@@ -44,14 +44,14 @@ def zone(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> Ite
     ],
 )
 def test_a_duration_is_read_as_people_write_it(text: str, seconds: float) -> None:
-    assert times.seconds(text) == options.seconds(text) == seconds
-    assert as_wire({"delay": text, "timeout": text, "backoff": {"base": text}}) == {
+    assert times.parse_duration(text) == options.parse_duration(text) == seconds
+    assert job_to_wire({"delay": text, "timeout": text, "backoff": {"base": text}}) == {
         "delay_ms": seconds * 1_000,
         "timeout_ms": seconds * 1_000,
         "backoff": {"base_ms": seconds * 1_000},
     }
-    assert settings_as_wire({"unknown_task_for": text}) == {"unknown_task_for_ms": seconds * 1_000}
-    assert settings_in_ms({"rate": (5, text)}) == {"rate": [5, seconds * 1_000]}
+    assert cluster_settings_to_wire({"unknown_task_for": text}) == {"unknown_task_for_ms": seconds * 1_000}
+    assert queue_settings_to_wire({"rate": (5, text)}) == {"rate": [5, seconds * 1_000]}
 
 
 @pytest.mark.parametrize(
@@ -59,9 +59,9 @@ def test_a_duration_is_read_as_people_write_it(text: str, seconds: float) -> Non
 )
 def test_what_is_no_duration_is_refused(text: str) -> None:
     with pytest.raises(argparse.ArgumentTypeError, match="a time is seconds, or such as 10m"):
-        options.seconds(text)
+        options.parse_duration(text)
     with pytest.raises(BadArgument, match="delay: a time is seconds, or such as 10m"):
-        as_wire({"delay": text})
+        job_to_wire({"delay": text})
 
 
 @pytest.mark.parametrize(
@@ -78,40 +78,40 @@ def test_what_is_no_duration_is_refused(text: str) -> None:
 def test_a_moment_is_local_time(zone: str, text: str, hour: int) -> None:
     at = datetime(2090, 12, 18, hour).timestamp()
     assert (datetime.fromtimestamp(at, UTC).hour == hour) == (zone == "UTC")
-    assert options.instant(text) == at
-    assert as_wire({"at": text, "deadline": text}) == {"at_ms": at * 1_000, "deadline_ms": at * 1_000}
+    assert options.parse_future_time(text) == at
+    assert job_to_wire({"at": text, "deadline": text}) == {"at_ms": at * 1_000, "deadline_ms": at * 1_000}
 
 
 def test_a_moment_has_the_offset_that_it_says() -> None:
     for text in ("2090-12-24T18:00Z", "2090-12-24 19:00 +01:00", "2090-12-24T13:00-05:00", "3817821600"):
-        assert options.instant(text) == datetime(2090, 12, 24, 18, tzinfo=UTC).timestamp()
+        assert options.parse_future_time(text) == datetime(2090, 12, 24, 18, tzinfo=UTC).timestamp()
 
 
 @pytest.mark.parametrize("text", ["", "soon", "-1", "nan", "2026-13-01", "20261350", "24.12.2026", "18:00"])
 def test_what_is_no_moment_is_refused(text: str) -> None:
     with pytest.raises(argparse.ArgumentTypeError, match="a moment is a date with a time such as"):
-        options.instant(text)
+        options.parse_future_time(text)
     with pytest.raises(BadArgument, match="deadline: a moment is a date with a time such as"):
-        as_wire({"deadline": text})
+        job_to_wire({"deadline": text})
 
 
 def test_a_moment_to_come_is_not_years_ago() -> None:
     for text in ("1990-12-24", "5", "1134567890"):
         with pytest.raises(argparse.ArgumentTypeError, match="years ago: write a date"):
-            options.instant(text)
+            options.parse_future_time(text)
         with pytest.raises(BadArgument, match=r"at: .* years ago: write a date"):
-            as_wire({"at": text})
+            job_to_wire({"at": text})
     lately = f"{time.time() - 60:.0f}"
-    assert options.instant(lately) == float(lately)
+    assert options.parse_future_time(lately) == float(lately)
 
 
 def test_programs_say_seconds_and_a_date_is_none() -> None:
-    assert as_wire({"at": 0, "deadline": 1.5}) == {"at_ms": 0, "deadline_ms": 1_500}
-    assert as_wire({"at": datetime(2090, 1, 1, tzinfo=UTC), "delay": timedelta(minutes=1)}) == {
+    assert job_to_wire({"at": 0, "deadline": 1.5}) == {"at_ms": 0, "deadline_ms": 1_500}
+    assert job_to_wire({"at": datetime(2090, 1, 1, tzinfo=UTC), "delay": timedelta(minutes=1)}) == {
         "at_ms": 3_786_912_000_000,
         "delay_ms": 60_000,
     }
     with pytest.raises(
         BadArgument, match="at: 20261218 is read as seconds since 1970: write a date as a text"
     ):
-        as_wire({"at": 20261218})
+        job_to_wire({"at": 20261218})

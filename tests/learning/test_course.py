@@ -6,32 +6,32 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.learning.__main__ import complaints, main
-from glassraft.learning.course import OTHERS, left_out, read_course, read_lesson
-from glassraft.learning.lesson import LessonError, Step
-from glassraft.learning.playground_runner import Guide
-from glassraft.learning.translations import Texts, read_texts
+from glassraft.learning.__main__ import find_overlong_texts, main
+from glassraft.learning.course import EXTRA_CHAPTER_TITLE, find_skipped_lessons, read_course, read_lesson
+from glassraft.learning.lesson import LessonError, LessonStep
+from glassraft.learning.playground_runner import PlaygroundLessonRunner
+from glassraft.learning.translations import Translator, load_translators
 
 LESSONS = Path(__file__).parents[2] / "lessons"
 FILES = sorted((LESSONS / "classic").glob("*.txt"))
 
 
 @cache
-def walk(file: Path, guess: int) -> Sequence[tuple[Step, int]]:
+def walk(file: Path, guess: int) -> Sequence[tuple[LessonStep, int]]:
     """Go through a lesson with this guess (-1: always the last): its questions, and which answer the run gave."""
-    guide, found = Guide(read_lesson(file).parts), []
+    guide, found = PlaygroundLessonRunner(read_lesson(file).parts), []
     try:
-        while not guide.is_over:
+        while not guide.is_finished:
             choices = guide.step.choices
-            if choices and not guide.has_happened:
-                guide.choose(guess % len(choices))
-            before = guide.at, guide.has_happened
-            problems = [step.problem for step in guide.playground.here.path if step.problem]
+            if choices and not guide.has_step_run:
+                guide.select_choice(guess % len(choices))
+            before = guide.step_index, guide.has_step_run
+            problems = [step.error for step in guide.playground.current.path if step.error]
             assert not problems, before
-            guide.go_on()
-            if choices and guide.has_happened:
-                assert guide.right is not None, f"the run gives no answer to: {guide.step.text}"
-                found.append((guide.step, guide.right))
+            guide.advance()
+            if choices and guide.has_step_run:
+                assert guide.correct_choice is not None, f"the run gives no answer to: {guide.step.text}"
+                found.append((guide.step, guide.correct_choice))
     finally:
         guide.close()
     return found
@@ -46,12 +46,12 @@ def test_every_lesson_runs_to_its_end_whatever_is_guessed(file: Path, guess: int
 @pytest.mark.parametrize("file", FILES, ids=lambda file: file.stem)
 def test_what_is_said_is_short(file: Path) -> None:
     lesson = read_lesson(file)
-    assert list(complaints(lesson)) == []
+    assert list(find_overlong_texts(lesson)) == []
     assert {len(step.choices) for part in lesson.parts for step in part.steps} <= {0, 2, 3, 4}
 
 
-@pytest.mark.parametrize("say", read_texts(LESSONS), ids=lambda say: say.language)
-def test_the_right_answer_cannot_be_told_by_its_length_or_its_place(say: Texts) -> None:
+@pytest.mark.parametrize("say", load_translators(LESSONS), ids=lambda say: say.language)
+def test_the_right_answer_cannot_be_told_by_its_length_or_its_place(say: Translator) -> None:
     """Who always takes the longest, the shortest or the first answer is right no oftener than by chance, nearly."""
     asked = [question for file in FILES for question in walk(file, 0)]
     lengths = [([len(say(choice.text)) for choice in step.choices], right) for step, right in asked]
@@ -74,7 +74,7 @@ def test_a_lesson_is_read_however_an_editor_saved_it(tmp_path, encoding):
     (tmp_path / "languages" / "latin.txt").write_text("T\n= Titulus\n", encoding)
     [chapter] = read_course(tmp_path)
     assert (chapter.title, [lesson.title for lesson in chapter.lessons]) == ("Mine", ["T"])
-    assert read_texts(tmp_path)[1]("T") == "Titulus"
+    assert load_translators(tmp_path)[1]("T") == "Titulus"
 
 
 def test_what_somebody_adds_stands_behind_the_chapters(tmp_path):
@@ -83,7 +83,7 @@ def test_what_somebody_adds_stands_behind_the_chapters(tmp_path):
         (tmp_path / folder / f"{number}.txt").write_text(f"# Lesson {number}, §5: T {number}\ncluster 3\n")
     (tmp_path / "contents.txt").write_text("# How it is read\nFirst: the hour: 2 1 7\n")
     chapters = [(each.title, [lesson.title for lesson in each.lessons]) for each in read_course(tmp_path)]
-    assert chapters == [("First: the hour", ["T 2", "T 1"]), (OTHERS, ["T 30"])]
+    assert chapters == [("First: the hour", ["T 2", "T 1"]), (EXTRA_CHAPTER_TITLE, ["T 30"])]
 
 
 def test_a_number_stays_with_the_lesson_that_had_it_first(tmp_path, capsys):
@@ -98,7 +98,7 @@ def test_a_number_stays_with_the_lesson_that_had_it_first(tmp_path, capsys):
         "own/04_mine.txt": "04_mine.txt is left out: the number 4 is taken by 04_ours.txt",
         "own/30_b.txt": "30_b.txt is left out: the number 30 is taken by 30_a.txt",
     }
-    assert left_out(tmp_path) == {tmp_path / name: said for name, said in why.items()}
+    assert find_skipped_lessons(tmp_path) == {tmp_path / name: said for name, said in why.items()}
     (tmp_path / "own" / "31_draft.txt").write_text("no lesson yet")
     for name in files:
         assert main([str(tmp_path / name)]) == (name in why)
@@ -111,7 +111,7 @@ def test_a_draft_keeps_no_other_lesson_from_the_page(tmp_path):
     (tmp_path / "own" / "notes.txt").write_text("what to say first")
     (tmp_path / "own" / "old.txt").write_bytes(b"# Le\xe7on")
     assert [lesson.title for chapter in read_course(tmp_path) for lesson in chapter.lessons] == ["A"]
-    notes, old = sorted(left_out(tmp_path).values())
+    notes, old = sorted(find_skipped_lessons(tmp_path).values())
     assert notes.startswith("left out: notes.txt: a lesson begins with a remark")
     assert old.startswith("left out: old.txt:1: is not UTF-8 text")
 

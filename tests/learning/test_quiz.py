@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 
 from glassraft.learning.course import read_quiz
-from glassraft.learning.playground_runner import Guide
+from glassraft.learning.playground_runner import PlaygroundLessonRunner
 
 PARTS = read_quiz(Path(__file__).parents[2] / "lessons")
 QUESTIONS = range(1, 9)
@@ -22,7 +22,7 @@ def test_the_questions_are_asked_in_their_order():
 
 def test_the_texts_are_short():
     steps = [step for part in PARTS for step in part.steps]
-    texts = [text for step in steps for text in (step.text, step.seen)]
+    texts = [text for step in steps for text in (step.text, step.explanation)]
     assert [text for text in texts if len(text.split()) > MOST_WORDS] == []
     answers = [choice.text for step in steps for choice in step.choices]
     assert [answer for answer in answers if len(answer) > MOST_LETTERS] == []
@@ -31,14 +31,14 @@ def test_the_texts_are_short():
 def answer(guide, guess):
     """Go through it, with `guess` saying what to choose at each step; what was chosen there, and what is right."""
     found = {}
-    while not guide.is_over:
+    while not guide.is_finished:
         choices = guide.step.choices
-        if choices and guide.has_happened:
-            found[guide.at] = guide.guess, guide.right
+        if choices and guide.has_step_run:
+            found[guide.step_index] = guide.selected_choice, guide.correct_choice
         elif choices:
-            guide.choose(guess(guide.at) % len(choices))
-        guide.go_on()
-        assert [step.problem for step in guide.playground.here.path if step.problem] == []
+            guide.select_choice(guess(guide.step_index) % len(choices))
+        guide.advance()
+        assert [step.error for step in guide.playground.current.path if step.error] == []
     return found
 
 
@@ -46,11 +46,11 @@ def answer(guide, guess):
 @pytest.mark.parametrize("question", QUESTIONS)
 def test_the_run_answers_whatever_is_guessed(question, guess):
     parts = [part for part in PARTS if part.title.startswith(f"Question {question} ")]
-    with closing(Guide(parts)) as guide:
+    with closing(PlaygroundLessonRunner(parts)) as guide:
         found = answer(guide, lambda at: guess)
         assert found, "nothing is asked"
         assert [at for at, (_, right) in found.items() if right is None] == [], "the run gives no answer"
         assert guide.score == (sum(chosen == right for chosen, right in found.values()), len(found))
-    with closing(Guide(parts)) as guide:
+    with closing(PlaygroundLessonRunner(parts)) as guide:
         answer(guide, lambda at: found[at][1])
         assert guide.score == (len(found), len(found))

@@ -9,35 +9,41 @@ from glassraft.gui.drawing.theme import LIGHT
 from glassraft.gui.export import svg
 from glassraft.gui.scene import RenderContext, lesson
 from glassraft.gui.state.model import Model
-from glassraft.gui.state.view_state import View
-from glassraft.gui.windows.live_lesson import STRIP
-from glassraft.learning.course import FOLDERS, LIVE, QUIZ, parts_of
-from glassraft.learning.runner import Way
-from glassraft.learning.translations import read_texts
+from glassraft.gui.state.view_state import ViewState
+from glassraft.gui.windows.live_lesson import TIMELINE_HEIGHT
+from glassraft.learning.course import LESSON_DIRS, LIVE_LESSONS_DIR, QUIZ_DIR, read_lesson_parts
+from glassraft.learning.runner import LessonRunner
+from glassraft.learning.translations import load_translators
 
 LESSONS = Path(__file__).parents[2] / "lessons"
-FILES = [file for folder in (*FOLDERS, QUIZ, LIVE) for file in sorted((LESSONS / folder).glob("*.txt"))]
+FILES = [
+    file
+    for folder in (*LESSON_DIRS, QUIZ_DIR, LIVE_LESSONS_DIR)
+    for file in sorted((LESSONS / folder).glob("*.txt"))
+]
 
 
 def too_long(part, lowest, say):
     """The steps that have no room, before or after they have happened."""
-    way = Way([say.part(part)], say)
-    nodes = int(part.scene[0].split()[1])
-    box = layout.lesson_panels(*layout.MINIMUM, nodes, lowest=lowest)["tabs"]
+    way = LessonRunner([say.translate_part(part)], say)
+    nodes = int(part.setup_lines[0].split()[1])
+    box = layout.layout_lesson_panels(*layout.MIN_WINDOW_SIZE, nodes, max_time_height=lowest)["tabs"]
     model = Model(range(1, nodes + 1))
-    for at, place in enumerate(way.places):
+    for at, place in enumerate(way.records):
         for has_happened in (False, True):
-            way.at, way.has_happened = at, has_happened
-            place.told = [choice.comes for choice in place.step.choices[:1]]
-            place.guess = 1 if len(place.step.choices) > 1 else None
-            stage = RenderContext(model, View(), LIGHT, svg.measure, box.width, box.height, guide=way)
-            _, bottom = lesson._body(stage, way, lesson.SIZES[-1])
-            if bottom > box.height - lesson.BUTTONS:
-                yield f"{bottom - box.height + lesson.BUTTONS:.0f} px too long: {place.step.text}"
+            way.step_index, way.has_step_run = at, has_happened
+            place.transcript = [choice.expected_line for choice in place.step.choices[:1]]
+            place.selected_choice = 1 if len(place.step.choices) > 1 else None
+            stage = RenderContext(
+                model, ViewState(), LIGHT, svg.measure_text, box.width, box.height, lesson_runner=way
+            )
+            _, bottom = lesson._draw_body(stage, way, lesson.TEXT_STYLES[-1])
+            if bottom > box.height - lesson.FOOTER_HEIGHT:
+                yield f"{bottom - box.height + lesson.FOOTER_HEIGHT:.0f} px too long: {place.step.text}"
 
 
-@pytest.mark.parametrize("say", read_texts(LESSONS), ids=lambda say: say.language)
+@pytest.mark.parametrize("say", load_translators(LESSONS), ids=lambda say: say.language)
 @pytest.mark.parametrize("file", FILES, ids=lambda file: f"{file.parent.name}-{file.stem}")
 def test_each_step_has_room_in_the_smallest_window(file, say):
-    lowest = STRIP if file.parent.name == LIVE else 112.0
-    assert [found for part in parts_of(file) for found in too_long(part, lowest, say)] == []
+    lowest = TIMELINE_HEIGHT if file.parent.name == LIVE_LESSONS_DIR else 112.0
+    assert [found for part in read_lesson_parts(file) for found in too_long(part, lowest, say)] == []

@@ -12,8 +12,8 @@ import pytest
 from glassraft.client.client import JobQueue
 from glassraft.config import Config
 from glassraft.errors import ConfigError
-from glassraft.node.bootstrap import Founding
-from glassraft.node.bootstrap_server import refuse_loopback
+from glassraft.node.bootstrap import BootstrapHandshake
+from glassraft.node.bootstrap_server import reject_loopback_address
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.server import RpcServer
 from glassraft.storage.identity import read_identity
@@ -149,9 +149,9 @@ def test_a_new_node_that_no_other_machine_would_reach_is_refused(
 
     monkeypatch.setattr(socket, "getaddrinfo", look_up)
     with pytest.raises(ConfigError, match="alpha is a loopback address on this machine, where no other node"):
-        refuse_loopback(config.with_members({1: ("alpha", 7401), 2: ("bravo", 7401)}), 1)
-    refuse_loopback(config.with_members({1: ("alpha", 7401), 2: ("bravo", 7401)}), 2)
-    refuse_loopback(config.with_members({1: ("alpha", 7401), 2: ("same", 7402)}), 1)
+        reject_loopback_address(config.with_members({1: ("alpha", 7401), 2: ("bravo", 7401)}), 1)
+    reject_loopback_address(config.with_members({1: ("alpha", 7401), 2: ("bravo", 7401)}), 2)
+    reject_loopback_address(config.with_members({1: ("alpha", 7401), 2: ("same", 7402)}), 1)
 
 
 # What another node may answer
@@ -167,19 +167,19 @@ def other(ports: Ports) -> Iterator[RpcServer]:
 
 
 @pytest.fixture
-def founding(ports: Ports, tmp_path: Path, other: RpcServer) -> Iterator[Founding]:
+def founding(ports: Ports, tmp_path: Path, other: RpcServer) -> Iterator[BootstrapHandshake]:
     """What n1 knows, which is new."""
-    made = Founding(write_config(tmp_path, [*ports.take(1), other.port]), 1)
+    made = BootstrapHandshake(write_config(tmp_path, [*ports.take(1), other.port]), 1)
     yield made
     made.close()
 
 
 @pytest.fixture
-def answers(founding: Founding, other: RpcServer) -> Callable[[dict[str, Any]], None]:
+def answers(founding: BootstrapHandshake, other: RpcServer) -> Callable[[dict[str, Any]], None]:
     """`answers(changes)`: n2 answers as a new node does that was started with the same list, but for this."""
 
     def answers(changes: dict[str, Any]) -> None:
-        answer = {"members": founding.founders()["members"], "seeds": {"2": "its seed"}} | changes
+        answer = {"members": founding.handshake_response()["members"], "seeds": {"2": "its seed"}} | changes
 
         def founders() -> dict[str, Any]:
             return answer
@@ -189,33 +189,35 @@ def answers(founding: Founding, other: RpcServer) -> Callable[[dict[str, Any]], 
     return answers
 
 
-def test_two_new_nodes_found_a_cluster(founding: Founding, answers: Callable[..., None]) -> None:
+def test_two_new_nodes_found_a_cluster(founding: BootstrapHandshake, answers: Callable[..., None]) -> None:
     answers({})
-    [own] = founding.founders()["seeds"].values()
-    assert founding.meet_all() == []
-    assert founding.founders()["seeds"] == {"1": own, "2": "its seed"}
-    assert founding.seed == own
+    [own] = founding.handshake_response()["seeds"].values()
+    assert founding.poll_peers() == []
+    assert founding.handshake_response()["seeds"] == {"1": own, "2": "its seed"}
+    assert founding.cluster_seed == own
 
 
 def test_one_that_has_begun_with_this_very_node_takes_it_in(
-    founding: Founding, answers: Callable[..., None]
+    founding: BootstrapHandshake, answers: Callable[..., None]
 ) -> None:
-    answers({"seeds": {"2": "its seed"} | founding.founders()["seeds"]})
-    assert founding.meet_all() == []
+    answers({"seeds": {"2": "its seed"} | founding.handshake_response()["seeds"]})
+    assert founding.poll_peers() == []
 
 
-def test_who_does_not_answer_is_waited_for(founding: Founding, other: RpcServer) -> None:
+def test_who_does_not_answer_is_waited_for(founding: BootstrapHandshake, other: RpcServer) -> None:
     other.stop()
-    assert founding.meet_all() == ["n2"]
-    assert list(founding.founders()["seeds"]) == ["1"]
+    assert founding.poll_peers() == ["n2"]
+    assert list(founding.handshake_response()["seeds"]) == ["1"]
 
 
-def test_why_nobody_can_speak_with_one_that_is_there_is_told(founding: Founding, other: RpcServer) -> None:
+def test_why_nobody_can_speak_with_one_that_is_there_is_told(
+    founding: BootstrapHandshake, other: RpcServer
+) -> None:
     def founders() -> dict[str, Any]:
         raise Fault.named("unauthorised", "the name or the secret is wrong")
 
     other.register_function(founders, "Founders")
-    assert founding.meet_all() == ["n2 (the name or the secret is wrong)"]
+    assert founding.poll_peers() == ["n2 (the name or the secret is wrong)"]
 
 
 @pytest.mark.parametrize(
@@ -224,20 +226,20 @@ def test_why_nobody_can_speak_with_one_that_is_there_is_told(founding: Founding,
     ids=["before this start", "before its own"],
 )
 def test_one_that_has_begun_without_this_node_refuses_it(
-    founding: Founding, answers: Callable[..., None], seeds: dict[str, str]
+    founding: BootstrapHandshake, answers: Callable[..., None], seeds: dict[str, str]
 ) -> None:
     answers({"seeds": seeds} if seeds else {"members": {}, "seeds": {}})
     with pytest.raises(ConfigError, match=r"n2 belongs to a cluster that has begun already.*--id 1 --join"):
-        founding.meet_all()
+        founding.poll_peers()
 
 
-def test_a_node_of_the_first_release_refuses_it(founding: Founding) -> None:
+def test_a_node_of_the_first_release_refuses_it(founding: BootstrapHandshake) -> None:
     """It has no such method, and it votes as soon as it runs."""
     with pytest.raises(ConfigError, match="n2 belongs to a cluster that has begun already"):
-        founding.meet_all()
+        founding.poll_peers()
 
 
-def test_another_list_of_nodes_is_refused(founding: Founding, answers: Callable[..., None]) -> None:
+def test_another_list_of_nodes_is_refused(founding: BootstrapHandshake, answers: Callable[..., None]) -> None:
     answers({"members": {"1": "127.0.0.1:1", "2": "127.0.0.1:2", "3": "127.0.0.1:3"}})
     with pytest.raises(ConfigError, match="another list of nodes"):
-        founding.meet_all()
+        founding.poll_peers()

@@ -7,8 +7,8 @@ import pytest
 import node
 from glassraft.errors import ConfigError, GlassraftError
 from glassraft.raft.assertions import InvariantViolation
-from glassraft.replica.digests import QueuesDiffer
-from glassraft.rpc.sockets import AddressInUse, AddressMissing
+from glassraft.replica.digests import StateMachineDiverged
+from glassraft.rpc.sockets import AddressInUse, AddressNotAvailable
 from glassraft.storage.identity import DamagedFile, DiskFailed, FileInUse, WrongFile
 
 
@@ -16,7 +16,7 @@ from glassraft.storage.identity import DamagedFile, DiskFailed, FileInUse, Wrong
     ("error", "status"),
     [
         (AddressInUse("port 1 is in use"), 3),
-        (AddressMissing("its name is not known yet"), 3),
+        (AddressNotAvailable("its name is not known yet"), 3),
         (ConfigError("the folder in use is not one"), 2),
         (WrongFile("another's"), 2),
         (DamagedFile("damaged"), 2),
@@ -25,7 +25,7 @@ from glassraft.storage.identity import DamagedFile, DiskFailed, FileInUse, Wrong
     ],
 )
 def test_a_node_that_cannot_start(error: GlassraftError, status: int) -> None:
-    assert node.status_of(error) == status
+    assert node.exit_status_for(error) == status
 
 
 @pytest.mark.parametrize(
@@ -34,7 +34,7 @@ def test_a_node_that_cannot_start(error: GlassraftError, status: int) -> None:
         (DiskFailed("full"), 4, False),
         (DamagedFile("damaged"), 4, False),
         (sqlite3.OperationalError("disk I/O error"), 4, False),
-        (QueuesDiffer("after index 5"), 70, False),
+        (StateMachineDiverged("after index 5"), 70, False),
         (InvariantViolation("two leaders"), 70, True),
         (KeyError("a bug"), 70, True),
     ],
@@ -42,18 +42,18 @@ def test_a_node_that_cannot_start(error: GlassraftError, status: int) -> None:
 def test_a_node_that_cannot_go_on(
     error: BaseException, status: int, has_traceback: bool, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    ending = node.Ending()
+    ending = node.ShutdownRequest()
     broken = node.Node.__new__(node.Node)
-    broken.ending = ending
-    broken._failed(error)
-    assert ending.told.is_set()
+    broken.shutdown = ending
+    broken._on_failure(error)
+    assert ending.requested.is_set()
     assert ending.status == status
     assert str(error) in ending.reason
     assert (type(error).__name__ in capsys.readouterr().err) == has_traceback
 
 
 def test_the_first_reason_stands() -> None:
-    ending = node.Ending()
-    ending.tell(4, "the disk failed")
-    ending.tell(0, "stopped by SIGTERM")
+    ending = node.ShutdownRequest()
+    ending.request(4, "the disk failed")
+    ending.request(0, "stopped by SIGTERM")
     assert (ending.status, ending.reason) == (4, "the disk failed")

@@ -8,7 +8,7 @@ import pytest
 from glassraft.config import Config, NodeAddress
 from glassraft.errors import ConfigError, GlassraftError
 from glassraft.node import join
-from glassraft.rpc.client_credentials import OPEN
+from glassraft.rpc.client_credentials import NO_CREDENTIALS
 from glassraft.rpc.faults import Fault
 from glassraft.storage import node_files
 from glassraft.storage.identity import Identity
@@ -26,12 +26,12 @@ def told(monkeypatch: pytest.MonkeyPatch, cluster: str, refusal: str = "") -> li
         if refusal:
             raise Fault.named(refusal, "refused")
 
-    monkeypatch.setattr(join, "cluster_of", lambda *_: cluster)
+    monkeypatch.setattr(join, "fetch_cluster_id", lambda *_: cluster)
     monkeypatch.setattr(join, "add_server", add_server)
     monkeypatch.setattr(join, "log_info", lines.append)
-    monkeypatch.setattr(join.LeaderClient, "learn_members", lambda calls: None)
+    monkeypatch.setattr(join.LeaderClient, "refresh_members", lambda calls: None)
     before = set(threading.enumerate())
-    join.ask_to_be_added(NodeAddress(3, "127.0.0.1", 17903), "ours", CONTACT, OPEN)
+    join.start_join_thread(NodeAddress(3, "127.0.0.1", 17903), "ours", CONTACT, NO_CREDENTIALS)
     for thread in set(threading.enumerate()) - before:
         thread.join()
     return lines
@@ -48,13 +48,13 @@ def test_why_a_server_waits_to_be_added_is_told_once(ports: Ports) -> None:
     lines: list[str] = []
     [port] = ports.take(1)
     with pytest.raises(GlassraftError):
-        join.cluster_of(("127.0.0.1", port), 1.0, OPEN, lines.append)
+        join.fetch_cluster_id(("127.0.0.1", port), 1.0, NO_CREDENTIALS, lines.append)
     assert lines == [f"it asks again to be added: 127.0.0.1:{port}: cannot connect: connection refused"]
 
 
 def address(config: Config, *words: str) -> NodeAddress:
     """Where `node.py --id 3 --port 17903` with these words would serve."""
-    return join.address_for_join(config, parse_arguments(["--id", "3", "--port", "17903", *words]))
+    return join.resolve_listen_address(config, parse_arguments(["--id", "3", "--port", "17903", *words]))
 
 
 @pytest.mark.parametrize(
@@ -93,8 +93,8 @@ def test_a_member_begins_without_a_leader_however_its_address_is_written(
     """After a power cut none may lead before this one is back."""
     identity = Identity("ours", config.cluster, 3, {3: "LocalHost:17903"})
     node_files.create(config.raft_file(3), config.queue_file(3), identity)
-    monkeypatch.setattr(join, "settled_members", lambda *_: pytest.fail("it asks for a leader"))
-    join.refuse_moved_member(config, NodeAddress(3, host, 17903), CONTACT, OPEN)
+    monkeypatch.setattr(join, "wait_for_stable_members", lambda *_: pytest.fail("it asks for a leader"))
+    join.reject_changed_address(config, NodeAddress(3, host, 17903), CONTACT, NO_CREDENTIALS)
 
 
 def test_files_of_another_cluster_must_be_moved_away_first(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -106,5 +106,5 @@ def test_files_of_another_cluster_must_be_moved_away_first(monkeypatch: pytest.M
 def test_a_server_joins_under_an_id_that_a_config_may_list(config: Config, id: int) -> None:
     """Else cluster.py would refuse the whole cluster from then on."""
     with pytest.raises(ConfigError, match=f"--id is {id}; write a whole number from 1 to 999"):
-        join.make_joining_files(config, id, "ours")
+        join.create_files_for_join(config, id, "ours")
     assert not config.raft_file(id).exists()

@@ -101,9 +101,9 @@ def test_the_library_is_there(programs: Path, tmp_path: Path) -> None:
 
 def test_a_teachers_plan_is_there(programs: Path, tmp_path: Path) -> None:
     script = (
-        "from glassraft.util.paths import PROGRAMS\n"
+        "from glassraft.util.paths import SCRIPTS_DIR\n"
         "from glassraft.gui.pages.teaching_plan import read_plan\n"
-        "print(read_plan(PROGRAMS / 'docs' / 'lessons.md')[0].minutes)\n"
+        "print(read_plan(SCRIPTS_DIR / 'docs' / 'lessons.md')[0].minutes)\n"
     )
     done = run(programs / "python", "-c", script, folder=tmp_path)
     assert (done.stdout, done.stderr) == ("0 to 5\n", "")

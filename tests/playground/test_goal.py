@@ -5,18 +5,18 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.playground.goal import GOALS, beginning, moves, progress
+from glassraft.playground.goal import GOALS, evaluate_goal, move_cost, script_up_to_goal
 from glassraft.playground.playground import Playground
-from glassraft.simulation.scenario import ScenarioError, clusters
+from glassraft.simulation.scenario import ScenarioError, split_by_cluster
 
 LESSON = Path(__file__).parents[2] / "lessons" / "classic" / "22_beat_it.txt"
-PARTS = clusters(LESSON.read_text(encoding="utf-8"))
+PARTS = split_by_cluster(LESSON.read_text(encoding="utf-8"))
 
 
 def told(playground: Playground) -> str:
-    found = progress(playground.here)
+    found = evaluate_goal(playground.current)
     assert found is not None
-    return found.words
+    return found.message
 
 
 @pytest.fixture
@@ -39,8 +39,8 @@ def three() -> Iterator[Playground]:
     ],
 )
 def test_one_begins_at_the_goal_and_the_script_knows_a_way(part: int, begins: str, ends: str) -> None:
-    for script, words in ((beginning(PARTS[part]), begins), (PARTS[part], ends)):
-        playground = Playground.of_script(script)
+    for script, words in ((script_up_to_goal(PARTS[part]), begins), (PARTS[part], ends)):
+        playground = Playground.from_script(script)
         assert told(playground) == words
         playground.close()
 
@@ -59,28 +59,28 @@ def test_what_comes_by_itself_is_free_and_all_else_is_a_move(three: Playground) 
         (["restart n3"], 0),
         (["flow"], 0),
     ):
-        three.act(*lines)
-        assert moves(three.here) == cost, lines
+        three.run_holding_messages(*lines)
+        assert move_cost(three.current) == cost, lines
 
 
 def test_two_dead_of_three_are_enough(three: Playground) -> None:
-    three.act("crash n2")
-    three.act("crash n3")
+    three.run_holding_messages("crash n2")
+    three.run_holding_messages("crash n3")
     for _ in range(3):
         assert told(three) == "Let 3 terms in a row have no leader: 1 of 3 moves left"
-        three.act("timeout n1")
-        three.act("flow")
+        three.run_holding_messages("timeout n1")
+        three.run_holding_messages("flow")
     assert told(three) == "Beaten in 2 moves: nobody led terms 1 to 3"
-    assert progress(three.here).moves == 2
+    assert evaluate_goal(three.current).winning_moves == 2
 
 
 def test_who_has_spent_all_and_sees_a_leader_may_go_back(three: Playground) -> None:
-    three.act("timeout n1")
-    three.act("drop")
-    three.act("crash n3")
+    three.run_holding_messages("timeout n1")
+    three.run_holding_messages("drop")
+    three.run_holding_messages("crash n3")
     assert told(three).endswith("0 of 3 moves left")
-    three.act("timeout n1")
-    three.act("flow")
+    three.run_holding_messages("timeout n1")
+    three.run_holding_messages("flow")
     assert told(three) == "3 moves spent, and that was not enough: go back, and try otherwise"
     three.undo()
     assert told(three).endswith("0 of 3 moves left")
@@ -88,30 +88,30 @@ def test_who_has_spent_all_and_sees_a_leader_may_go_back(three: Playground) -> N
 
 def test_when_all_is_spent_and_nothing_broke_safety_stood() -> None:
     playground = Playground(["cluster 3", "goal broken 1"])
-    playground.act("timeout n1")
-    playground.act("timeout n2")
+    playground.run_holding_messages("timeout n1")
+    playground.run_holding_messages("timeout n2")
     assert told(playground) == "Break an invariant: 0 of 1 move left"
-    playground.act("flow")
+    playground.run_holding_messages("flow")
     assert told(playground) == "1 move spent, and all 9 invariants hold: safety stood"
     playground.close()
 
 
 def test_what_took_too_many_moves_is_told_as_well() -> None:
     playground = Playground(["cluster 3 broken=votes-twice", "goal broken 1"])
-    playground.act("crash n1")
-    playground.act("restart n1")
-    playground.act("timeout n1")
-    playground.act("timeout n2")
+    playground.run_holding_messages("crash n1")
+    playground.run_holding_messages("restart n1")
+    playground.run_holding_messages("timeout n1")
+    playground.run_holding_messages("timeout n2")
     assert told(playground) == "1 move spent, and all 9 invariants hold: safety stood"
-    playground.act("flow")
+    playground.run_holding_messages("flow")
     assert told(playground) == "Beaten in 2 moves, 1 too many: One vote a term is broken"
-    assert progress(playground.here).moves is None
+    assert evaluate_goal(playground.current).winning_moves is None
     playground.close()
 
 
 def test_another_playground_asks_for_nothing() -> None:
-    playground = Playground.of(3)
-    assert progress(playground.here) is None
+    playground = Playground.with_nodes(3)
+    assert evaluate_goal(playground.current) is None
     playground.close()
 
 

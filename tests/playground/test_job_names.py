@@ -4,7 +4,7 @@ from pathlib import Path
 
 import visualizer
 from glassraft.events import read_all
-from glassraft.gui.state.playground_state import Watching
+from glassraft.gui.state.playground_state import PlaygroundState
 from glassraft.playground.playground import Playground
 
 SCRIPT = """
@@ -23,13 +23,13 @@ heartbeat n1
 
 
 def test_the_list_tells_of_a_job_by_the_name_that_it_was_submitted_under() -> None:
-    playground = Playground.of(3)
+    playground = Playground.with_nodes(3)
     try:
-        playground.act("timeout n1")
-        playground.do("flow")
-        playground.act("propose n1 ship")
-        playground.do("flow")
-        said = [each.text for each in Watching(playground).model.sentences]
+        playground.run_holding_messages("timeout n1")
+        playground.run_step("flow")
+        playground.run_holding_messages("propose n1 ship")
+        playground.run_step("flow")
+        said = [each.text for each in PlaygroundState(playground).model.sentences]
     finally:
         playground.close()
     assert "runs entry 2: job ship is submitted" in said
@@ -38,7 +38,7 @@ def test_the_list_tells_of_a_job_by_the_name_that_it_was_submitted_under() -> No
 def test_a_scenario_that_is_played_tells_them_apart_by_their_names(tmp_path: Path) -> None:
     file, found = tmp_path / "three.txt", {1: [], 3: []}
 
-    def use(folder: Path, title: str, *, plays: bool) -> None:
+    def use(folder: Path, title: str, *, autoplay: bool) -> None:
         for event in read_all(folder):
             if event["event"] == "apply" and event["node"] in found:
                 found[event["node"]] += [job for job, *_ in event["jobs"]]

@@ -9,10 +9,10 @@ import pytest
 
 from glassraft.client.client import JobQueue
 from glassraft.config import Config
-from glassraft.events import Event, Fold, by_time, read_all
+from glassraft.events import Event, Fold, merge_by_time, read_all
 from glassraft.explain import ClusterState, why_not_committed
 from glassraft.playground.playground import Playground
-from glassraft.playground.state_import import lines_of
+from glassraft.playground.state_import import state_to_script
 from glassraft.supervisor import Leader
 from tests.support.live_cluster import Cluster, Ports, write_config
 
@@ -41,7 +41,7 @@ def recorded(tmp_path: Path) -> Iterator[tuple[list[Event], Leader]]:
             cluster.supervisor.stop_all()  # a killed node would keep the last events to itself
         finally:
             cluster.close()
-        yield list(read_all(cluster.config.folders.logs, by_time)), leader
+        yield list(read_all(cluster.config.folders.logs, merge_by_time)), leader
 
 
 def moment_of_the_election(events: list[Event], killed: Leader) -> ClusterState:
@@ -65,11 +65,11 @@ def test_the_playground_is_what_the_real_nodes_told(recorded: tuple[list[Event],
     real = moment_of_the_election(events, killed)
     assert max(node.last_index for node in real.nodes.values()) >= ENTRIES
     assert "candidate" in [node.role for node in real.nodes.values() if node.id != killed.id]
-    playground = Playground(lines_of(real))
+    playground = Playground(state_to_script(real))
     fold = Fold()
     for event in playground.events:
         fold.apply(event)
-    held = [each.id for each in playground.here.waiting]
+    held = [each.id for each in playground.current.held_messages]
     played = ClusterState.of(fold, real.running, held=held)
     for id, node in real.nodes.items():
         for name in (
@@ -87,6 +87,8 @@ def test_the_playground_is_what_the_real_nodes_told(recorded: tuple[list[Event],
         for index in range(last - 20, last + 1):
             asked = index, node.term_at(index), id
             assert str(why_not_committed(played, *asked)) == str(why_not_committed(real, *asked))
-    playground.act("flow")
-    assert [event["node"] for event in playground.here.events if event.get("role") == "leader"], "it goes on"
+    playground.run_holding_messages("flow")
+    assert [event["node"] for event in playground.current.events if event.get("role") == "leader"], (
+        "it goes on"
+    )
     playground.close()

@@ -5,9 +5,9 @@ from collections.abc import Sequence
 import pytest
 
 from glassraft.events import Fold
-from glassraft.explain import ClusterState, how_to_lose
+from glassraft.explain import ClusterState, build_loss_scenario
 from glassraft.playground.playground import Playground
-from glassraft.playground.state_import import as_printed, lines_of
+from glassraft.playground.state_import import state_to_script, with_basic_raft_settings
 from glassraft.simulation.scenario import Scenario, ScenarioError
 
 
@@ -19,14 +19,16 @@ def fold_of(playground: Playground) -> Fold:
 
 
 def moment_of(playground: Playground) -> ClusterState:
-    running = {id for id, state in playground.here.states.items() if state == "running"}
-    return ClusterState.of(fold_of(playground), running, held=[each.id for each in playground.here.waiting])
+    running = {id for id, state in playground.current.process_states.items() if state == "running"}
+    return ClusterState.of(
+        fold_of(playground), running, held=[each.id for each in playground.current.held_messages]
+    )
 
 
 def played(size: int, lines: Sequence[str]) -> Playground:
-    playground = Playground.of(size)
+    playground = Playground.with_nodes(size)
     for line in lines:
-        playground.act(line)
+        playground.run_holding_messages(line)
     return playground
 
 
@@ -45,31 +47,31 @@ MOMENTS = {
 @pytest.mark.parametrize("lines", MOMENTS.values(), ids=MOMENTS)
 def test_the_nodes_are_what_they_were(lines: Sequence[str]) -> None:
     before = played(3, lines)
-    after = Playground(lines_of(moment_of(before)))
-    assert after.here.problem == ""
+    after = Playground(state_to_script(moment_of(before)))
+    assert after.current.error == ""
     one, other = fold_of(before), fold_of(after)
     for id, node in one.nodes.items():
-        is_up = before.here.states[id] == "running"
+        is_up = before.current.process_states[id] == "running"
         left_out = {"pid"} if is_up else {"pid", "role", "leader_id", "peers"}
         was, taken = (
             {k: v for k, v in each.whole().items() if k not in left_out} for each in (node, other.nodes[id])
         )
         assert taken == was
         assert not is_up or other.nodes[id].votes_granted == node.votes_granted
-    assert before.here.states == after.here.states
+    assert before.current.process_states == after.current.process_states
     before.close()
     after.close()
 
 
 def test_it_goes_on_by_the_rules() -> None:
     before = played(5, (*ELECTED, "propose n1 b", "release n1 -> n2 AppendEntries 1", "crash n1"))
-    after = Playground(lines_of(moment_of(before)))
+    after = Playground(state_to_script(moment_of(before)))
     for line in ("timeout n3", "flow", "timeout n2", "flow"):
-        after.act(line)
+        after.run_holding_messages(line)
     nodes = fold_of(after).nodes
     assert nodes[2].role == "leader", "n3 lacks the entry that n2 has, so n2 refuses it its vote"
-    after.act("propose n2 c")
-    after.act("flow")
+    after.run_holding_messages("propose n2 c")
+    after.run_holding_messages("flow")
     assert fold_of(after).nodes[5].commit_index == nodes[2].last_index
     before.close()
     after.close()
@@ -80,14 +82,18 @@ def test_an_entry_of_a_real_cluster_is_lost_as_was_said(dead: Sequence[str]) -> 
     """There servers ask for pre-votes, which a playground does without."""
     before = Playground(["cluster 5 leader=n1 pre_vote=on check_quorum=on", "hold * -> *"])
     for line in ("heartbeat n1", "flow", "propose n1 b", *dead):
-        before.act(line)
+        before.run_holding_messages(line)
     moment = moment_of(before)
     entry = moment.node(1).last_index, moment.node(1).last_term
-    after = Playground([*lines_of(moment), *how_to_lose(as_printed(moment), *entry)])
+    after = Playground(
+        [*state_to_script(moment), *build_loss_scenario(with_basic_raft_settings(moment), *entry)]
+    )
     nodes = fold_of(after).nodes.values()
     assert max(node.commit_index for node in nodes) >= entry[0]
     assert all(
-        node.term_at(entry[0]) != entry[1] for node in nodes if after.here.states[node.id] == "running"
+        node.term_at(entry[0]) != entry[1]
+        for node in nodes
+        if after.current.process_states[node.id] == "running"
     )
     before.close()
     after.close()
@@ -96,13 +102,13 @@ def test_an_entry_of_a_real_cluster_is_lost_as_was_said(dead: Sequence[str]) -> 
 def test_the_queue_has_the_jobs_that_it_had() -> None:
     before = played(3, (*ELECTED, "heartbeat n1", "flow"))
     jobs = [("primes", "ready"), ("nap", "running"), ("pi", "succeeded"), ("two words", "ready")]
-    after = Playground(lines_of(moment_of(before), jobs))
-    after.act("jobs n1")
-    assert after.here.told == ["n1 holds nap running, primes ready"]
-    after.act("take w1 n1")
-    after.act("flow")
-    after.act("jobs n1")
-    assert after.here.told == ["n1 holds nap running, primes running"]
+    after = Playground(state_to_script(moment_of(before), jobs))
+    after.run_holding_messages("jobs n1")
+    assert after.current.transcript == ["n1 holds nap running, primes ready"]
+    after.run_holding_messages("take w1 n1")
+    after.run_holding_messages("flow")
+    after.run_holding_messages("jobs n1")
+    assert after.current.transcript == ["n1 holds nap running, primes running"]
     before.close()
     after.close()
 

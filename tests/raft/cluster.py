@@ -17,12 +17,12 @@ def cluster(*lines: str) -> ScenarioWorld:
 
 def only_leader(world: ScenarioWorld) -> int:
     """The one that leads, whom all that run follow."""
-    [id] = {node.server.leader_id for node in world.running}
+    [id] = {node.server.leader_id for node in world.running_nodes}
     assert [node.id for node in world.leaders] == [id]
     return id
 
 
 def jobs_at(world: ScenarioWorld, id: int) -> list[str]:
     """The jobs that a node has applied, by their names, oldest first."""
-    world.look(world.nodes[id])
+    world.commit_queue(world.nodes[id])
     return [job["task"] for job in reversed(world.nodes[id].reader.list()["jobs"])]

@@ -34,8 +34,8 @@ from glassraft.raft.ready import (
 from glassraft.raft.rules import Rules
 from glassraft.raft.server import Server
 from glassraft.raft.settings import Settings
-from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
-from glassraft.simulation.world.raft_disk import Contents, RaftDisk
+from glassraft.simulation.scenario.commands.cluster import BASIC_RAFT_SETTINGS
+from glassraft.simulation.world.raft_disk import DiskContents, RaftDisk
 
 ME = 1
 M = TypeVar("M", bound=Message)
@@ -136,7 +136,7 @@ class Single:
         term: int = 0,
         voted_for: int | None = None,
         applied: int = 0,
-        settings: Settings = AS_PRINTED,
+        settings: Settings = BASIC_RAFT_SETTINGS,
         rules: Rules | None = None,
         kind: type[Server] = Server,
         assertions: Assertions | None = None,
@@ -144,7 +144,7 @@ class Single:
     ) -> None:
         """`snapshot`: what it has made, once it has made one."""
         self.disk = RaftDisk(lambda effect: None)
-        self.disk.contents = Contents(HardState(term, voted_for), entries=list(entries(*terms)))
+        self.disk.contents = DiskContents(HardState(term, voted_for), entries=list(entries(*terms)))
         self.now = 0.0
         self.server = kind(
             ME,
@@ -219,7 +219,7 @@ class Single:
         else:
             configuration = encode_configuration(ready.install.snapshot.configuration, {}, 0)
             self.disk.install(*changes, ready.install, "", configuration)
-        self.server.step(self.disk.persisted(self.server.log.last), self.now)
+        self.server.step(self.disk.persisted_input(self.server.log.last), self.now)
 
     def wait(self, seconds: float) -> Done:
         """Time passes."""

@@ -9,14 +9,14 @@ from glassraft.raft.inputs import Propose, TimerTick
 from glassraft.raft.messages import AppendEntries, RequestVote, RequestVoteReply
 from glassraft.raft.rules import Rules
 from glassraft.raft.server import Server
-from glassraft.simulation.faults.plan import Storm
-from glassraft.simulation.run import plan_of, simulate
-from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
+from glassraft.simulation.faults.plan import FaultPhase
+from glassraft.simulation.run import plan_run, simulate
+from glassraft.simulation.scenario.commands.cluster import BASIC_RAFT_SETTINGS
 from glassraft.simulation.world.components import Components
 from tests.raft.cluster import cluster, only_leader
 from tests.raft.single_server import Single, append_entries, leader, request_vote, vote
 
-SETTINGS = replace(AS_PRINTED, heartbeat_s=0.1, election_shortest_s=0.6, election_longest_s=1.2)
+SETTINGS = replace(BASIC_RAFT_SETTINGS, heartbeat_s=0.1, election_shortest_s=0.6, election_longest_s=1.2)
 
 
 # Beginning an election
@@ -60,8 +60,8 @@ def test_a_split_vote_ends_because_timeouts_differ() -> None:
         def election_timeout_s(self, shortest_s: float, longest_s: float, random: Random) -> float:
             return shortest_s
 
-    settings = replace(plan_of(0).settings, nodes=4, raft=AS_PRINTED)
-    nothing_goes_wrong = (Storm(0.0),)
+    settings = replace(plan_run(0).settings, nodes=4, raft=BASIC_RAFT_SETTINGS)
+    nothing_goes_wrong = (FaultPhase(0.0),)
     failure = simulate(0, settings, schedule=nothing_goes_wrong, parts=Components(AllAlike())).failure
     assert failure is not None
     assert failure.property == "A leader in time"
@@ -205,7 +205,7 @@ def test_the_same_candidate_may_ask_again() -> None:
 def test_a_vote_survives_a_crash() -> None:
     voted = ("cluster 3", "cut n1", "hold n3 -> n2", "timeout n2", "crash n3", "restart n3", "drop", "heal")
     world = cluster(*voted, "cut n2", "timeout n1")  # which stands in the same term, and gets no vote
-    assert [node.server.current_term for node in world.running] == [1, 1, 1]
+    assert [node.server.current_term for node in world.running_nodes] == [1, 1, 1]
     assert world.nodes[1].server.role == "candidate"
 
 

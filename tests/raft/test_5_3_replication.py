@@ -10,7 +10,7 @@ from glassraft.raft.inputs import Persisted, Propose, TimerTick, Undelivered
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, LogPosition
 from glassraft.raft.ready import HardState, ProposalAppended, Rejected
 from glassraft.raft.server import Server
-from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
+from glassraft.simulation.scenario.commands.cluster import BASIC_RAFT_SETTINGS
 from tests.raft.cluster import cluster
 from tests.raft.single_server import (
     Done,
@@ -57,7 +57,7 @@ def test_followers_and_candidates_refuse_proposals() -> None:
 
 
 def test_a_leader_that_cannot_commit_refuses_more() -> None:
-    single = leader(settings=replace(AS_PRINTED, uncommitted_entries=3))
+    single = leader(settings=replace(BASIC_RAFT_SETTINGS, uncommitted_entries=3))
     done = single.step(*propose("a", "b", "c", "d"))
     assert [placed.completion for placed in done.placed] == ["a", "b", "c"]
     assert done.refused == [Rejected("d", "full")]
@@ -240,19 +240,19 @@ def test_of_a_term_that_both_have_the_shared_part_is_kept() -> None:
 
 
 def test_batches_are_bounded_in_entries() -> None:
-    single = Single(terms=[1] * 10, term=1, settings=replace(AS_PRINTED, batch_entries=3))
+    single = Single(terms=[1] * 10, term=1, settings=replace(BASIC_RAFT_SETTINGS, batch_entries=3))
     single.lead()
     done = single.step(refusal(2, 2, single.server.progress[2].round_in_flight or 0, conflict=(1, 0)))
     assert [e.index for e in sent(done).entries] == [1, 2, 3]
 
 
 def test_batches_are_bounded_in_bytes_but_hold_at_least_one() -> None:
-    single = leader(settings=replace(AS_PRINTED, batch_bytes=10))
+    single = leader(settings=replace(BASIC_RAFT_SETTINGS, batch_bytes=10))
     assert [e.command for e in sent(single.step(*propose("four", "four", "four"))).entries] == [
         "four",
         "four",
     ]
-    big = leader(settings=replace(AS_PRINTED, batch_bytes=10))
+    big = leader(settings=replace(BASIC_RAFT_SETTINGS, batch_bytes=10))
     assert [e.command for e in sent(big.step(*propose("x" * 50, "y"))).entries] == ["x" * 50]
 
 
@@ -325,7 +325,7 @@ def test_a_lost_answer_to_entries_is_made_up_for() -> None:
         "release * -> n1 AppendEntriesReply",
         "run 1.5",
     )
-    assert [node.server.commit_index for node in world.running] == [2, 2, 2]
+    assert [node.server.commit_index for node in world.running_nodes] == [2, 2, 2]
 
 
 def test_a_slow_follower_is_sent_older_entries_from_the_disk(monkeypatch: pytest.MonkeyPatch) -> None:

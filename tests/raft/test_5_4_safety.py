@@ -93,7 +93,7 @@ def test_a_whole_cluster_that_loses_power_goes_on_where_it_was() -> None:
 def test_a_leader_that_is_much_faster_than_its_election_timeout_stays() -> None:
     # §5.6: broadcastTime << electionTimeout << MTBF
     world = cluster("cluster 5", "run 60")
-    assert {node.server.current_term for node in world.running} == {1}
+    assert {node.server.current_term for node in world.running_nodes} == {1}
 
 
 @pytest.mark.parametrize(("size", "survives"), [(1, 0), (2, 0), (3, 1), (4, 1), (5, 2), (6, 2), (7, 3)])

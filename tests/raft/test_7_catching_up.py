@@ -5,11 +5,11 @@ from random import Random
 
 from glassraft.jobqueue.commands import commands
 from glassraft.raft.settings import Settings
-from glassraft.replica.inputs import CommandArrived, Result
-from glassraft.simulation.run import node_in_memory
-from glassraft.simulation.scenario.world import settings_by_hand
+from glassraft.replica.inputs import CommandRequest, Result
+from glassraft.simulation.run import make_node_in_memory
+from glassraft.simulation.scenario.world import scenario_settings
 from glassraft.simulation.world.clock import NodeClock
-from glassraft.simulation.world.components import REAL
+from glassraft.simulation.world.components import REAL_COMPONENTS
 from glassraft.simulation.world.node import Node
 from glassraft.simulation.world.snapshots import MemorySnapshots
 from glassraft.simulation.world.world import World
@@ -37,13 +37,13 @@ class Unanswered:
 class SlowSnapshots(MemorySnapshots):
     """They take their time, and entries come in all the while."""
 
-    def _begin(self) -> None:
-        takes_s = TAKES_S.get(self._waiting[0].__name__, 0.0)
-        self.node.world.at(self.node.clock.now + takes_s, self._end)
+    def _start_task(self) -> None:
+        takes_s = TAKES_S.get(self._tasks[0].__name__, 0.0)
+        self.node.world.call_at(self.node.clock.now + takes_s, self._finish_task)
 
 
 def make_node(world: World, id: int, clock: NodeClock, random: Random) -> Node:
-    return node_in_memory(world, id, clock, random, SlowSnapshots)
+    return make_node_in_memory(world, id, clock, random, SlowSnapshots)
 
 
 class UnderLoad(World):
@@ -54,22 +54,22 @@ class UnderLoad(World):
             name: getattr(raft, name) // SCALE
             for name in ("kept_entries", "kept_for_snapshot", "compact_entries")
         }
-        super().__init__(0, settings_by_hand(3, 0, replace(raft, **fewer)), REAL, make_node)
+        super().__init__(0, scenario_settings(3, 0, replace(raft, **fewer)), REAL_COMPONENTS, make_node)
         self.installs = 0
         self.run(3.0)
         [self.leader] = self.leaders
-        self.follower = next(node for node in self.running if node is not self.leader)
+        self.follower = next(node for node in self.running_nodes if node is not self.leader)
 
-    def node_installed(self, node: Node, applied_before: int) -> None:
-        super().node_installed(node, applied_before)
+    def on_snapshot_installed(self, node: Node, applied_before: int) -> None:
+        super().on_snapshot_installed(node, applied_before)
         self.installs += 1
 
     def go_on(self, seconds: float) -> None:
         """Entries come in for so long; the leader commits them as fast as they come."""
         a_beat = round(ENTRIES_A_SECOND * BEAT_S)
         for _ in range(round(seconds / BEAT_S)):
-            self.leader.inbox += [CommandArrived("Cancel", NOTHING, Unanswered()) for _ in range(a_beat)]
-            self.leader.take_turn()
+            self.leader.inbox += [CommandRequest("Cancel", NOTHING, Unanswered()) for _ in range(a_beat)]
+            self.leader.run_iteration()
             self.run(BEAT_S)
             assert self.leader.server.log.last_index - self.leader.server.commit_index <= 3 * a_beat
 

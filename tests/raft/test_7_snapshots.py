@@ -30,10 +30,10 @@ from glassraft.raft.rules import Rules
 from glassraft.raft.server import Server
 from glassraft.raft.settings import Settings
 from glassraft.simulation.mutants.raft import SnapshotThrowsTheLogAway
-from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
+from glassraft.simulation.scenario.commands.cluster import BASIC_RAFT_SETTINGS
 from tests.raft.single_server import Done, Single, append_entries, entries, leader, ok, refusal
 
-SMALL = replace(AS_PRINTED, kept_entries=3, kept_for_snapshot=12, compact_entries=2, chunk_bytes=4)
+SMALL = replace(BASIC_RAFT_SETTINGS, kept_entries=3, kept_for_snapshot=12, compact_entries=2, chunk_bytes=4)
 DATA = b"0123456789"
 
 

@@ -240,11 +240,11 @@ def test_a_server_whose_term_has_grown_joins_again() -> None:
     world = cluster(f"cluster 3 leader=n1 {POLITE}", "crash n3")
     world.nodes[3].disk.save(HardState(40, 3), None, ())
     world.nodes[3].start()
-    world.let_run(5.0)
-    assert {node.server.current_term for node in world.running} == {41}
+    world.run_for(5.0)
+    assert {node.server.current_term for node in world.running_nodes} == {41}
     assert only_leader(world)
 
 
 def test_a_server_that_comes_back_disturbs_nobody() -> None:
     world = cluster(f"cluster 5 leader=n1 {POLITE}", "cut n5", "run 25", "heal", "run 10")
-    assert {(node.server.leader_id, node.server.current_term) for node in world.running} == {(1, 1)}
+    assert {(node.server.leader_id, node.server.current_term) for node in world.running_nodes} == {(1, 1)}

@@ -7,7 +7,7 @@ import pytest
 from glassraft.raft.extensions.flow_control import MAX_DEFERRED_BYTES, REPLY_WAIT_FRACTION
 from glassraft.raft.inputs import PauseReplication, Propose, TimerTick
 from glassraft.raft.messages import AppendEntries
-from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
+from glassraft.simulation.scenario.commands.cluster import BASIC_RAFT_SETTINGS
 from tests.raft.single_server import Done, Single, leader, ok
 
 REST_EVERY_S = 0.01
@@ -15,7 +15,7 @@ REST_EVERY_S = 0.01
 
 def gathering(size: int = 3) -> Single:
     """A leader whose first entry all have, and who has told them all of it just now."""
-    return leader(size, settings=replace(AS_PRINTED, rest_every_s=REST_EVERY_S))
+    return leader(size, settings=replace(BASIC_RAFT_SETTINGS, rest_every_s=REST_EVERY_S))
 
 
 def sent(done: Done) -> dict[int, list[int]]:
@@ -74,7 +74,7 @@ def test_whoever_answers_takes_the_place_of_a_silent_one() -> None:
 
 
 def test_one_that_is_behind_catches_up_without_a_rest() -> None:
-    settings = replace(AS_PRINTED, rest_every_s=REST_EVERY_S, batch_entries=1)
+    settings = replace(BASIC_RAFT_SETTINGS, rest_every_s=REST_EVERY_S, batch_entries=1)
     single = leader(settings=settings)
     done = single.step(*(Propose(command, command) for command in "abc"))
     for index in (2, 3):

@@ -66,27 +66,29 @@ class Fold:
 class FoldedWorld(World):
     """A run with faults in which each node's notes are folded and compared with the node."""
 
-    def node_started(self, node: Node) -> None:
+    def on_node_started(self, node: Node) -> None:
         if not hasattr(self, "folds"):
             self.folds: dict[int, Fold] = {}
         disk = node.disk.contents  # type: ignore[attr-defined]
         log = [None] * disk.base.index + disk.entries
         self.folds[node.id] = Fold(*disk.hard_state, log, node.server.last_applied)
-        super().node_started(node)
+        super().on_node_started(node)
 
-    def node_noted(self, node: Node, note: TraceEvent) -> None:
-        self.folds[node.id].take(note, node.server.peers)
-        super().node_noted(node, note)
+    def on_trace_event(self, node: Node, event: TraceEvent) -> None:
+        self.folds[node.id].take(event, node.server.peers)
+        super().on_trace_event(node, event)
 
-    def node_settled(self, node: Node) -> None:
-        super().node_settled(node)
+    def on_iteration_finished(self, node: Node) -> None:
+        super().on_iteration_finished(node)
         server, fold = node.server, self.folds[node.id]
         assert (fold.term, fold.voted_for, fold.role) == (server.current_term, server.voted_for, server.role)
         assert (fold.leader_id, fold.commit_index) == (server.leader_id, server.commit_index)
         disk = node.disk.contents  # type: ignore[attr-defined]
         assert len(fold.log) == server.log.last.index
         saved = node.disk.last_index
-        assert saved == len(fold.log) or node._has_more  # what a turn proposed last, the next one saves
+        assert (
+            saved == len(fold.log) or node._has_pending_work
+        )  # what a turn proposed last, the next one saves
         unsaved = server.log.slice(saved + 1, max_entries=len(fold.log), max_bytes=sys.maxsize)
         assert fold.log[disk.base.index :] == [*disk.entries, *unsaved]
         progress = {peer: (known.next_index, known.match_index) for peer, known in server.progress.items()}

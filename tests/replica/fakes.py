@@ -35,18 +35,18 @@ from glassraft.raft.server import Server
 from glassraft.raft.settings import Settings
 from glassraft.replica.cluster_clock import ClusterClock
 from glassraft.replica.inputs import (
-    CommandArrived,
+    CommandRequest,
     Input,
     MessageArrived,
     MessageMetadata,
     Result,
-    TakeArrived,
+    TakeRequest,
 )
-from glassraft.replica.job_waiters import FinishedJobs
+from glassraft.replica.job_waiters import JobWaiters
 from glassraft.replica.ready_loop import run_once
 from glassraft.replica.recorder import Recorder
 from glassraft.replica.replica import Replica
-from glassraft.replica.state import event_state
+from glassraft.replica.state import state_event_fields
 
 WALL_MS = 1_700_000_000_000
 SETTINGS = Settings(
@@ -115,7 +115,7 @@ class MemoryDisk:
         )
         self.entries += entries
 
-    def persisted(self, last_log: LogPosition) -> Persisted:
+    def persisted_input(self, last_log: LogPosition) -> Persisted:
         return Persisted(self.hard_state, last_log)
 
     def install(
@@ -159,15 +159,15 @@ class MemoryQueue:
         self.committed_index = self.machine.applied_index
         self._committed = self.connection.serialize()
 
-    def go_on_from(self, file: str) -> None:
+    def switch_to_file(self, file: str) -> None:
         self.effects.do(f"go on from {file}")
 
-    def own_reader(self) -> QueueReader:
+    def uncommitted_reader(self) -> QueueReader:
         self.machine.drain()
         return QueueReader(self.connection)
 
     @contextmanager
-    def reading(self) -> Iterator[QueueReader]:
+    def open_reader(self) -> Iterator[QueueReader]:
         """For any thread: a connection of its own to what was committed."""
         with closing(sqlite3.connect(":memory:", isolation_level=None)) as connection:
             connection.deserialize(self._committed)
@@ -177,7 +177,7 @@ class MemoryQueue:
 class RecordingSnapshots:
     """Does nothing by itself; the test brings what comes of it."""
 
-    failure = ""
+    last_error = ""
 
     def __init__(self, effects: Effects) -> None:
         self.effects = effects
@@ -185,7 +185,7 @@ class RecordingSnapshots:
     def sync(self, index: int) -> None:
         self.effects.do(f"sync {index}")
 
-    def make(self) -> None:
+    def create(self) -> None:
         self.effects.do("make snapshot")
 
     def drop(self) -> None:
@@ -194,14 +194,14 @@ class RecordingSnapshots:
     def write(self, chunk: SnapshotChunk) -> None:
         self.effects.do(f"write {chunk.offset}..{chunk.offset + len(chunk.data)}")
 
-    def check(self, snapshot: SnapshotMeta) -> None:
+    def verify(self, snapshot: SnapshotMeta) -> None:
         self.effects.do(f"check {snapshot.id}")
 
-    def put_in_place(self, snapshot: SnapshotMeta) -> tuple[str, str]:
+    def install_file(self, snapshot: SnapshotMeta) -> tuple[str, str]:
         self.effects.do(f"put in place {snapshot.id}")
         return f"{snapshot.id}.db", encode_configuration(snapshot.configuration, {}, 0)
 
-    def remove_left(self) -> None:
+    def remove_old_files(self) -> None:
         self.effects.do("remove left")
 
 
@@ -214,9 +214,9 @@ class RecordingNetwork:
 
     def expect_reply(self, arrived: MessageArrived) -> None: ...
 
-    def send(self, message: Message, origin: MessageMetadata) -> None:
+    def send(self, message: Message, metadata: MessageMetadata) -> None:
         self.effects.do(f"send {describe(message)}")
-        self.sent.append((message, origin))
+        self.sent.append((message, metadata))
 
     def take(self, kind: type, receiver: int = 0) -> list[Any]:
         """The messages of one kind sent to this peer, or to any, and not taken before."""
@@ -261,7 +261,7 @@ class Bench:
         self.queue = MemoryQueue(self.effects)
         self.snapshots = RecordingSnapshots(self.effects)
         self.network = RecordingNetwork(self.effects)
-        self.finished = FinishedJobs()
+        self.finished = JobWaiters()
         members = tuple(range(1, self.size + 1))
         self.writer = EventWriter(
             self.id,
@@ -269,7 +269,7 @@ class Bench:
             max_bytes=1 << 30,
             keep=0,
             ring=4096,
-            whole_state=lambda: event_state(self.replica),
+            whole_state=lambda: state_event_fields(self.replica),
         )
         self.replica = Replica(
             make_server=partial(
@@ -288,7 +288,7 @@ class Bench:
             clock=self.clock,
             cluster_clock=ClusterClock(self.id, members, 1.5),
             make_recorder=lambda replica: Recorder(self.id, self.writer, lambda: replica.server.current_term),
-            watchers=self.finished,
+            job_notifier=self.finished,
             snapshots=self.snapshots,
         )
         self._ids = itertools.count(1)
@@ -331,11 +331,11 @@ class Bench:
         while requests := [request for peer in wanted for request in self.network.take(AppendEntries, peer)]:
             self.turn(*(self.arrives(accepted(request)) for request in requests))
 
-    def command(self, name: str = "answer", **job: Any) -> tuple[CommandArrived, Waiter]:
+    def command(self, name: str = "answer", **job: Any) -> tuple[CommandRequest, Waiter]:
         """A submission, and where its answer comes."""
         waiter = Waiter(self.effects, name)
         arguments = commands.check_submit([{"task": "nothing", **job}])
-        return CommandArrived("Submit", arguments, waiter), waiter
+        return CommandRequest("Submit", arguments, waiter), waiter
 
     def submit(self, **job: Any) -> Waiter:
         """A job is submitted and committed."""
@@ -352,14 +352,14 @@ class Bench:
         count: int = 1,
         queue: str = "default",
         **other: Any,
-    ) -> tuple[TakeArrived, Waiter]:
+    ) -> tuple[TakeRequest, Waiter]:
         """A worker that asks for jobs. `other`: session, number, low; is_alive, knows."""
         waiter = Waiter(self.effects, name)
         is_alive = other.pop("is_alive", lambda: True)
         knows = other.pop("knows", lambda: None)
         arguments = commands.check_take(name, [queue], count, 30_000)
-        command = CommandArrived("Take", arguments, waiter, **other)
-        return TakeArrived(command, (queue,), count, self.clock.now + wait_s, is_alive, knows), waiter
+        command = CommandRequest("Take", arguments, waiter, **other)
+        return TakeRequest(command, (queue,), count, self.clock.now + wait_s, is_alive, knows), waiter
 
 
 def accepted(request: AppendEntries) -> AppendEntriesReply:
@@ -393,10 +393,10 @@ def runs(entries: Sequence[Entry]) -> list[tuple[int, int]]:
 
 def opening(index: int, term: int, stamp_ms: int = WALL_MS) -> Entry:
     """The empty entry of a term."""
-    return Entry(index, term, "noop", commands.opening(stamp_ms))
+    return Entry(index, term, "noop", commands.encode_noop(stamp_ms))
 
 
 def submission(index: int, term: int, stamp_ms: int = WALL_MS, **job: Any) -> Entry:
     """An entry that submits a job."""
     arguments = commands.check_submit([{"task": "nothing", **job}])
-    return Entry(index, term, "command", commands.envelope("Submit", arguments, stamp_ms))
+    return Entry(index, term, "command", commands.encode_command("Submit", arguments, stamp_ms))

@@ -15,7 +15,7 @@ from tests.replica.test_disk_space import leading, look_again, told
 
 
 def troubles(bench: Bench) -> dict[str, str]:
-    return {trouble.about: trouble.text for trouble in bench.replica.overview.troubles}
+    return {trouble.subject: trouble.message for trouble in bench.replica.health.warnings}
 
 
 def events(bench: Bench) -> list[tuple[str, bool]]:
@@ -30,26 +30,26 @@ def test_what_people_should_see_to_is_told_when_it_begins_and_when_it_is_over() 
     led.turn(told(led, 3, PeerStatus(1, "its disk is full")))
     look_again(led)
     assert troubles(led).keys() == {"room on n3"}
-    assert led.replica.overview.nodes["3"] == {
+    assert led.replica.health.nodes["3"] == {
         "machine": 1,
         "shortage": "its disk is full",
         "clock_ahead_ms": 0,
     }
     led.turn(told(led, 3, PeerStatus(1)))
     look_again(led)
-    assert led.replica.overview.troubles == ()
+    assert led.replica.health.warnings == ()
     assert events(led) == [("room on n3", False), ("room on n3", True)]
 
 
 def set_clock(bench: Bench, monkeypatch: pytest.MonkeyPatch, node: int, ahead_ms: int) -> None:
     """This node's clock is so far ahead from now on."""
     monkeypatch.undo()
-    heard = bench.replica.cluster_clock.heard
+    heard = bench.replica.cluster_clock.add_sample
 
     def heard_ahead(sender: int, wall_ms: int, now: float) -> None:
         heard(sender, wall_ms + (ahead_ms if sender == node else 0), now)
 
-    monkeypatch.setattr(bench.replica.cluster_clock, "heard", heard_ahead)
+    monkeypatch.setattr(bench.replica.cluster_clock, "add_sample", heard_ahead)
 
 
 @pytest.mark.parametrize(("ahead_ms", "side"), [(5_100, "5.1 s ahead of"), (-60_000, "60.0 s behind")])
@@ -105,4 +105,4 @@ def test_who_leads_no_longer_sees_nothing() -> None:
     assert troubles(led)
     newer = led.server.current_term + 1
     led.turn(led.arrives(AppendEntriesReply(2, 1, newer, False, 0, why="term_is_stale")))
-    assert (led.replica.overview.nodes, troubles(led)) == ({}, {})
+    assert (led.replica.health.nodes, troubles(led)) == ({}, {})

@@ -6,9 +6,9 @@ from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.commands.cluster_settings import check_set_cluster
 from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, LogPosition, TimeoutNow
-from glassraft.replica.disk_space import LOOK_EVERY_S, DiskSpace, Room
-from glassraft.replica.inputs import Applied, CommandArrived, Input, NotServed, TimePassed
-from glassraft.replica.peer_status import COUNTS_FOR_S, PeerStatus, PeerStatusTable
+from glassraft.replica.disk_space import MEASURE_INTERVAL_S, DiskSpace, DiskSpaceMonitor
+from glassraft.replica.inputs import Applied, CommandRequest, DeadlineReached, Input, NotServed
+from glassraft.replica.peer_status import STATUS_TTL_S, PeerStatus, PeerStatusTable
 from tests.replica.fakes import Bench, Waiter, accepted, opening
 
 MIB = 1024**2
@@ -17,8 +17,8 @@ MAX = 8 * GIB
 
 
 def shortage(space: DiskSpace, *, least: int = GIB, percent: int = 5) -> str:
-    room = Room(lambda: space, least, percent)
-    return room.excess(1.0, MAX) or room.shortage(1.0)
+    room = DiskSpaceMonitor(lambda: space, least, percent)
+    return room.size_limit_reason(1.0, MAX) or room.low_disk_reason(1.0)
 
 
 def test_there_is_room_up_to_max_bytes_with_a_gibibyte_and_5_percent_free() -> None:
@@ -61,8 +61,8 @@ def test_who_keeps_nothing_free_has_room_on_any_disk() -> None:
 def test_who_had_no_room_has_some_again_with_an_eighth_more() -> None:
     """800 bytes are to be free: 900 from then on."""
     free = iter((800, 799, 800, 899, 900, 800, 799))
-    room = Room(lambda: DiskSpace(0, next(free), 1_000), 800)
-    seen = [bool(room.shortage(float(now))) for now in range(1, 8)]
+    room = DiskSpaceMonitor(lambda: DiskSpace(0, next(free), 1_000), 800)
+    seen = [bool(room.low_disk_reason(float(now))) for now in range(1, 8)]
     assert seen == [False, True, True, True, False, False, True]
 
 
@@ -73,12 +73,12 @@ def test_a_disk_is_looked_at_once_a_second_and_a_new_bound_counts_at_once() -> N
         looks.append(1)
         return DiskSpace(10, 1, 1)
 
-    room = Room(measure)
-    for now in (1.0, 1.5, 1.0 + LOOK_EVERY_S - 0.01):
-        assert room.excess(now, 10) == ""
-    assert room.excess(1.5, 9) != ""
+    room = DiskSpaceMonitor(measure)
+    for now in (1.0, 1.5, 1.0 + MEASURE_INTERVAL_S - 0.01):
+        assert room.size_limit_reason(now, 10) == ""
+    assert room.size_limit_reason(1.5, 9) != ""
     assert len(looks) == 1
-    assert room.shortage(1.5 + LOOK_EVERY_S) == ""
+    assert room.low_disk_reason(1.5 + MEASURE_INTERVAL_S) == ""
     assert len(looks) == 2
 
 
@@ -87,26 +87,26 @@ def test_a_disk_is_looked_at_once_a_second_and_a_new_bound_counts_at_once() -> N
 
 def test_what_a_node_said_counts_for_a_while() -> None:
     standings = PeerStatusTable()
-    assert standings.shortages(1.0) == {}
-    standings.heard(3, PeerStatus(1, "full"), 1.0)
-    standings.heard(2, PeerStatus(1), 1.0)
-    assert standings.shortages(1.0 + COUNTS_FOR_S) == {3: "full"}
-    assert standings.shortages(1.1 + COUNTS_FOR_S) == {}
-    standings.heard(3, PeerStatus(1), 7.0)
-    assert standings.shortages(7.0) == {}
+    assert standings.low_disk_reasons(1.0) == {}
+    standings.record(3, PeerStatus(1, "full"), 1.0)
+    standings.record(2, PeerStatus(1), 1.0)
+    assert standings.low_disk_reasons(1.0 + STATUS_TTL_S) == {3: "full"}
+    assert standings.low_disk_reasons(1.1 + STATUS_TTL_S) == {}
+    standings.record(3, PeerStatus(1), 7.0)
+    assert standings.low_disk_reasons(7.0) == {}
 
 
 def test_a_version_is_known_when_every_node_said_it_lately() -> None:
     standings = PeerStatusTable()
-    assert standings.version([2, 3], 1.0) == 0
-    standings.heard(2, PeerStatus(3), 1.0)
-    assert standings.version([2, 3], 1.0) == 0
-    standings.heard(3, PeerStatus(2), 2.0)
-    assert standings.version([2, 3], 2.0) == 2
-    assert standings.version([2], 2.0) == 3
-    assert standings.version([2, 3], 1.1 + COUNTS_FOR_S) == 0
-    standings.forget()
-    assert standings.version([3], 2.0) == 0
+    assert standings.common_machine_version([2, 3], 1.0) == 0
+    standings.record(2, PeerStatus(3), 1.0)
+    assert standings.common_machine_version([2, 3], 1.0) == 0
+    standings.record(3, PeerStatus(2), 2.0)
+    assert standings.common_machine_version([2, 3], 2.0) == 2
+    assert standings.common_machine_version([2], 2.0) == 3
+    assert standings.common_machine_version([2, 3], 1.1 + STATUS_TTL_S) == 0
+    standings.clear()
+    assert standings.common_machine_version([3], 2.0) == 0
 
 
 # In the turn
@@ -117,23 +117,23 @@ ROOM = PeerStatus(1)
 
 def full(bench: Bench) -> None:
     """This node's disk is nearly full from now on."""
-    bench.replica.room = Room(lambda: DiskSpace(0, 5, 100), least_free_bytes=10)
+    bench.replica.disk_monitor = DiskSpaceMonitor(lambda: DiskSpace(0, 5, 100), min_free_bytes=10)
 
 
 def told(bench: Bench, node: int, standing: PeerStatus) -> Input:
     """A heartbeat's reply by which this node says so."""
     bench.clock.now = bench.server.heartbeat_due
-    bench.turn(TimePassed())
+    bench.turn(DeadlineReached())
     [request] = bench.network.take(AppendEntries, node)
     item = bench.arrives(accepted(request))
-    return item._replace(origin=item.origin._replace(standing=standing))
+    return item._replace(metadata=item.metadata._replace(status=standing))
 
 
 def look_again(bench: Bench) -> None:
     """The leader has looked at its nodes again, which answer meanwhile."""
     for _ in range(25):
         bench.clock.now = bench.server.heartbeat_due
-        bench.turn(TimePassed())
+        bench.turn(DeadlineReached())
         bench.acknowledge()
 
 
@@ -146,7 +146,7 @@ def leading() -> Bench:
 def refusal(waiter: Waiter) -> str:
     result = waiter.result
     assert isinstance(result, NotServed)
-    assert result.why == "no_room"
+    assert result.reason == "no_room"
     return result.detail
 
 
@@ -165,15 +165,15 @@ def test_a_leader_of_nodes_that_are_nearly_full_refuses_submit_and_all_else_goes
     led.turn(take)
     led.acknowledge()
     assert isinstance(taken.result, Applied)
-    assert taken.result.outcome.answer is not None
-    [[job, token]] = taken.result.outcome.answer["jobs"]
+    assert taken.result.outcome.response is not None
+    [[job, token]] = taken.result.outcome.response["jobs"]
     for op, arguments in (
         ("Complete", commands.check_complete([[job, token, 1]])),
         ("Purge", commands.check_purge([job])),
         ("SetCluster", check_set_cluster({"max_bytes": 2 * MIB})),
     ):
         waiter = Waiter(led.effects)
-        led.turn(CommandArrived(op, arguments, waiter))
+        led.turn(CommandRequest(op, arguments, waiter))
         led.acknowledge()
         assert isinstance(waiter.result, Applied), op
 
@@ -191,7 +191,7 @@ def test_a_submission_that_was_answered_before_gets_its_answer() -> None:
     led.acknowledge()
     assert isinstance(waiter.result, Applied)
     assert isinstance(again.result, Applied)
-    assert again.result.outcome.answer == waiter.result.outcome.answer
+    assert again.result.outcome.response == waiter.result.outcome.response
     another = Waiter(led.effects)
     led.turn(numbered._replace(completion=another, number=2, low=2))
     assert refusal(another)
@@ -214,13 +214,13 @@ def test_a_node_without_room_is_sent_no_entries_while_a_majority_has_some() -> N
     assert entries_for(led, 3) == []
     assert isinstance(waiter.result, Applied)
     look_again(led)
-    [trouble] = led.replica.overview.troubles
-    assert trouble.text == (
+    [trouble] = led.replica.health.warnings
+    assert trouble.message == (
         "no room on n3, so it gets no more entries while the others go on; its disk is full: make room there"
     )
     last = led.server.log.last_index
     led.turn(told(led, 3, PeerStatus(1)))
-    led.turn(TimePassed())
+    led.turn(DeadlineReached())
     assert entries_for(led, 3) == [last]
 
 
@@ -232,10 +232,10 @@ def test_no_refusals_are_warned_of_where_there_are_none(all_have_told: bool) -> 
         led.turn(told(led, 2, ROOM))
         led.network.sent.clear()
     report = told(led, 3, FULL)
-    led.replica.overview._look_at = 0.0
+    led.replica.health._next_check_at = 0.0
     led.turn(report)
-    [trouble] = led.replica.overview.troubles
-    assert trouble.text.startswith("no room on n3, so it gets no more entries while the others go on")
+    [trouble] = led.replica.health.warnings
+    assert trouble.message.startswith("no room on n3, so it gets no more entries while the others go on")
     assert isinstance(led.submit().result, Applied)
 
 
@@ -255,11 +255,11 @@ def test_a_node_that_is_silent_is_none_that_has_room() -> None:
     led.turn(told(led, 2, ROOM))
     led.network.sent.clear()
     led.turn(told(led, 3, FULL))
-    led.turn(TimePassed())
+    led.turn(DeadlineReached())
     assert led.server.flow_control.paused_followers == {3}
     for _ in range(13):  # 1.3 s: longer than an election timeout
         led.clock.now = led.server.heartbeat_due
-        led.turn(TimePassed())
+        led.turn(DeadlineReached())
         led.network.take(AppendEntries, 2)
         led.acknowledge(3)
     assert led.server.flow_control.paused_followers == set()
@@ -290,12 +290,12 @@ def test_a_node_tells_its_leader_once_a_second() -> None:
         led.turn(led.arrives(heartbeat)._replace(respond=lambda message, origin: None))
         [(message, origin)] = led.network.sent
         assert isinstance(message, AppendEntriesReply)
-        standings.append(origin.standing)
+        standings.append(origin.status)
         led.network.sent.clear()
     said = [standing for standing in standings if standing is not None]
     assert len(said) == 3
-    assert said[0].version == VERSION
-    assert said[0].shortage.startswith("its disk has 5 bytes free")
+    assert said[0].machine_version == VERSION
+    assert said[0].low_disk_reason.startswith("its disk has 5 bytes free")
 
 
 def test_a_follower_that_gets_no_entries_says_how_old_its_reads_are() -> None:
@@ -305,4 +305,4 @@ def test_a_follower_that_gets_no_entries_says_how_old_its_reads_are() -> None:
     began = bench.clock.now
     bench.pass_time(0.1)
     bench.turn(bench.arrives(AppendEntries(2, 1, 1, bench.server.log.last, (), 7, 2)))
-    assert (bench.replica.leader_heard_at, bench.replica.had_all_at) == (bench.clock.now, began)
+    assert (bench.replica.leader_contact_at, bench.replica.caught_up_at) == (bench.clock.now, began)

@@ -10,8 +10,15 @@ import pytest
 
 from glassraft.raft.messages import AppendEntries
 from glassraft.replica import driver as drivers
-from glassraft.replica.driver import BATCH_ARRIVALS, TURNS_FOR_OTHERS, Driver
-from glassraft.replica.inputs import Applied, CommandArrived, Input, Look, NotServed, TimePassed
+from glassraft.replica.driver import MAX_INPUTS_PER_ITERATION, MAX_ITERATIONS_PER_CALLER, Driver
+from glassraft.replica.inputs import (
+    Applied,
+    CommandRequest,
+    DeadlineReached,
+    Input,
+    InspectRequest,
+    NotServed,
+)
 from tests.replica.fakes import Bench, MemoryDisk, RealClock, Waiter, accepted
 from tests.support.live_cluster import eventually
 
@@ -28,7 +35,7 @@ class Stub:
         self.during: Callable[[list[Any]], None] = lambda inputs: None
         self.has_more = False
         self.stopping = False
-        self.pending: dict[int, str] = {}
+        self.pending_proposals: dict[int, str] = {}
         self.in_a_turn: threading.Thread | None = None
         self.looked_at_during_a_turn = 0
 
@@ -51,7 +58,7 @@ class Stub:
     @property
     def stepped(self) -> list[Any]:
         """Everything that was stepped, in order, but for the timer's."""
-        return [item for turn in self.turns for item in turn if not isinstance(item, TimePassed)]
+        return [item for turn in self.turns for item in turn if not isinstance(item, DeadlineReached)]
 
 
 @pytest.fixture
@@ -79,9 +86,9 @@ def item(name: object) -> Input:
     return name  # type: ignore[return-value]
 
 
-def command(name: str) -> CommandArrived:
+def command(name: str) -> CommandRequest:
     """A command that nobody waits for."""
-    return CommandArrived(name, "{}", Waiter())
+    return CommandRequest(name, "{}", Waiter())
 
 
 def in_threads(*targets: Callable[[], None]) -> None:
@@ -136,7 +143,7 @@ def test_what_gathers_during_a_turn_is_stepped_together_in_the_next(stub: Stub, 
         driver.enqueue(item(n))  # returns at once: another thread drives
     may_go_on.set()
     first.join(ENOUGH_S)
-    assert [turn for turn in stub.turns if turn != [TimePassed()]] == [["first"], [0, 1, 2, 3, 4]]
+    assert [turn for turn in stub.turns if turn != [DeadlineReached()]] == [["first"], [0, 1, 2, 3, 4]]
 
 
 def test_what_is_brought_from_within_a_turn_is_stepped_by_the_next(stub: Stub, driver: Driver) -> None:
@@ -148,14 +155,14 @@ def test_what_is_brought_from_within_a_turn_is_stepped_by_the_next(stub: Stub, d
 def test_one_turn_steps_no_more_than_so_many(stub: Stub, driver: Driver) -> None:
     def bring_many(inputs: list[Any]) -> None:
         if inputs == ["go"]:
-            for n in range(BATCH_ARRIVALS + 10):
+            for n in range(MAX_INPUTS_PER_ITERATION + 10):
                 driver.enqueue(item(n))
 
     stub.during = bring_many
     driver.enqueue(item("go"))
-    sizes = [len(turn) for turn in stub.turns if turn != [TimePassed()]]
-    assert max(sizes) == BATCH_ARRIVALS
-    assert len(stub.stepped) == BATCH_ARRIVALS + 11
+    sizes = [len(turn) for turn in stub.turns if turn != [DeadlineReached()]]
+    assert max(sizes) == MAX_INPUTS_PER_ITERATION
+    assert len(stub.stepped) == MAX_INPUTS_PER_ITERATION + 11
 
 
 def test_a_thread_that_drives_for_others_is_relieved(stub: Stub, driver: Driver) -> None:
@@ -177,7 +184,7 @@ def test_a_thread_that_drives_for_others_is_relieved(stub: Stub, driver: Driver)
 
     stub.during = bring_another
     driver.enqueue(item("first"))
-    assert by_me <= TURNS_FOR_OTHERS
+    assert by_me <= MAX_ITERATIONS_PER_CALLER
     assert enough.wait(ENOUGH_S), "nobody took over"
 
 
@@ -196,7 +203,7 @@ def test_a_thread_is_relieved_of_a_long_backlog_too(stub: Stub, driver: Driver) 
     stub.during = backlog
     driver.enqueue(item("first"))
     assert finished.wait(ENOUGH_S)
-    assert counted["me"] <= TURNS_FOR_OTHERS
+    assert counted["me"] <= MAX_ITERATIONS_PER_CALLER
 
 
 # Commands that come together
@@ -211,7 +218,7 @@ def test_a_command_alone_never_waits(stub: Stub, driver: Driver) -> None:
 def test_commands_that_come_while_others_are_under_way_share_the_next_turn(
     stub: Stub, driver: Driver
 ) -> None:
-    stub.pending = {1: "under way"}
+    stub.pending_proposals = {1: "under way"}
     in_threads(*[lambda: driver.enqueue(command("x"))] * 3)
     assert stub.stepped == []
     driver.enqueue(item("answer"))
@@ -224,12 +231,12 @@ def test_a_command_is_not_left_when_what_was_under_way_ends_meanwhile(stub: Stub
     def end(inputs: list[Any]) -> None:
         if "answer" in inputs:
             driver.enqueue(command("x"))
-            stub.pending = {}
+            stub.pending_proposals = {}
 
-    stub.pending = {1: "under way"}
+    stub.pending_proposals = {1: "under way"}
     stub.during = end
     driver.enqueue(item("answer"))
-    assert [type(item) for item in stub.stepped] == [str, CommandArrived]
+    assert [type(item) for item in stub.stepped] == [str, CommandRequest]
 
 
 def test_commands_that_come_together_share_a_sync_and_a_message() -> None:
@@ -257,7 +264,7 @@ def test_a_command_waits_no_longer_than_until_the_next_heartbeat() -> None:
         driver.enqueue(bench.command()[0])
     assert bench.server.log.last_index == 2
     assert bench.replica.next_deadline <= bench.clock.monotonic() + bench.settings.heartbeat_s
-    driver.enqueue(TimePassed())
+    driver.enqueue(DeadlineReached())
     assert bench.server.log.last_index == 3
 
 
@@ -265,24 +272,26 @@ def test_a_command_waits_no_longer_than_until_the_next_heartbeat() -> None:
 
 
 def test_the_timer_brings_the_time_when_a_deadline_comes(stub: Stub, driver: Driver) -> None:
-    stub.during = lambda inputs: setattr(stub, "deadline", float("inf") if inputs == [TimePassed()] else soon)
+    stub.during = lambda inputs: setattr(
+        stub, "deadline", float("inf") if inputs == [DeadlineReached()] else soon
+    )
     soon = time.monotonic() + 0.05
     driver.enqueue(item("a deadline is made"))
-    eventually(lambda: stub.turns[-1] == [TimePassed()])
+    eventually(lambda: stub.turns[-1] == [DeadlineReached()])
     assert soon <= time.monotonic() < soon + 5
 
 
 def test_an_earlier_deadline_wakes_the_timer(stub: Stub, driver: Driver) -> None:
     def make(deadline: float) -> None:
         stub.during = lambda inputs: setattr(
-            stub, "deadline", float("inf") if inputs == [TimePassed()] else deadline
+            stub, "deadline", float("inf") if inputs == [DeadlineReached()] else deadline
         )
         driver.enqueue(item("x"))
 
     make(time.monotonic() + 3600)
     time.sleep(0.01)  # the timer may be asleep by now or not: either way it must hear of the next
     make(time.monotonic() + 0.02)
-    eventually(lambda: stub.turns[-1] == [TimePassed()])
+    eventually(lambda: stub.turns[-1] == [DeadlineReached()])
 
 
 def test_nobody_looks_at_the_replica_while_a_turn_runs(stub: Stub, driver: Driver) -> None:
@@ -319,7 +328,7 @@ def test_the_timer_does_not_spin_while_another_thread_drives(stub: Stub, driver:
     may_go_on.set()
     holding.join(ENOUGH_S)
     held = next(place for place, turn in enumerate(stub.turns) if item("hold") in turn)
-    assert sum(item == TimePassed() for turn in stub.turns[held:] for item in turn) <= 4
+    assert sum(item == DeadlineReached() for turn in stub.turns[held:] for item in turn) <= 4
 
 
 def test_an_idle_timer_sleeps(stub: Stub, driver: Driver) -> None:
@@ -333,21 +342,25 @@ def test_an_idle_timer_sleeps(stub: Stub, driver: Driver) -> None:
 
 
 def test_look_shows_the_replica_between_two_turns(stub: Stub, driver: Driver) -> None:
-    stub.during = lambda inputs: [item.see(stub) for item in inputs if isinstance(item, Look)] and None
+    stub.during = lambda inputs: (
+        [item.callback(stub) for item in inputs if isinstance(item, InspectRequest)] and None
+    )
     seen: list[object] = []
-    driver.look(seen.append)
+    driver.inspect(seen.append)
     assert seen == [stub]
 
 
 def test_an_error_of_who_looks_is_his_own(stub: Stub, driver: Driver) -> None:
     """It must not reach the turn, which would end the node."""
-    stub.during = lambda inputs: [item.see(stub) for item in inputs if isinstance(item, Look)] and None
+    stub.during = lambda inputs: (
+        [item.callback(stub) for item in inputs if isinstance(item, InspectRequest)] and None
+    )
 
     def break_down(replica: object) -> None:
         raise RuntimeError("cannot see")
 
     with pytest.raises(RuntimeError, match="cannot see"):
-        driver.look(break_down)
+        driver.inspect(break_down)
     driver.enqueue(item("still alive"))
     assert "still alive" in stub.stepped
     assert not driver.failures  # type: ignore[attr-defined]
@@ -461,7 +474,7 @@ def test_a_deadline_is_not_missed_between_two_threads(lone: tuple[Bench, Driver]
     counts: dict[str, int] = {}
 
     def look() -> bool:
-        driver.look(lambda replica: counts.update(replica.queue.machine.counts()))
+        driver.inspect(lambda replica: counts.update(replica.queue.machine.counts()))
         return counts["ready"] == 30
 
     eventually(look)
@@ -476,12 +489,12 @@ def test_who_looks_does_not_drive(stub: Stub, driver: Driver) -> None:
 
     def during(inputs: list[Any]) -> None:
         for item in inputs:
-            if isinstance(item, Look):
+            if isinstance(item, InspectRequest):
                 threads.append(threading.current_thread())
-                item.see(stub)  # type: ignore[arg-type]
+                item.callback(stub)  # type: ignore[arg-type]
 
     stub.during = during
-    driver.look(lambda replica: None)
+    driver.inspect(lambda replica: None)
     assert len(threads) == 1
     assert threads[0] is not threading.current_thread()
 
@@ -495,20 +508,20 @@ def test_a_turn_that_stalls_is_told_without_another(stub: Stub, driver: Driver) 
             goes_on.wait(ENOUGH_S)
 
     stub.during = during
-    assert driver.stuck_s() == 0.0
+    assert driver.stalled_for_s() == 0.0
     stalling = threading.Thread(target=lambda: driver.enqueue(item("stall")))
     stalling.start()
     assert stalled.wait(ENOUGH_S)
-    eventually(lambda: driver.stuck_s() > 0.05)
+    eventually(lambda: driver.stalled_for_s() > 0.05)
     with pytest.raises(TimeoutError):
-        driver.look(lambda replica: None, timeout_s=0.05)
+        driver.inspect(lambda replica: None, timeout_s=0.05)
     goes_on.set()
     stalling.join()
-    eventually(lambda: driver.stuck_s() == 0.0)
+    eventually(lambda: driver.stalled_for_s() == 0.0)
 
 
 def test_a_deadline_that_nobody_keeps_is_told_as_well(stub: Stub) -> None:
     idle = Driver(stub, lambda error: None)  # type: ignore[arg-type]  # its timer is not started
     stub.deadline = stub.clock.monotonic() - 3.0
     idle.enqueue(item("x"))
-    assert idle.stuck_s() == pytest.approx(3.0, abs=0.5)
+    assert idle.stalled_for_s() == pytest.approx(3.0, abs=0.5)

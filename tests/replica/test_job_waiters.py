@@ -7,7 +7,7 @@ import pytest
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
 from glassraft.replica.inputs import Applied
-from glassraft.replica.job_waiters import FinishedJobs
+from glassraft.replica.job_waiters import JobWaiters
 from tests.replica.fakes import Bench
 
 
@@ -15,8 +15,8 @@ def submitted(bench: Bench) -> int:
     """The number of a new job."""
     waiter = bench.submit()
     assert isinstance(waiter.result, Applied)
-    assert waiter.result.outcome.answer is not None
-    return ids.from_text(waiter.result.outcome.answer["jobs"][0])
+    assert waiter.result.outcome.response is not None
+    return ids.from_text(waiter.result.outcome.response["jobs"][0])
 
 
 def end(bench: Bench, number: int, op: str = "Complete") -> None:
@@ -45,8 +45,8 @@ def test_the_end_wakes_and_readers_can_see_it(lone: Bench, op: str) -> None:
             seen.append(lone.queue.committed_index)
             super().set()
 
-    with lone.finished.watching([number]) as finished:
-        lone.finished._watches[number] = {Seeing()}
+    with lone.finished.watch([number]) as finished:
+        lone.finished._events_by_job[number] = {Seeing()}
         end(lone, number, op)
         assert seen == [lone.queue.machine.applied_index], "committed before it is told"
         assert not finished.is_set()
@@ -54,7 +54,7 @@ def test_the_end_wakes_and_readers_can_see_it(lone: Bench, op: str) -> None:
 
 def test_only_a_jobs_end_wakes_only_those_who_wait_for_it(lone: Bench) -> None:
     first, second = submitted(lone), submitted(lone)
-    with lone.finished.watching([first]) as of_first, lone.finished.watching([second, 99]) as of_second:
+    with lone.finished.watch([first]) as of_first, lone.finished.watch([second, 99]) as of_second:
         end(lone, first, "Release")
         assert not of_first.is_set()
         end(lone, first)
@@ -71,20 +71,20 @@ def test_nobody_waits_no_commit(lone: Bench) -> None:
 
 
 def test_a_stopping_node_lets_everybody_go() -> None:
-    jobs = FinishedJobs()
-    with jobs.watching([1, 2]) as early:
+    jobs = JobWaiters()
+    with jobs.watch([1, 2]) as early:
         jobs.close()
         assert early.is_set()
-    with jobs.watching([1]) as late:
+    with jobs.watch([1]) as late:
         assert late.is_set()
-    assert not jobs._watches
+    assert not jobs._events_by_job
 
 
 def test_nothing_is_kept_of_those_who_gave_up() -> None:
-    jobs = FinishedJobs()
-    with jobs.watching([1, 1, 2]), jobs.watching([2]):
-        assert set(jobs._watches) == {1, 2}
-    assert not jobs._watches
+    jobs = JobWaiters()
+    with jobs.watch([1, 1, 2]), jobs.watch([2]):
+        assert set(jobs._events_by_job) == {1, 2}
+    assert not jobs._events_by_job
 
 
 def test_many_threads_may_watch_while_jobs_end(lone: Bench) -> None:
@@ -93,7 +93,7 @@ def test_many_threads_may_watch_while_jobs_end(lone: Bench) -> None:
     ready = threading.Barrier(21)
 
     def watch(number: int) -> None:
-        with lone.finished.watching([number]) as finished:
+        with lone.finished.watch([number]) as finished:
             ready.wait(20)
             woken.append(finished.wait(20))
 

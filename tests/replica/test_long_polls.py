@@ -6,10 +6,10 @@ import pytest
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.machine.dispatch.matching import Knows
+from glassraft.jobqueue.machine.dispatch.matching import SupportedTasks
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, LogPosition, RequestVoteReply
 from glassraft.raft.ready import HardState
-from glassraft.replica.inputs import Applied, NothingReady, NotServed, TakeArrived, TimePassed
+from glassraft.replica.inputs import Applied, DeadlineReached, NoJobsReady, NotServed, TakeRequest
 from tests.replica.fakes import Bench, Waiter, opening, submission
 
 SESSION = "0123456789abcdef0123456789abcdef"
@@ -18,8 +18,8 @@ SESSION = "0123456789abcdef0123456789abcdef"
 def jobs(waiter: Waiter) -> list[str]:
     """What a Take got."""
     assert isinstance(waiter.result, Applied), waiter.result
-    assert waiter.result.outcome.answer is not None
-    return [job for job, _ in waiter.result.outcome.answer["jobs"]]
+    assert waiter.result.outcome.response is not None
+    return [job for job, _ in waiter.result.outcome.response["jobs"]]
 
 
 def waiting(*waiters: Waiter) -> list[bool]:
@@ -29,7 +29,7 @@ def waiting(*waiters: Waiter) -> list[bool]:
 def proposed(bench: Bench) -> list[str]:
     """The operations in the log, but for the empty entries."""
     entries = bench.server.log.slice(1, max_entries=10_000, max_bytes=1 << 30)
-    return [commands.op_of(entry.command) for entry in entries if entry.kind == "command"]
+    return [commands.parse_operation(entry.command) for entry in entries if entry.kind == "command"]
 
 
 # Takes
@@ -40,7 +40,7 @@ def test_nothing_is_logged_until_there_is_a_job(lone: Bench) -> None:
     lone.turn(take)
     for _ in range(5):
         lone.pass_time(1.0)
-        lone.turn(TimePassed())
+        lone.turn(DeadlineReached())
     assert proposed(lone) == []
     assert waiting(waiter) == [True]
 
@@ -49,27 +49,27 @@ def test_a_take_that_finds_a_job_is_served_at_once(lone: Bench) -> None:
     lone.submit()
     take, waiter = lone.take(wait_s=0)
     lone.turn(take)
-    assert jobs(waiter) == [ids.to_text(ids.number(2, 0))]
+    assert jobs(waiter) == [ids.to_text(ids.make_id(2, 0))]
 
 
 def test_nothing_ready_is_answered_when_the_wait_is_over(lone: Bench) -> None:
     take, waiter = lone.take(wait_s=3.0)
     at_once, hasty = lone.take(wait_s=0)
     lone.turn(take, at_once)
-    assert hasty.result == NothingReady()
+    assert hasty.result == NoJobsReady()
     assert waiting(waiter) == [True]
-    lone.server.heartbeat_due = lone.replica.commit_due = lone.clock.now + 1000
+    lone.server.heartbeat_due = lone.replica.queue_commit_due = lone.clock.now + 1000
     assert lone.replica.next_deadline == pytest.approx(lone.clock.now + 3.0)
     lone.pass_time(3.0)
-    lone.turn(TimePassed())
-    assert waiter.result == NothingReady()
+    lone.turn(DeadlineReached())
+    assert waiter.result == NoJobsReady()
 
 
 def test_a_job_is_found_though_the_wait_is_over_at_once(lone: Bench) -> None:
     """A busy leader steps the Take and the end of its wait in one turn."""
     lone.submit()
     take, waiter = lone.take(wait_s=0)
-    lone.turn(take, TimePassed())
+    lone.turn(take, DeadlineReached())
     assert len(jobs(waiter)) == 1
 
 
@@ -81,7 +81,7 @@ def test_nobody_is_told_of_nothing_before_the_log_is_applied_as_it_was_then(
     take, waiter = led.take(wait_s=wait_s)
     led.turn(take)
     led.pass_time(0.02)
-    led.turn(TimePassed())
+    led.turn(DeadlineReached())
     assert waiting(waiter) == [True]
     assert led.replica.next_deadline > led.clock.now, "or the node would turn without end"
     led.acknowledge()
@@ -94,7 +94,7 @@ def test_nothing_is_told_once_the_log_is_applied_as_it_was_then(led: Bench) -> N
     led.turn(take)
     assert waiting(waiter) == [True]
     led.acknowledge()
-    assert waiter.result == NothingReady()
+    assert waiter.result == NoJobsReady()
 
 
 def test_the_one_who_waits_longest_is_served_first(lone: Bench) -> None:
@@ -155,7 +155,7 @@ def test_only_takes_of_the_jobs_queue_are_woken(lone: Bench) -> None:
 def test_a_take_of_many_queues_takes_from_any(lone: Bench) -> None:
     take, waiter = lone.take()
     arguments = commands.check_take("w1", ["a", "b"], 2, 30_000)
-    take = TakeArrived(take.command._replace(arguments=arguments), ("a", "b"), 2, take.until)
+    take = TakeRequest(take.command._replace(arguments=arguments), ("a", "b"), 2, take.deadline)
     lone.turn(take)
     lone.submit(queue="b")
     assert len(jobs(waiter)) == 1
@@ -166,7 +166,7 @@ def test_one_whose_connection_is_gone_is_not_served(lone: Bench) -> None:
     there, of_there = lone.take("w2")
     lone.turn(gone, there)
     lone.submit()
-    assert of_gone.result == NothingReady()
+    assert of_gone.result == NoJobsReady()
     assert len(jobs(of_there)) == 1
     assert proposed(lone) == ["Submit", "Take"]
 
@@ -207,16 +207,16 @@ def test_asking_again_while_the_first_is_under_way_is_answered_with_it(led: Benc
 def test_asking_a_new_leader_again_is_answered_once_it_knows_what_the_old_one_did() -> None:
     bench = Bench()
     arguments = commands.check_take("w1", ["default"], 1, 30_000)
-    text = commands.envelope("Take", arguments, bench.clock.wall_ms(), SESSION, 1, 1)
+    text = commands.encode_command("Take", arguments, bench.clock.wall_ms(), SESSION, 1, 1)
     entries = (opening(1, 1), submission(2, 1), submission(3, 1)._replace(command=text))
     bench.turn(bench.arrives(AppendEntries(2, 1, 1, LogPosition(0, 0), entries, 1, 1)))
     bench.clock.now = bench.server.next_deadline
-    bench.turn(TimePassed())
+    bench.turn(DeadlineReached())
     take, waiter = bench.take("w1", session=SESSION, number=1, low=1)
     bench.turn(bench.arrives(RequestVoteReply(3, 1, bench.server.current_term, True)), take)
     assert waiting(waiter) == [True]
     bench.acknowledge()
-    assert jobs(waiter) == [ids.to_text(ids.number(2, 0))]
+    assert jobs(waiter) == [ids.to_text(ids.make_id(2, 0))]
 
 
 def test_asking_again_while_the_first_still_waits_is_answered_with_it(led: Bench) -> None:
@@ -234,8 +234,8 @@ def test_an_expired_session_is_told_without_waiting(lone: Bench) -> None:
     take, waiter = lone.take("w1", session=SESSION, number=5, low=5)
     lone.turn(take)
     assert isinstance(waiter.result, Applied)
-    assert waiter.result.outcome.refusal is not None
-    assert waiter.result.outcome.refusal.code_name == "session_expired"
+    assert waiter.result.outcome.rejection is not None
+    assert waiter.result.outcome.rejection.code_name == "session_expired"
 
 
 def test_looking_for_old_answers_costs_waiting_workers_nothing(lone: Bench) -> None:
@@ -282,22 +282,22 @@ def test_a_tick_is_proposed_when_something_is_due(lone: Bench) -> None:
     lone.submit(delay_ms=2_000)
     lone.server.heartbeat_due = lone.clock.now + 1000
     lone.pass_time(0.1)
-    lone.turn(TimePassed())
+    lone.turn(DeadlineReached())
     assert lone.replica.next_deadline == pytest.approx(lone.clock.now + 1.9, abs=0.01)
     assert proposed(lone) == ["Submit"]
     lone.clock.now = lone.replica.next_deadline
-    lone.turn(TimePassed())
+    lone.turn(DeadlineReached())
     assert proposed(lone) == ["Submit", "Tick"]
     assert lone.queue.machine.counts()["ready"] == 1
     lone.pass_time(10)
-    lone.turn(TimePassed())
+    lone.turn(DeadlineReached())
     assert proposed(lone) == ["Submit", "Tick"]
 
 
 def test_ticks_come_back_to_back_while_rows_are_due(led: Bench) -> None:
     submit_scheduled(led, 1_000)
     led.pass_time(1.5)
-    led.turn(TimePassed())
+    led.turn(DeadlineReached())
     led.acknowledge()
     ticks = proposed(led).count("Tick")
     assert led.queue.machine.counts() == {**led.queue.machine.counts(), "ready": 1_000, "scheduled": 0}
@@ -309,7 +309,7 @@ def test_a_node_alone_takes_in_what_arrives_between_its_ticks(lone: Bench) -> No
     for _ in range(20):
         submit_scheduled(lone, 1_000)
     lone.pass_time(1.5)
-    assert lone.turn(TimePassed()) is True
+    assert lone.turn(DeadlineReached()) is True
     assert 0 < lone.queue.machine.counts()["ready"] < 10_000
     while lone.turn():
         pass
@@ -320,7 +320,7 @@ def test_one_tick_at_a_time_is_under_way(led: Bench) -> None:
     submit_scheduled(led, 1_000)
     led.pass_time(1.5)
     for _ in range(5):
-        led.turn(TimePassed())
+        led.turn(DeadlineReached())
         led.pass_time(0.2)
     assert proposed(led).count("Tick") == 1
 
@@ -331,7 +331,7 @@ def test_a_worker_that_waits_is_served_when_a_job_comes_due(lone: Bench) -> None
     lone.turn(take)
     assert waiting(waiter) == [True]
     lone.pass_time(2.01)
-    lone.turn(TimePassed())
+    lone.turn(DeadlineReached())
     assert len(jobs(waiter)) == 1
 
 
@@ -340,7 +340,7 @@ def test_a_lease_that_runs_out_is_noticed_without_anybody_asking(lone: Bench) ->
     lone.turn(lone.take(wait_s=0)[0])
     assert lone.queue.machine.counts()["running"] == 1
     lone.pass_time(30.01)
-    lone.turn(TimePassed())
+    lone.turn(DeadlineReached())
     assert lone.queue.machine.counts()["ready"] == 1
 
 
@@ -351,7 +351,7 @@ def test_a_tick_comes_at_least_once_a_second_while_a_job_is_leased(lone: Bench) 
     for _ in range(5):
         assert lone.replica.next_deadline <= lone.clock.now + 1.0
         lone.pass_time(1.0)
-        lone.turn(TimePassed())
+        lone.turn(DeadlineReached())
     assert proposed(lone) == ["Submit", "Take", *["Tick"] * 5]
 
 
@@ -364,7 +364,7 @@ def test_a_lease_runs_out_though_leaders_change_all_the_time(led: Bench) -> None
     for _ in range(15):
         for _ in range(6):
             led.pass_time(0.5)
-            led.turn(TimePassed())
+            led.turn(DeadlineReached())
             led.acknowledge()
         newer = led.server.current_term + 1
         led.turn(led.arrives(AppendEntriesReply(2, 1, newer, False, 0, why="term_is_stale")))
@@ -377,7 +377,7 @@ def test_a_follower_proposes_no_ticks() -> None:
     entries = (opening(1, 1), submission(2, 1, delay_ms=1_000))
     bench.turn(bench.arrives(AppendEntries(2, 1, 1, LogPosition(0, 0), entries, 2, 1)))
     bench.pass_time(0.5)
-    assert bench.did(TimePassed()) == ["commit 2"]
+    assert bench.did(DeadlineReached()) == ["commit 2"]
     assert bench.replica.next_deadline == pytest.approx(bench.server.election_deadline)
 
 
@@ -387,14 +387,14 @@ def test_a_new_leader_ticks_though_its_old_tick_was_lost(led: Bench) -> None:
     for _ in range(20):
         led.turn(led.command()[0])  # not acknowledged: the log runs ahead
     led.pass_time(4.5)
-    led.turn(TimePassed())
+    led.turn(DeadlineReached())
     led.pass_time(0.6)
-    led.turn(TimePassed())
+    led.turn(DeadlineReached())
     assert proposed(led)[-1] == "Tick"
     term = led.server.current_term
     led.turn(led.arrives(AppendEntries(2, 1, term + 1, LogPosition(1, 2), (opening(3, term + 1),), 2, 1)))
     led.become_leader()
-    led.turn(TimePassed())
+    led.turn(DeadlineReached())
     led.acknowledge()
     assert led.queue.machine.counts()["ready"] == 1
 
@@ -410,8 +410,8 @@ def submit_scheduled(bench: Bench, count: int) -> None:
 def test_who_waits_for_a_job_like_this_one(lone: Bench) -> None:
     """Of the right queue, alive, and there for its task; one that has not said what it knows is there for all."""
     gone, _ = lone.take(queue="left", is_alive=lambda: False)
-    knowing, _ = lone.take(queue="some", knows=lambda: Knows(frozenset("a"), lambda queue: None))
+    knowing, _ = lone.take(queue="some", knows=lambda: SupportedTasks(frozenset("a"), lambda queue: None))
     lone.turn(gone, knowing, lone.take(queue="any")[0])
-    takes = lone.replica.takes
+    takes = lone.replica.long_polls
     asked = [("left", "a"), ("some", "a"), ("some", "b"), ("any", "b"), ("other", "a")]
-    assert [takes.is_awaited(*each) for each in asked] == [False, True, False, True, False]
+    assert [takes.has_waiting_worker(*each) for each in asked] == [False, True, False, True, False]

@@ -10,7 +10,7 @@ from glassraft.raft.configuration import (
     parse_configuration,
 )
 from glassraft.raft.messages import AppendEntries, Entry, LogPosition
-from glassraft.replica.inputs import Applied, ChangeArrived, NotServed, ShutDown
+from glassraft.replica.inputs import Applied, MembershipChangeRequest, NotServed, ShutDown
 from glassraft.replica.replica import Replica
 from tests.replica.fakes import Bench, Waiter, opening
 
@@ -23,7 +23,7 @@ class Acquaintances:
     def __init__(self, replica: Replica) -> None:
         self.met: list[dict[int, Address]] = []
         replica.addresses.update({id: PLACES[id] for id in (1, 2, 3)})
-        replica._meet = self.meet
+        replica._set_peers = self.meet
 
     def meet(self, addresses: Mapping[int, Address]) -> None:
         self.met.append(dict(addresses))
@@ -31,7 +31,7 @@ class Acquaintances:
 
 def ask(bench: Bench, change: str, server: int, address: Address | None = None) -> Waiter:
     waiter = Waiter()
-    bench.turn(ChangeArrived(change, server, waiter, address))  # type: ignore[arg-type]
+    bench.turn(MembershipChangeRequest(change, server, waiter, address))  # type: ignore[arg-type]
     return waiter
 
 

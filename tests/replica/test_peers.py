@@ -15,14 +15,14 @@ import pytest
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Entry, LogPosition, RequestVote
 from glassraft.replica import peers
 from glassraft.replica.inputs import Input, MessageArrived, MessageLost, MessageMetadata
-from glassraft.replica.link_faults import Links
-from glassraft.replica.peers import SMALL_BYTES, Peer, PeerNetwork
-from glassraft.rpc.client_credentials import Access
+from glassraft.replica.link_faults import LinkFaults
+from glassraft.replica.peers import MAX_CONTROL_MESSAGE_BYTES, Peer, PeerNetwork
+from glassraft.rpc.client_credentials import ClientCredentials
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.raft_codec import Context, from_call, to_reply
+from glassraft.rpc.raft_codec import MessageContext, decode_request, reply_to_struct
 from glassraft.rpc.server import RpcServer, ServerLimits
-from glassraft.rpc.sockets import SEND_BUFFER_BYTES, send_at_once
-from glassraft.service.raft_methods import PeerCalls
+from glassraft.rpc.sockets import SEND_BUFFER_BYTES, send_nonblocking
+from glassraft.service.raft_methods import RaftMethods
 from tests.replica.fakes import accepted
 from tests.support.live_cluster import Ports, eventually
 
@@ -35,7 +35,7 @@ class Arrivals(list[Input]):
 
     @property
     def lost(self) -> list[tuple[str, str]]:
-        return [(item.id, item.why) for item in self if isinstance(item, MessageLost)]
+        return [(item.id, item.reason) for item in self if isinstance(item, MessageLost)]
 
     @property
     def rounds(self) -> list[int]:
@@ -59,7 +59,7 @@ class Node:
         self.entries: list[str] = []
         self.machine = 0
         self.asked = 0
-        self.server = RpcServer("127.0.0.1", port, limits=limits, vital=("AppendEntries",))
+        self.server = RpcServer("127.0.0.1", port, limits=limits, priority_methods=("AppendEntries",))
         self.server.register_function(self.append_entries, "AppendEntries")
         self.server.register_function(self.founders, "Founders")
         self.server.start()
@@ -68,16 +68,18 @@ class Node:
     def port(self) -> int:
         return self.server.port
 
-    @wraps(PeerCalls.append_entries)
+    @wraps(RaftMethods.append_entries)
     def append_entries(self, *params: Any) -> dict[str, Any]:
-        message, _ = from_call("AppendEntries", params, self.id)
+        message, _ = decode_request("AppendEntries", params, self.id)
         assert isinstance(message, AppendEntries)
         self.hold.wait(20)
         self.received.append(message.round)
         self.entries.append(params[4])
         if self.fault:
             raise self.fault
-        return to_reply(accepted(message), Context("n2-1", 1, 1, self.id, CLUSTER, machine=self.machine))
+        return reply_to_struct(
+            accepted(message), MessageContext("n2-1", 1, 1, self.id, CLUSTER, machine_version=self.machine)
+        )
 
     def founders(self) -> dict[str, Any]:
         self.asked += 1
@@ -110,18 +112,18 @@ def arrivals() -> Arrivals:
 
 
 @pytest.fixture
-def links() -> Links:
+def links() -> LinkFaults:
     """What is in force on n1's links."""
-    return Links()
+    return LinkFaults()
 
 
 @pytest.fixture
-def connect(arrivals: Arrivals, links: Links) -> Iterator[Connect]:
+def connect(arrivals: Arrivals, links: LinkFaults) -> Iterator[Connect]:
     """`connect(port)`: n1's connections to n2 at that port."""
     made: list[Peer] = []
 
     def connect_to(port: int) -> Peer:
-        peer = Peer(2, "127.0.0.1", port, node=1, cluster_id=CLUSTER, bring=arrivals.append, links=links)
+        peer = Peer(2, "127.0.0.1", port, node=1, cluster_id=CLUSTER, enqueue=arrivals.append, links=links)
         made.append(peer)
         peer.start()
         return peer
@@ -139,14 +141,14 @@ def node() -> Iterator[Node]:
 
 
 @pytest.fixture
-def network(node: Node, arrivals: Arrivals, links: Links) -> Iterator[PeerNetwork]:
+def network(node: Node, arrivals: Arrivals, links: LinkFaults) -> Iterator[PeerNetwork]:
     """n1's, which speaks to n2."""
 
     def make_peer(id: int, address: tuple[str, int]) -> Peer:
-        return Peer(id, *address, node=1, cluster_id=CLUSTER, bring=arrivals.append, links=links)
+        return Peer(id, *address, node=1, cluster_id=CLUSTER, enqueue=arrivals.append, links=links)
 
     made = PeerNetwork(make_peer, links)
-    made.meet({2: ("127.0.0.1", node.port)})
+    made.set_peers({2: ("127.0.0.1", node.port)})
     connected(made._peers[2])
     yield made
     made.stop()
@@ -166,11 +168,11 @@ def send(peer: Peer, round: int, command: str = "x", count: int = 1) -> None:
 
 
 def connected(peer: Peer) -> Peer:
-    eventually(lambda: peer._small_is_up)
+    eventually(lambda: peer._control_is_up)
     return peer
 
 
-LARGE = "x" * (SMALL_BYTES + 1)
+LARGE = "x" * (MAX_CONTROL_MESSAGE_BYTES + 1)
 
 
 def test_a_reply_comes_back_for_each_message_in_order(
@@ -215,7 +217,7 @@ def test_a_peer_that_comes_back_with_an_older_program_is_not_expected_to(
     send(peer, 1)
     eventually(lambda: arrivals.rounds == [1])
     node.stop()
-    eventually(lambda: not peer._small_is_up)
+    eventually(lambda: not peer._control_is_up)
     older = Node(node.port)
     send(connected(peer), 2)
     eventually(lambda: arrivals.rounds == [1, 2])
@@ -253,7 +255,7 @@ def test_what_was_under_way_when_a_peer_dies_is_lost_and_told_once(
     for round in range(1, 11):
         send(peer, round)
     send(peer, 11, LARGE)
-    eventually(lambda: peer._bulk.unanswered)
+    eventually(lambda: peer._bulk.pending_calls)
     silent.close()  # the system resets what nobody accepted
     eventually(lambda: len(arrivals) == 11)
     assert sorted(id for id, _ in arrivals.lost) == sorted(f"n1-{round}" for round in range(1, 12))
@@ -270,7 +272,7 @@ def test_it_connects_again_after_the_peers_restart(connect: Connect, arrivals: A
     send(peer, 2, LARGE)
     eventually(lambda: sorted(arrivals.rounds) == [1, 2])
     first.stop()
-    eventually(lambda: not peer._small_is_up)
+    eventually(lambda: not peer._control_is_up)
     again = Node(port)
     try:
         connected(peer)
@@ -285,7 +287,9 @@ def test_it_connects_again_after_the_peers_restart(connect: Connect, arrivals: A
 
 
 @pytest.mark.parametrize(
-    "command", ["x" * 100, "&" * SMALL_BYTES, '"' * SMALL_BYTES], ids=["small", "xml", "json"]
+    "command",
+    ["x" * 100, "&" * MAX_CONTROL_MESSAGE_BYTES, '"' * MAX_CONTROL_MESSAGE_BYTES],
+    ids=["small", "xml", "json"],
 )
 def test_a_paused_peer_never_blocks_who_sends(
     connect: Connect, arrivals: Arrivals, monkeypatch: pytest.MonkeyPatch, command: str
@@ -293,7 +297,7 @@ def test_a_paused_peer_never_blocks_who_sends(
     """However much is sent, and however long it gets on the wire: at some point the buffer is called full."""
 
     def send_all(opened: socket.socket, message: bytes) -> None:
-        assert send_at_once(opened, message) == len(message), "this would have waited"
+        assert send_nonblocking(opened, message) == len(message), "this would have waited"
 
     monkeypatch.setattr(socket.socket, "sendall", send_all)
     silent = Silent()
@@ -304,7 +308,7 @@ def test_a_paused_peer_never_blocks_who_sends(
         for round in range(1_001, 3_001):
             send(peer, round, command)
         assert ("n1-3000", "buffer full") in arrivals.lost
-        assert peer._small.unanswered_bytes <= SEND_BUFFER_BYTES
+        assert peer._control.pending_bytes <= SEND_BUFFER_BYTES
     finally:
         silent.close()
 
@@ -312,7 +316,7 @@ def test_a_paused_peer_never_blocks_who_sends(
 def test_a_peer_silent_for_long_is_given_up(
     connect: Connect, arrivals: Arrivals, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(peers, "SILENCE_S", 0.05)
+    monkeypatch.setattr(peers, "REPLY_TIMEOUT_S", 0.05)
     silent = Silent()
     try:
         peer = connected(connect(silent.port))
@@ -366,13 +370,13 @@ def test_a_follower_that_was_refused_learns_that_it_is_over(
     node: Node, connect: Connect, arrivals: Arrivals, capfd: Told, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It has nothing else to ask of the others once it hears a leader."""
-    monkeypatch.setattr(peers, "ASK_AGAIN_S", 0.01)
+    monkeypatch.setattr(peers, "AUTH_PROBE_INTERVAL_S", 0.01)
     node.fault = Fault.named("unauthorised", "for a reason")
     peer = connected(connect(node.port))
     send(peer, 1)
     eventually(lambda: node.asked > 3)
     node.fault = None
-    eventually(lambda: not peer._refusals["unauthorised"].stands)
+    eventually(lambda: not peer._rejection_warnings["unauthorised"].is_active)
     peer.stop()
     assert capfd.readouterr().err.splitlines() == [
         f"n2 at 127.0.0.1:{node.port} refuses this node: for a reason",
@@ -393,12 +397,14 @@ def test_what_passes_by_itself_is_not_told(
 def test_a_peer_with_which_no_tls_is_agreed_upon_is_told_and_one_that_is_down_is_not(
     arrivals: Arrivals, capfd: Told
 ) -> None:
-    access = Access(speaks_tls=True)
+    access = ClientCredentials(uses_tls=True)
     plain = Node()
-    peer = Peer(2, "127.0.0.1", plain.port, node=1, cluster_id=CLUSTER, bring=arrivals.append, access=access)
+    peer = Peer(
+        2, "127.0.0.1", plain.port, node=1, cluster_id=CLUSTER, enqueue=arrivals.append, access=access
+    )
     failures: list[int] = []
-    pause = peer._pause
-    peer._pause = lambda count: (failures.append(count), pause(count))
+    pause = peer._wait_before_reconnect
+    peer._wait_before_reconnect = lambda count: (failures.append(count), pause(count))
     peer.start()
     eventually(lambda: len(failures) > 3)
     plain.stop()
@@ -428,9 +434,11 @@ def test_a_server_that_is_full_is_not_hammered(
     """It accepts and says 503: that is no reason to come again at once."""
     full = Node(limits=ServerLimits(max_connections=1, reserved_connections=0))
     connects: list[float] = []
-    accept = full.server._turn_away
+    accept = full.server._reject_connection
     monkeypatch.setattr(
-        full.server, "_turn_away", lambda accepted: (connects.append(time.monotonic()), accept(accepted))
+        full.server,
+        "_reject_connection",
+        lambda accepted: (connects.append(time.monotonic()), accept(accepted)),
     )
     try:
         with socket.create_connection(("127.0.0.1", full.port)):
@@ -458,10 +466,10 @@ def test_an_answer_that_comes_while_the_next_is_sent_is_no_error(
     silent = Silent()
     try:
         peer = connected(connect(silent.port))
-        peer._on_small = Vanishing([(append(1), "n1-1", time.monotonic())])
+        peer._in_flight = Vanishing([(append(1), "n1-1", time.monotonic())])
         send(peer, 2)
-        assert [message.round for message, _, _ in peer._on_small] == [2]
-        peer._on_small = deque()
+        assert [message.round for message, _, _ in peer._in_flight] == [2]
+        peer._in_flight = deque()
     finally:
         silent.close()
 
@@ -470,11 +478,11 @@ def test_stop_leaves_no_thread_also_while_nothing_answers(
     arrivals: Arrivals, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """And waits for no time to be over: each is longer here than the test allows."""
-    for name in ("CONNECT_TIMEOUT_S", "BULK_TIMEOUT_S", "ASK_AGAIN_S"):
+    for name in ("CONNECT_TIMEOUT_S", "BULK_TIMEOUT_S", "AUTH_PROBE_INTERVAL_S"):
         monkeypatch.setattr(peers, name, 2 * PATIENCE_S)
     silent = Silent()
     try:
-        peer = Peer(2, "127.0.0.1", silent.port, node=1, cluster_id=CLUSTER, bring=arrivals.append)
+        peer = Peer(2, "127.0.0.1", silent.port, node=1, cluster_id=CLUSTER, enqueue=arrivals.append)
         peer.start()
         connected(peer)
         send(peer, 1)
@@ -494,7 +502,7 @@ def test_stop_while_a_large_message_connects_leaves_no_thread(
     silent = Silent()
     connecting, may_go_on = threading.Event(), threading.Event()
     try:
-        peer = Peer(2, "127.0.0.1", silent.port, node=1, cluster_id=CLUSTER, bring=arrivals.append)
+        peer = Peer(2, "127.0.0.1", silent.port, node=1, cluster_id=CLUSTER, enqueue=arrivals.append)
         connect_bulk = peer._bulk.connect
 
         def connect_slowly(*timeout: float) -> None:
@@ -517,7 +525,7 @@ def test_stop_while_a_large_message_connects_leaves_no_thread(
 
 
 def test_stop_before_start_is_no_error(arrivals: Arrivals) -> None:
-    Peer(2, "127.0.0.1", 1, node=1, cluster_id=CLUSTER, bring=arrivals.append).stop()
+    Peer(2, "127.0.0.1", 1, node=1, cluster_id=CLUSTER, enqueue=arrivals.append).stop()
 
 
 def test_replies_go_to_the_calls_that_they_answer(network: PeerNetwork) -> None:
@@ -538,7 +546,7 @@ def test_replies_go_to_the_calls_that_they_answer(network: PeerNetwork) -> None:
 
 
 def test_over_a_cut_link_nothing_is_sent(
-    node: Node, network: PeerNetwork, arrivals: Arrivals, links: Links
+    node: Node, network: PeerNetwork, arrivals: Arrivals, links: LinkFaults
 ) -> None:
     links.set([2], cut=True)
     network.send(append(1), origin(1))
@@ -550,7 +558,7 @@ def test_over_a_cut_link_nothing_is_sent(
 
 
 def test_where_only_the_way_back_is_cut_the_call_arrives_and_its_answer_is_lost(
-    node: Node, network: PeerNetwork, arrivals: Arrivals, links: Links
+    node: Node, network: PeerNetwork, arrivals: Arrivals, links: LinkFaults
 ) -> None:
     links.set([2], cut=True, direction="from")
     network.send(append(1), origin(1))
@@ -564,7 +572,7 @@ def test_where_only_the_way_back_is_cut_the_call_arrives_and_its_answer_is_lost(
 
 
 def test_each_way_is_slow_by_itself_and_holds_up_nothing_else(
-    node: Node, network: PeerNetwork, arrivals: Arrivals, links: Links, monkeypatch: pytest.MonkeyPatch
+    node: Node, network: PeerNetwork, arrivals: Arrivals, links: LinkFaults, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     begun: list[tuple[float, Callable[[], None]]] = []
 
@@ -591,7 +599,7 @@ def test_each_way_is_slow_by_itself_and_holds_up_nothing_else(
 
 
 def test_a_lossy_way_loses_its_share(
-    node: Node, network: PeerNetwork, arrivals: Arrivals, links: Links, monkeypatch: pytest.MonkeyPatch
+    node: Node, network: PeerNetwork, arrivals: Arrivals, links: LinkFaults, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr("random.random", iter([0.29, 0.3, 0.31, 0.31, 0.05]).__next__)
     links.set([2], cut=False, loss=30)

@@ -6,9 +6,9 @@ import pytest
 
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.commands.cluster_settings import check_set_cluster
-from glassraft.jobqueue.machine.dispatch.matching import Knows
+from glassraft.jobqueue.machine.dispatch.matching import SupportedTasks
 from glassraft.replica import pending_jobs
-from glassraft.replica.inputs import CommandArrived, NothingReady, TimePassed
+from glassraft.replica.inputs import CommandRequest, DeadlineReached, NoJobsReady
 from tests.replica.fakes import Bench, Waiter
 from tests.replica.test_long_polls import SESSION, jobs, proposed, waiting
 
@@ -19,7 +19,7 @@ def change(bench: Bench, op: str, arguments: str) -> None:
     bench.acknowledge()
 
 
-def done_before(bench: Bench) -> CommandArrived:
+def done_before(bench: Bench) -> CommandRequest:
     """A Submit that is sent again: its job came the first time, and was taken."""
     submit = bench.command()[0]._replace(session=SESSION, number=1, low=1)
     bench.turn(submit)
@@ -90,7 +90,7 @@ def test_none_follows_where_jobs_may_have_to_stay(led: Bench, op: str, arguments
 
 
 def test_none_follows_a_long_submit(led: Bench, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(pending_jobs, "MOST_BYTES", 100)
+    monkeypatch.setattr(pending_jobs, "MAX_PARSED_SUBMIT_BYTES", 100)
     led.turn(led.take()[0])
     led.turn(led.command(args=["x" * 100])[0])
     assert proposed(led) == ["Submit"]
@@ -98,7 +98,7 @@ def test_none_follows_a_long_submit(led: Bench, monkeypatch: pytest.MonkeyPatch)
 
 def test_a_worker_that_knows_some_tasks_gets_what_is_there(led: Bench) -> None:
     """Which job that is, is looked up once it can be."""
-    take, of_take = led.take(knows=lambda: Knows(frozenset({"nothing"}), lambda queue: None))
+    take, of_take = led.take(knows=lambda: SupportedTasks(frozenset({"nothing"}), lambda queue: None))
     led.turn(take)
     led.turn(led.command()[0])
     assert proposed(led) == ["Submit"]
@@ -127,5 +127,5 @@ def test_a_take_in_vain_still_ends_in_time(led: Bench) -> None:
     led.turn(submit)
     led.acknowledge()
     led.pass_time(1.1)
-    led.turn(TimePassed())
-    assert of_take.result == NothingReady()
+    led.turn(DeadlineReached())
+    assert of_take.result == NoJobsReady()

@@ -20,15 +20,15 @@ from glassraft.raft.messages import (
 from glassraft.raft.ready import HardState
 from glassraft.replica.inputs import (
     Applied,
-    Confirmed,
+    DeadlineReached,
     MessageLost,
     NotServed,
-    ReadArrived,
+    ReadConfirmed,
+    ReadRequest,
     ShutDown,
-    TimePassed,
 )
-from glassraft.replica.ready_loop import APPLIED_AT_ONCE, LONG_TURN_S, QUEUE_COMMIT_S
-from glassraft.replica.replica import PENDING_S
+from glassraft.replica.ready_loop import APPLY_TIME_LIMIT_S, ENTRIES_PER_CLOCK_CHECK, QUEUE_COMMIT_INTERVAL_S
+from glassraft.replica.replica import QUORUM_TIMEOUT_S
 from tests.replica.fakes import SETTINGS, Bench, Cut, Effects, Waiter, accepted, opening, submission
 
 
@@ -45,7 +45,7 @@ def before(effects: list[str], first: str, then: str) -> bool:
 def test_a_candidate_asks_for_votes_after_its_own_is_on_disk() -> None:
     bench = Bench()
     bench.clock.now = bench.server.next_deadline
-    assert bench.did(TimePassed()) == ["save (1, 1) []", "send RequestVote n2", "send RequestVote n3"]
+    assert bench.did(DeadlineReached()) == ["save (1, 1) []", "send RequestVote n2", "send RequestVote n3"]
 
 
 def test_a_vote_is_on_disk_before_it_is_told() -> None:
@@ -93,7 +93,7 @@ def test_a_new_leader_opens_its_term_with_its_vote_on_disk() -> None:
     """Its election was durable before anybody granted it, so its empty entry may go out at once."""
     bench = Bench()
     bench.clock.now = bench.server.next_deadline
-    bench.turn(TimePassed())
+    bench.turn(DeadlineReached())
     effects = bench.did(bench.arrives(RequestVoteReply(2, 1, 1, True)))
     assert effects == ["send AppendEntries n2 [1]", "send AppendEntries n3 [1]", "save None [1]"]
 
@@ -117,7 +117,7 @@ def test_an_answer_comes_after_commit_and_apply() -> None:
     assert before(effects, "apply 2..2", "answer")
     assert isinstance(waiter.result, Applied)
     assert waiter.result.index == 2
-    assert waiter.result.outcome.answer is not None
+    assert waiter.result.outcome.response is not None
 
 
 def test_a_leader_that_hears_a_majority_applies_only_what_its_own_disk_has() -> None:
@@ -139,15 +139,15 @@ def test_an_applied_command_is_committed_to_the_queues_file_a_little_later() -> 
     bench = Bench(size=1)
     bench.become_leader()
     bench.pass_time(1.0)
-    bench.turn(TimePassed())
+    bench.turn(DeadlineReached())
     bench.submit()
     assert bench.queue.committed_index == 1
-    assert bench.replica.next_deadline == pytest.approx(bench.clock.now + QUEUE_COMMIT_S)
-    bench.pass_time(QUEUE_COMMIT_S)
-    assert "commit 2" in bench.did(TimePassed())
+    assert bench.replica.next_deadline == pytest.approx(bench.clock.now + QUEUE_COMMIT_INTERVAL_S)
+    bench.pass_time(QUEUE_COMMIT_INTERVAL_S)
+    assert "commit 2" in bench.did(DeadlineReached())
     assert bench.queue.committed_index == 2
-    bench.pass_time(QUEUE_COMMIT_S)
-    assert not any(effect.startswith("commit") for effect in bench.did(TimePassed()))
+    bench.pass_time(QUEUE_COMMIT_INTERVAL_S)
+    assert not any(effect.startswith("commit") for effect in bench.did(DeadlineReached()))
 
 
 # Those who wait for a command
@@ -176,7 +176,7 @@ def test_whoever_waits_does_not_get_what_another_leaders_entry_came_to(led: Benc
     """Its entry takes the place of theirs, and is committed by the same message."""
     item, waiter = led.command()
     led.turn(item)
-    other = Entry(2, 2, "noop", commands.opening(0))
+    other = Entry(2, 2, "noop", commands.encode_noop(0))
     request = newer_leader(led, other, prev=LogPosition(1, 1))._replace(leader_commit=2)
     led.turn(led.arrives(request))
     assert led.replica.queue.machine.applied_index == 2
@@ -189,7 +189,7 @@ def test_whoever_waits_is_told_when_a_leader_steps_down_because_nobody_answers_i
     item, waiter = bench.command()
     bench.turn(item)
     bench.pass_time(SETTINGS.election_longest_s)
-    bench.turn(TimePassed())
+    bench.turn(DeadlineReached())
     assert bench.server.role == "follower"
     assert waiter.result == NotServed("deposed")
 
@@ -205,11 +205,11 @@ def test_a_command_that_arrives_together_with_its_leaders_end_is_told(led: Bench
 def test_without_a_majority_a_command_is_given_up_after_a_while(led: Bench) -> None:
     item, waiter = led.command()
     led.turn(item)
-    led.pass_time(PENDING_S - 0.01)
-    led.turn(TimePassed())
+    led.pass_time(QUORUM_TIMEOUT_S - 0.01)
+    led.turn(DeadlineReached())
     assert waiter.result is None
     led.pass_time(0.02)
-    led.turn(TimePassed())
+    led.turn(DeadlineReached())
     assert waiter.result == NotServed("no_quorum")
     led.acknowledge()
     assert led.queue.machine.applied_index == 2, "it may still be committed, and is told nobody"
@@ -218,8 +218,8 @@ def test_without_a_majority_a_command_is_given_up_after_a_while(led: Bench) -> N
 def test_the_timer_comes_when_a_command_is_to_be_given_up(led: Bench) -> None:
     item, _ = led.command()
     led.turn(item)
-    led.server.heartbeat_due = led.replica.commit_due = led.clock.now + 1000
-    assert led.replica.next_deadline == pytest.approx(led.clock.now + PENDING_S)
+    led.server.heartbeat_due = led.replica.queue_commit_due = led.clock.now + 1000
+    assert led.replica.next_deadline == pytest.approx(led.clock.now + QUORUM_TIMEOUT_S)
 
 
 def test_too_many_uncommitted_commands_are_refused(led: Bench) -> None:
@@ -237,7 +237,7 @@ def test_whoever_waits_is_told_that_the_node_stops(led: Bench) -> None:
     command, of_command = led.command()
     take, of_take = led.take()
     of_read = Waiter()
-    led.turn(command, take, ReadArrived(of_read))
+    led.turn(command, take, ReadRequest(of_read))
     led.turn(ShutDown())
     assert [waiter.result for waiter in (of_command, of_take, of_read)] == [NotServed("shutting_down")] * 3
 
@@ -246,7 +246,7 @@ def test_what_arrives_together_with_the_stop_is_told_too(led: Bench) -> None:
     command, of_command = led.command()
     take, of_take = led.take()
     of_read = Waiter()
-    led.turn(command, take, ReadArrived(of_read), ShutDown())
+    led.turn(command, take, ReadRequest(of_read), ShutDown())
     assert [waiter.result for waiter in (of_command, of_take, of_read)] == [NotServed("shutting_down")] * 3
 
 
@@ -255,7 +255,7 @@ def test_what_arrives_after_the_stop_is_told_at_once(led: Bench) -> None:
     command, of_command = led.command()
     take, of_take = led.take()
     of_read = Waiter()
-    led.turn(command, take, ReadArrived(of_read))
+    led.turn(command, take, ReadRequest(of_read))
     assert [waiter.result for waiter in (of_command, of_take, of_read)] == [NotServed("shutting_down")] * 3
     assert led.server.log.last_index == 1
 
@@ -273,10 +273,10 @@ def test_a_lone_node_finishes_the_batch_under_way_before_it_stops() -> None:
 
 def test_a_read_waits_for_a_majority_to_confirm_the_leader(led: Bench) -> None:
     waiter = Waiter(led.effects, "read")
-    led.turn(ReadArrived(waiter))
+    led.turn(ReadRequest(waiter))
     assert waiter.result is None
     led.acknowledge()
-    assert waiter.result == Confirmed(1)
+    assert waiter.result == ReadConfirmed(1)
 
 
 def test_a_read_sees_what_was_committed_when_it_came(led: Bench) -> None:
@@ -285,10 +285,10 @@ def test_a_read_sees_what_was_committed_when_it_came(led: Bench) -> None:
     led.turn(item)
     [request] = led.network.take(AppendEntries, 2)
     led.effects.clear()
-    led.turn(ReadArrived(waiter), led.arrives(accepted(request)))
+    led.turn(ReadRequest(waiter), led.arrives(accepted(request)))
     assert waiter.result is None, "that reply was to a request from before the read"
     led.acknowledge()
-    assert waiter.result == Confirmed(2)
+    assert waiter.result == ReadConfirmed(2)
     assert before(led.effects, "apply 2..2", "read")
     assert before(led.effects, "commit 2", "read")
     assert led.queue.committed_index == 2
@@ -297,31 +297,31 @@ def test_a_read_sees_what_was_committed_when_it_came(led: Bench) -> None:
 def test_a_new_leader_reads_only_once_its_own_term_has_a_commit() -> None:
     bench = Bench()
     bench.clock.now = bench.server.next_deadline
-    bench.turn(TimePassed())
+    bench.turn(DeadlineReached())
     waiter = Waiter()
-    bench.turn(bench.arrives(RequestVoteReply(2, 1, 1, True)), ReadArrived(waiter))
+    bench.turn(bench.arrives(RequestVoteReply(2, 1, 1, True)), ReadRequest(waiter))
     requests = bench.network.take(AppendEntries, 3)
     empty = [request for request in requests if not request.entries]
     bench.turn(*(bench.arrives(accepted(request)) for request in empty))
     assert waiter.result is None
     bench.turn(*(bench.arrives(accepted(request)) for request in requests))
     bench.acknowledge(3)
-    assert waiter.result == Confirmed(1)
+    assert waiter.result == ReadConfirmed(1)
 
 
 def test_a_read_is_refused_by_a_follower_and_by_a_leader_that_is_deposed(led: Bench) -> None:
     waiter, later = Waiter(), Waiter()
-    led.turn(ReadArrived(waiter))
-    led.turn(led.arrives(newer_leader(led, prev=LogPosition(1, 1))), ReadArrived(later))
+    led.turn(ReadRequest(waiter))
+    led.turn(led.arrives(newer_leader(led, prev=LogPosition(1, 1))), ReadRequest(later))
     assert [waiter.result, later.result] == [NotServed("not_leader")] * 2
 
 
 def test_a_read_without_a_majority_is_given_up_and_forgotten(led: Bench) -> None:
     """Or a leader without a quorum would keep every read that was ever asked of it."""
     waiter = Waiter()
-    led.turn(ReadArrived(waiter))
-    led.pass_time(PENDING_S + 0.01)
-    led.turn(TimePassed())
+    led.turn(ReadRequest(waiter))
+    led.pass_time(QUORUM_TIMEOUT_S + 0.01)
+    led.turn(DeadlineReached())
     assert waiter.result == NotServed("no_quorum")
     assert led.server.reads.pending == []
 
@@ -335,7 +335,7 @@ def test_a_lost_append_goes_out_again_with_the_next_heartbeat(led: Bench) -> Non
     [lost] = led.network.take(AppendEntries, 3)
     assert led.did(MessageLost(lost, "n1-1", "connection broke")) == []
     led.pass_time(SETTINGS_HEARTBEAT_S)
-    led.turn(TimePassed())
+    led.turn(DeadlineReached())
     [again] = led.network.take(AppendEntries, 3)
     assert again.entries == lost.entries
 
@@ -347,7 +347,7 @@ def test_a_heartbeat_says_what_the_leaders_queue_is_like(led: Bench) -> None:
     led.submit()
     led.network.sent.clear()
     led.pass_time(SETTINGS_HEARTBEAT_S)
-    led.turn(TimePassed())
+    led.turn(DeadlineReached())
     message, origin = led.network.sent[0]
     assert message.entries == ()  # type: ignore[union-attr]
     assert (origin.applied, origin.digest) == (2, led.queue.machine.digest)
@@ -358,7 +358,7 @@ def test_what_became_of_jobs_is_an_event_of_every_node(led: Bench) -> None:
     led.submit()
     led.turn(take)
     led.acknowledge()
-    job = ids.to_text(ids.number(2, 0))
+    job = ids.to_text(ids.make_id(2, 0))
     events = [json.loads(line) for line in led.writer.since(0, 4_000)[0]]
     moves = [move for event in events if event["event"] == "apply" for move in event["jobs"]]
     assert moves == [[job, "", "ready"], [job, "ready", "running"]]
@@ -367,7 +367,7 @@ def test_what_became_of_jobs_is_an_event_of_every_node(led: Bench) -> None:
 def test_each_job_that_was_removed_is_named_after_its_other_moves(led: Bench) -> None:
     removed = [("dead", [1024, 1025, 2048]), ("succeeded", [1026])]
     outcome = Outcome({}, None, [(2048, "ready", "dead")], removed=removed)
-    led.replica.recorder.applied([Entry(9, 1, "command", "")], [outcome])
+    led.replica.recorder.record_applied([Entry(9, 1, "command", "")], [outcome])
     led.writer.flush()
     assert json.loads(led.writer.since(0, 4_000)[0][-1])["jobs"] == [
         ["a200", "ready", "dead"],
@@ -448,10 +448,10 @@ def test_commands_are_stamped_with_cluster_time_that_never_goes_back(led: Bench)
 def test_commands_are_stamped_with_the_median_of_the_clocks_that_replies_carry(led: Bench) -> None:
     """The leader's own clock is a minute behind the others, who are two."""
     led.pass_time(SETTINGS_HEARTBEAT_S)
-    led.turn(TimePassed())
+    led.turn(DeadlineReached())
     for request in led.network.take(AppendEntries):
         reply = led.arrives(accepted(request))
-        led.turn(reply._replace(origin=reply.origin._replace(wall_ms=led.clock.wall_ms() + 60_000)))
+        led.turn(reply._replace(metadata=reply.metadata._replace(wall_ms=led.clock.wall_ms() + 60_000)))
     led.submit()
     assert led.queue.machine.now_ms == led.clock.wall_ms() + 60_000
 
@@ -461,7 +461,7 @@ def test_a_new_leader_goes_on_from_the_last_stamp_in_its_log() -> None:
     ahead_ms = Bench().clock.wall_ms() + 3_600_000
     bench = Bench(hard_state=HardState(1, None), entries=[opening(1, 1, ahead_ms)])
     bench.become_leader()
-    assert commands.stamp_of(bench.disk.entries[1].command) >= ahead_ms
+    assert commands.parse_timestamp_ms(bench.disk.entries[1].command) >= ahead_ms
 
 
 def test_a_large_backlog_is_applied_in_steps() -> None:
@@ -491,22 +491,22 @@ def test_a_turn_that_gets_long_leaves_entries_and_the_reads_after_them_for_the_n
     """A node that applied for seconds would not be heard, and take for fresh what its leader said before."""
     submitted = [led.command(str(number)) for number in range(10)]
     read = Waiter()
-    led.turn(*(item for item, _ in submitted), ReadArrived(read))
-    slow(led, LONG_TURN_S / 3)
+    led.turn(*(item for item, _ in submitted), ReadRequest(read))
+    slow(led, APPLY_TIME_LIMIT_S / 3)
     answered = []
     has_more = led.turn(*(led.arrives(accepted(request)) for request in led.network.take(AppendEntries, 2)))
     while has_more:
         answered.append(sum(waiter.result is not None for _, waiter in submitted))
         assert read.result is None
         has_more = led.turn()
-    assert answered == [APPLIED_AT_ONCE, 2 * APPLIED_AT_ONCE]
+    assert answered == [ENTRIES_PER_CLOCK_CHECK, 2 * ENTRIES_PER_CLOCK_CHECK]
     assert isinstance(submitted[-1][1].result, Applied)
-    assert read.result == Confirmed(led.queue.machine.applied_index)
+    assert read.result == ReadConfirmed(led.queue.machine.applied_index)
 
 
 def test_a_turn_that_is_short_applies_all(led: Bench) -> None:
     submitted = [led.command(str(number)) for number in range(10)]
     led.turn(*(item for item, _ in submitted))
-    slow(led, LONG_TURN_S / 100)
+    slow(led, APPLY_TIME_LIMIT_S / 100)
     led.acknowledge(2)
     assert all(isinstance(waiter.result, Applied) for _, waiter in submitted)

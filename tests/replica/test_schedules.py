@@ -14,8 +14,14 @@ from glassraft.jobqueue.commands import schedule_options
 from glassraft.jobqueue.machine.schedules import Schedule
 from glassraft.raft.messages import AppendEntriesReply
 from glassraft.replica import schedules
-from glassraft.replica.inputs import TimePassed
-from glassraft.replica.schedules import Firings, firing, last_times, time_zone, with_first_due
+from glassraft.replica.inputs import DeadlineReached
+from glassraft.replica.schedules import (
+    Scheduler,
+    firing_arguments,
+    latest_due_times,
+    time_zone,
+    with_first_due_time,
+)
 from tests.replica.fakes import Bench
 from tests.replica.test_long_polls import proposed
 from tests.support.queue_driver import QueueDriver, new_queue
@@ -38,7 +44,7 @@ def schedule(**options: Any) -> Schedule:
 
 def fired(now_ms: int, **options: Any) -> tuple[int | None, int | None]:
     """For which due time it fires, and when it is due next; from DUE_MS, in ms."""
-    text = firing(schedule(**options), now_ms)
+    text = firing_arguments(schedule(**options), now_ms)
     assert text is not None
     command = json.loads(text)
     assert (command["name"], command["version"], command["due_ms"]) == ("s", 3, DUE_MS)
@@ -57,7 +63,9 @@ def test_in_time_it_fires_for_its_due_time(times: dict[str, Any]) -> None:
 @pytest.mark.parametrize("times", [{}, BY_LINE])
 def test_while_the_cluster_is_paused_it_goes_on_from_its_next_time(times: dict[str, Any]) -> None:
     for catch_up in ("one", "none", "all"):
-        text = firing(schedule(catch_up=catch_up, **times), DUE_MS + 10 * MINUTE_MS + 30_000, is_paused=True)
+        text = firing_arguments(
+            schedule(catch_up=catch_up, **times), DUE_MS + 10 * MINUTE_MS + 30_000, is_paused=True
+        )
         command = json.loads(text or "")
         assert (command["for_ms"], command["next_ms"]) == (None, DUE_MS + 11 * MINUTE_MS)
 
@@ -80,7 +88,7 @@ def test_all_is_a_hundred_at_most(times: dict[str, Any]) -> None:
 @given(every_ms=st.integers(1_000, 10**7), late_ms=st.integers(0, 10**8), most=st.sampled_from([1, 5, 100]))
 def test_the_last_times_are_those_of_going_through_all(every_ms: int, late_ms: int, most: int) -> None:
     late_ms = min(late_ms, 2_000 * every_ms)
-    found = last_times(lambda ms: (ms // every_ms + 1) * every_ms, 0, late_ms, most)
+    found = latest_due_times(lambda ms: (ms // every_ms + 1) * every_ms, 0, late_ms, most)
     assert found == list(range(0, late_ms + 1, every_ms))[-most:]
 
 
@@ -92,9 +100,9 @@ def test_a_due_time_that_is_none_of_its_times_any_more_still_counts() -> None:
 def test_the_first_time_is_worked_out_as_it_is_proposed() -> None:
     job = {"task": "t"}
     every = schedule_options.check_set_schedule("s", {"every_ms": 5_000, "job": job})
-    assert json.loads(with_first_due(every, DUE_MS + 3))["due_ms"] == DUE_MS + 5_003
+    assert json.loads(with_first_due_time(every, DUE_MS + 3))["due_ms"] == DUE_MS + 5_003
     line = schedule_options.check_set_schedule("s", {"cron": "* * * * *", "zone": "Asia/Tokyo", "job": job})
-    assert json.loads(with_first_due(line, DUE_MS + 3))["due_ms"] == DUE_MS + MINUTE_MS
+    assert json.loads(with_first_due_time(line, DUE_MS + 3))["due_ms"] == DUE_MS + MINUTE_MS
 
 
 @pytest.mark.parametrize("name", ["Atlantis/Capital", "../../etc/passwd", "Europe", "/etc/passwd"])
@@ -112,7 +120,7 @@ def test_utc_is_known_where_the_system_knows_no_time_zone(monkeypatch: pytest.Mo
     monkeypatch.setattr(schedules, "ZoneInfo", unknown)
     time_zone.cache_clear()
     line = schedule_options.check_set_schedule("s", {"cron": "0 2 * * *", "job": {"task": "t"}})
-    assert json.loads(with_first_due(line, 0))["due_ms"] == 2 * 60 * MINUTE_MS
+    assert json.loads(with_first_due_time(line, 0))["due_ms"] == 2 * 60 * MINUTE_MS
     with pytest.raises(BadArgument, match="none at all: install tzdata"):
         time_zone("Europe/Berlin")
 
@@ -120,31 +128,33 @@ def test_utc_is_known_where_the_system_knows_no_time_zone(monkeypatch: pytest.Mo
 def test_nothing_more_is_proposed_before_it_is_applied(queue: QueueDriver) -> None:
     queue.set_schedule("a", queue.now_ms)
     queue.set_schedule("b", queue.now_ms)
-    firings = Firings()
-    assert firings.due(queue.machine, 0.0, queue.now_ms - 1) == []
-    proposed = firings.due(queue.machine, 0.0, queue.now_ms)
+    firings = Scheduler()
+    assert firings.due_firings(queue.machine, 0.0, queue.now_ms - 1) == []
+    proposed = firings.due_firings(queue.machine, 0.0, queue.now_ms)
     assert [json.loads(each)["name"] for each in proposed] == ["a", "b"]
-    firings.proposed(queue.machine.applied_index + 2)
-    assert firings.next_at_ms(queue.machine) is None
-    assert firings.due(queue.machine, 0.0, queue.now_ms) == []
+    firings.mark_proposed(queue.machine.applied_index + 2)
+    assert firings.next_firing_ms(queue.machine) is None
+    assert firings.due_firings(queue.machine, 0.0, queue.now_ms) == []
     for each in proposed:
         queue.told("FireSchedule", each)
-    assert firings.next_at_ms(queue.machine) == queue.now_ms + MINUTE_MS
-    firings.proposed(queue.machine.applied_index + 1)
-    firings.forget()
-    assert firings.next_at_ms(queue.machine) == queue.now_ms + MINUTE_MS
+    assert firings.next_firing_ms(queue.machine) == queue.now_ms + MINUTE_MS
+    firings.mark_proposed(queue.machine.applied_index + 1)
+    firings.reset()
+    assert firings.next_firing_ms(queue.machine) == queue.now_ms + MINUTE_MS
 
 
 def test_those_that_cannot_be_fired_do_not_keep_the_others_waiting(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(schedules, "FIRED_AT_ONCE", 2)
+    monkeypatch.setattr(schedules, "FIRING_BATCH_SIZE", 2)
     for name in "abc":
         queue.set_schedule(name, queue.now_ms - 5, cron="* * * * *", zone="Europe/Berlin")
     for name in "def":
         queue.set_schedule(name, queue.now_ms)
-    monkeypatch.setattr(schedules, "firing", lambda each, *_, **__: each.name if each.every_ms else None)
-    assert Firings().due(queue.machine, 0.0, queue.now_ms) == ["d", "e"]
+    monkeypatch.setattr(
+        schedules, "firing_arguments", lambda each, *_, **__: each.name if each.every_ms else None
+    )
+    assert Scheduler().due_firings(queue.machine, 0.0, queue.now_ms) == ["d", "e"]
 
 
 # In the turn
@@ -164,10 +174,10 @@ def test_a_leader_alone_fires_when_it_is_due() -> None:
     lone.server.heartbeat_due = lone.clock.now + 1_000
     for fired in range(1, 4):
         lone.pass_time(0.1)
-        lone.turn(TimePassed())  # the queue's file is committed
+        lone.turn(DeadlineReached())  # the queue's file is committed
         assert lone.replica.next_deadline == pytest.approx(lone.clock.now + 1.9, abs=0.01)
         lone.clock.now = lone.replica.next_deadline
-        lone.turn(TimePassed())
+        lone.turn(DeadlineReached())
         assert proposed(lone) == ["SetSchedule", *["FireSchedule"] * fired]
     assert lone.queue.machine.counts()["ready"] == 3
 
@@ -179,17 +189,17 @@ def test_one_firing_at_a_time_is_under_way_and_a_follower_proposes_none() -> Non
     led.acknowledge()
     led.pass_time(7.0)
     for _ in range(3):
-        led.turn(TimePassed())
+        led.turn(DeadlineReached())
     assert proposed(led).count("FireSchedule") == 1
     led.acknowledge()
     assert led.queue.machine.counts()["ready"] == 3
     term = led.server.current_term
     led.turn(led.arrives(AppendEntriesReply(2, 1, term + 1, False, 0, why="term_is_stale")))
     led.pass_time(2.0)
-    led.turn(TimePassed())
+    led.turn(DeadlineReached())
     assert proposed(led).count("FireSchedule") == 3
     led.become_leader()
-    led.turn(TimePassed())
+    led.turn(DeadlineReached())
     led.acknowledge()
     assert led.queue.machine.counts()["ready"] == 4
 
@@ -204,25 +214,25 @@ def test_a_leader_without_the_time_zone_fires_what_it_can(
         raise BadArgument(name)
 
     monkeypatch.setattr(schedules, "time_zone", unknown)
-    firings = Firings()
-    [proposed] = firings.due(queue.machine, 5.0, queue.now_ms)
-    assert firings.held(queue.machine, queue.now_ms) == (("lost", "Europe/Berlin"),)
+    firings = Scheduler()
+    [proposed] = firings.due_firings(queue.machine, 5.0, queue.now_ms)
+    assert firings.blocked_schedules(queue.machine, queue.now_ms) == (("lost", "Europe/Berlin"),)
     queue.told("FireSchedule", proposed)
-    assert firings.due(queue.machine, 5.0, queue.now_ms) == []
-    assert firings.wait_s(5.0, 0.001) == schedules.LOOK_AGAIN_S
+    assert firings.due_firings(queue.machine, 5.0, queue.now_ms) == []
+    assert firings.next_check_delay_s(5.0, 0.001) == schedules.MISSING_ZONE_RETRY_S
     monkeypatch.undo()
-    assert firings.due(queue.machine, 6.0, queue.now_ms) == []
-    assert len(firings.due(queue.machine, 5.0 + schedules.LOOK_AGAIN_S, queue.now_ms)) == 1
-    assert firings.held(queue.machine, queue.now_ms) == ()
+    assert firings.due_firings(queue.machine, 6.0, queue.now_ms) == []
+    assert len(firings.due_firings(queue.machine, 5.0 + schedules.MISSING_ZONE_RETRY_S, queue.now_ms)) == 1
+    assert firings.blocked_schedules(queue.machine, queue.now_ms) == ()
 
 
 def test_where_there_is_no_room_what_is_due_is_refused_and_its_history_says_so(queue: QueueDriver) -> None:
     queue.set_schedule("s", queue.now_ms)
-    [proposed] = Firings().due(queue.machine, 5.0, queue.now_ms, "no room on n2")
+    [proposed] = Scheduler().due_firings(queue.machine, 5.0, queue.now_ms, "no room on n2")
     answer = queue.told("FireSchedule", proposed)
     assert answer == {"event": "refused", "job": "", "reason": "no room on n2"}
     assert queue.machine.counts()["ready"] == 0
     assert queue.machine.next_firing_ms() == queue.now_ms + MINUTE_MS
-    shown = queue.reader.schedule("s")
+    shown = queue.reader.get_schedule("s")
     assert shown is not None
     assert shown["history"][-1]["reason"] == "no room on n2"

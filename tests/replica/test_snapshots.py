@@ -22,14 +22,14 @@ from glassraft.raft.messages import (
 from glassraft.raft.progress import SnapshotTransfer
 from glassraft.raft.ready import SnapshotChunk
 from glassraft.raft.settings import Settings
-from glassraft.replica.cluster_health import LOOK_EVERY_S
-from glassraft.replica.inputs import Input, SnapshotTaken, WorkFailed
-from glassraft.replica.snapshots import OwnThread, SnapshotKeeper
+from glassraft.replica.cluster_health import CHECK_INTERVAL_S
+from glassraft.replica.inputs import BackgroundWorkFailed, Input, SnapshotTaken
+from glassraft.replica.snapshots import BackgroundThread, SnapshotManager
 from glassraft.storage import node_files, snapshot_file
 from glassraft.storage.identity import DamagedFile, DiskFailed, Identity
 from glassraft.storage.node_files import NodeFiles
 from glassraft.storage.raft_store import RaftStore
-from glassraft.storage.snapshot_file import SnapshotNames
+from glassraft.storage.snapshot_file import SnapshotPaths
 from tests.replica.fakes import SETTINGS, Bench, submission
 
 IDENTITY = Identity("c0ffee", "test", 1, {1: "127.0.0.1:7401", 2: "127.0.0.1:7402", 3: "127.0.0.1:7403"})
@@ -81,7 +81,7 @@ def test_a_later_snapshot_that_begins_just_then_does_not_take_the_place_of_the_o
 def test_who_waits_for_a_job_looks_again_when_a_snapshot_was_installed() -> None:
     bench = Bench()
     bench.turn(bench.arrives(chunk(0, b"01234567")))
-    with bench.finished.watching([1]) as finished:
+    with bench.finished.watch([1]) as finished:
         bench.turn(SnapshotVerified(META))
         assert finished.is_set()
 
@@ -118,7 +118,7 @@ def test_a_snapshot_is_asked_for_of_what_readers_can_see_and_for_a_follower_that
 def test_what_fails_beside_the_turns_ends_the_node() -> None:
     bench = Bench()
     with pytest.raises(DiskFailed):
-        bench.turn(WorkFailed(DiskFailed("no")))
+        bench.turn(BackgroundWorkFailed(DiskFailed("no")))
 
 
 def _at(machine: StateMachine, index: int) -> StateMachine:
@@ -136,10 +136,10 @@ class Kept:
         self.raft_file = folder / "node-1.raft.db"
         node_files.create(self.raft_file, folder / "node-1.queue.db", IDENTITY)
         self.files: NodeFiles = node_files.open_files(self.raft_file, IDENTITY)
-        self.names = SnapshotNames(self.raft_file)
+        self.names = SnapshotPaths(self.raft_file)
         self.brought: SimpleQueue[Input] = SimpleQueue()
-        self.thread = OwnThread(self.brought.put)
-        self.keeper = SnapshotKeeper(self.names, IDENTITY, self.files.queue, self.thread.later)
+        self.thread = BackgroundThread(self.brought.put)
+        self.keeper = SnapshotManager(self.names, IDENTITY, self.files.queue, self.thread.submit)
         self.thread.start()
         self.files.queue.apply([submission(index, 1) for index in range(1, 10)])
         self.files.queue.commit()
@@ -148,7 +148,7 @@ class Kept:
         return self.brought.get(timeout=20)
 
     def make(self) -> SnapshotMeta:
-        self.keeper.make()
+        self.keeper.create()
         taken = self.next()
         assert isinstance(taken, SnapshotTaken)
         return SnapshotMeta(taken.last, "s", taken.size, taken.sha256, VOTERS, 0)
@@ -162,7 +162,7 @@ class Kept:
 
 @pytest.fixture
 def kept(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Kept]:
-    monkeypatch.setattr(RaftStore, "_lengthen_wal", lambda store: None)
+    monkeypatch.setattr(RaftStore, "_preallocate_wal", lambda store: None)
     made = Kept(tmp_path)
     yield made
     made.thread.stop()
@@ -178,11 +178,14 @@ def test_a_snapshot_is_made_read_received_checked_and_placed(kept: Kept) -> None
     snapshot = kept.make()
     assert snapshot.last == LogPosition(1, 9)
     kept.receive(snapshot)
-    kept.keeper.check(snapshot)
+    kept.keeper.verify(snapshot)
     assert kept.next() == SnapshotVerified(snapshot)
-    assert kept.keeper.put_in_place(snapshot) == ("node-1.queue.9.db", IDENTITY.configuration_text())
-    kept.files.queue.go_on_from("node-1.queue.9.db")
-    kept.keeper.remove_left()
+    assert kept.keeper.install_file(snapshot) == (
+        "node-1.queue.9.db",
+        IDENTITY.encode_initial_configuration(),
+    )
+    kept.files.queue.switch_to_file("node-1.queue.9.db")
+    kept.keeper.remove_old_files()
     kept.keeper.drop()
     kept.keeper.sync(9)
     assert kept.next() == StateMachineSynced(9)
@@ -196,7 +199,7 @@ def test_a_snapshot_that_is_not_what_it_should_be_is_unsound(kept: Kept) -> None
     other = replace(snapshot, sha256="0" * 64)
     for offset in range(0, snapshot.size, 10_000):
         kept.keeper.write(SnapshotChunk(other, offset, kept.keeper.read(snapshot, offset, 10_000)))
-    kept.keeper.check(other)
+    kept.keeper.verify(other)
     assert kept.next() == SnapshotDamaged(other)
 
 
@@ -205,27 +208,27 @@ def test_what_was_begun_anew_meanwhile_is_not_taken_for_checked(
 ) -> None:
     snapshot = kept.make()
     kept.receive(snapshot)
-    check = snapshot_file.check
+    check = snapshot_file.verify
 
     def slowly(path: Path, meta: SnapshotMeta, identity: Identity) -> str:
         configuration = check(path, meta, identity)
         kept.receive(snapshot)
         return configuration
 
-    monkeypatch.setattr(snapshot_file, "check", slowly)
-    kept.keeper.check(snapshot)
+    monkeypatch.setattr(snapshot_file, "verify", slowly)
+    kept.keeper.verify(snapshot)
     kept.keeper.sync(9)
     assert kept.next() == StateMachineSynced(9), "and not SnapshotVerified"
     with pytest.raises(AssertionError, match="only what was checked"):
-        kept.keeper.put_in_place(snapshot)
+        kept.keeper.install_file(snapshot)
 
 
 def test_no_room_for_a_snapshot_does_not_end_the_node(kept: Kept, monkeypatch: pytest.MonkeyPatch) -> None:
     def full(source: Path, target: Path) -> None:
         raise DiskFailed("full")
 
-    monkeypatch.setattr(snapshot_file, "make", full)
-    kept.keeper.make()
+    monkeypatch.setattr(snapshot_file, "create", full)
+    kept.keeper.create()
     assert kept.next() == SnapshotFailed()
 
 
@@ -238,13 +241,13 @@ def test_people_are_told_who_waits_for_a_snapshot_that_finds_no_room_and_when_th
     led.server.progress[3].transfer = SnapshotTransfer()
 
     def troubles() -> dict[str, str]:
-        led.pass_time(LOOK_EVERY_S)
+        led.pass_time(CHECK_INTERVAL_S)
         led.turn()
-        return dict(led.replica.overview.troubles)
+        return dict(led.replica.health.warnings)
 
     with monkeypatch.context() as short:
-        short.setattr(snapshot_file, "LEFT_FREE_BYTES", 1 << 60)
-        kept.keeper.make()
+        short.setattr(snapshot_file, "MIN_FREE_DISK_BYTES", 1 << 60)
+        kept.keeper.create()
         assert kept.next() == SnapshotFailed()
     told = troubles()
     assert told.keys() == {"copy for n3"}
@@ -267,11 +270,11 @@ def test_a_node_whose_queue_is_damaged_ends_and_sends_no_snapshot_of_it(kept: Ke
     for offset in range(4096 * 3, len(data), 4096):
         data[offset : offset + 64] = b"\xff" * 64
     path.write_bytes(data)
-    kept.keeper.make()
+    kept.keeper.create()
     item = kept.next()
-    assert isinstance(item, WorkFailed)
+    assert isinstance(item, BackgroundWorkFailed)
     assert isinstance(item.error, DamagedFile)
-    assert not kept.names.made.exists()
+    assert not kept.names.outgoing.exists()
 
 
 def test_a_sync_that_fails_is_told(kept: Kept, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -280,4 +283,4 @@ def test_a_sync_that_fails_is_told(kept: Kept, monkeypatch: pytest.MonkeyPatch) 
 
     monkeypatch.setattr(kept.files.queue, "sync", broken)
     kept.keeper.sync(9)
-    assert isinstance(kept.next(), WorkFailed)
+    assert isinstance(kept.next(), BackgroundWorkFailed)

@@ -7,10 +7,15 @@ import pytest
 from glassraft import BadArgument
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.commands.cluster_settings import check_set_cluster
-from glassraft.jobqueue.machine.dispatch.matching import Knows
+from glassraft.jobqueue.machine.dispatch.matching import SupportedTasks
 from glassraft.jobqueue.machine.versions import V2
-from glassraft.replica.inputs import Applied, NothingReady, TimePassed
-from glassraft.service.worker_registry import FORGET_S, MOST_TASKS, WorkersSeen, check_tasks
+from glassraft.replica.inputs import Applied, DeadlineReached, NoJobsReady
+from glassraft.service.worker_registry import (
+    MAX_TASKS_PER_WORKER,
+    WORKER_EXPIRY_S,
+    WorkerRegistry,
+    check_tasks,
+)
 from tests.replica.fakes import Bench, Waiter
 from tests.replica.test_long_polls import jobs, proposed, waiting
 
@@ -18,14 +23,16 @@ ANYTHING: Callable[[str], None] = lambda queue: None  # noqa: E731
 """Another worker of the queue has not said what it knows."""
 
 
-def knows(*tasks: str, others: Callable[[str], frozenset[str] | None] = ANYTHING) -> Callable[[], Knows]:
-    return lambda: Knows(frozenset(tasks), others)
+def knows(
+    *tasks: str, others: Callable[[str], frozenset[str] | None] = ANYTHING
+) -> Callable[[], SupportedTasks]:
+    return lambda: SupportedTasks(frozenset(tasks), others)
 
 
 def submitted(waiter: Waiter) -> str:
     assert isinstance(waiter.result, Applied)
-    assert waiter.result.outcome.answer is not None
-    return str(waiter.result.outcome.answer["jobs"][0])
+    assert waiter.result.outcome.response is not None
+    return str(waiter.result.outcome.response["jobs"][0])
 
 
 def test_a_job_goes_to_who_knows_its_task_though_others_wait_for_longer(lone: Bench) -> None:
@@ -68,11 +75,11 @@ def test_what_nobody_knows_is_given_to_somebody_once_all_have_said_so(lone: Benc
     assert waiting(waiter) == [True], "one has not said what it knows"
     told["default"] = frozenset({"b", "c"})
     lone.pass_time(1.1)
-    lone.turn(TimePassed())
+    lone.turn(DeadlineReached())
     assert waiting(waiter) == [True], "one knows it"
     told["default"] = frozenset("b")
     lone.pass_time(1.1)
-    lone.turn(TimePassed())
+    lone.turn(DeadlineReached())
     assert jobs(waiter) == [job]
 
 
@@ -90,11 +97,11 @@ def test_what_nobody_knows_is_handed_out_once_and_again_when_that_makes_it_dead(
         lone.turn(take)
         if waiter.result is None:
             lone.pass_time(10.0)
-            lone.turn(TimePassed())
-        if waiter.result == NothingReady():
+            lone.turn(DeadlineReached())
+        if waiter.result == NoJobsReady():
             return []
         assert isinstance(waiter.result, Applied)
-        taken = waiter.result.outcome.answer["jobs"]
+        taken = waiter.result.outcome.response["jobs"]
         items = [[job, token, 0, "no task c", True] for job, token in taken]
         lone.turn(lone.command()[0]._replace(op="Release", arguments=commands.check_release(items)))
         return [job for job, _ in taken]
@@ -129,7 +136,7 @@ def test_jobs_of_partitions_start_as_these_allow(lone: Bench) -> None:
     assert jobs(waiter) == [found[1], found[4]]
     again, of_again = lone.take("w2", count=5, knows=knows("a"), wait_s=0)
     lone.turn(again)
-    assert of_again.result == NothingReady()
+    assert of_again.result == NoJobsReady()
 
 
 @pytest.mark.thorough
@@ -148,7 +155,7 @@ def test_a_look_costs_the_same_behind_a_hundred_thousand_jobs_of_another_task(lo
         take, waiter = lone.take("w1", knows=knows("a"), wait_s=0)
         lone.queue.connection.set_progress_handler(step, 10)
         for _ in range(200):  # turns, since the first look goes on from one to the next
-            lone.turn(take) if waiter.result is None and not steps else lone.turn(TimePassed())
+            lone.turn(take) if waiter.result is None and not steps else lone.turn(DeadlineReached())
             if waiter.result is not None:
                 break
         lone.queue.connection.set_progress_handler(None, 10)
@@ -172,41 +179,41 @@ def test_a_look_costs_the_same_behind_a_hundred_thousand_jobs_of_another_task(lo
 
 
 def test_a_worker_tells_its_tasks_for_this_life_and_this_term() -> None:
-    seen = WorkersSeen()
-    assert not seen.tells_tasks(1, "w1", frozenset("a"))
-    seen.heard(1, "w1", 10.0, {"life": "x"}, ["q"])
-    assert seen.knows("w1") is None
-    assert seen.tells_tasks(1, "w1", frozenset("a"))
-    told = seen.knows("w1")
+    seen = WorkerRegistry()
+    assert not seen.set_tasks(1, "w1", frozenset("a"))
+    seen.record_contact(1, "w1", 10.0, {"life": "x"}, ["q"])
+    assert seen.known_tasks("w1") is None
+    assert seen.set_tasks(1, "w1", frozenset("a"))
+    told = seen.known_tasks("w1")
     assert told is not None
     assert told.tasks == {"a"}
-    seen.heard(1, "w1", 11.0, {"life": "x"}, None)
-    assert seen.knows("w1") is not None
-    seen.heard(1, "w1", 12.0, {"life": "y"}, None)
-    assert seen.knows("w1") is None
-    seen.tells_tasks(1, "w1", frozenset("a"))
-    seen.heard(2, "w1", 13.0, {"life": "y"}, ["q"])
-    assert seen.knows("w1") is None
+    seen.record_contact(1, "w1", 11.0, {"life": "x"}, None)
+    assert seen.known_tasks("w1") is not None
+    seen.record_contact(1, "w1", 12.0, {"life": "y"}, None)
+    assert seen.known_tasks("w1") is None
+    seen.set_tasks(1, "w1", frozenset("a"))
+    seen.record_contact(2, "w1", 13.0, {"life": "y"}, ["q"])
+    assert seen.known_tasks("w1") is None
 
 
 def test_what_a_queues_workers_know_is_known_once_all_have_said_it(monkeypatch: pytest.MonkeyPatch) -> None:
     now = 100.0
     monkeypatch.setattr("glassraft.service.worker_registry.time.monotonic", lambda: now)
-    seen = WorkersSeen()
+    seen = WorkerRegistry()
     for worker, queue in (("w1", "q"), ("w2", "q"), ("w3", "r")):
-        seen.heard(1, worker, now, {}, [queue])
-    seen.tells_tasks(1, "w1", frozenset("a"))
-    assert seen.known_in("q") is None
-    seen.tells_tasks(1, "w2", frozenset("ab"))
-    assert seen.known_in("q") == {"a", "b"}
-    assert seen.known_in("r") is None
-    now += FORGET_S - 1
-    seen.heard(1, "w1", now, {}, ["q"])
+        seen.record_contact(1, worker, now, {}, [queue])
+    seen.set_tasks(1, "w1", frozenset("a"))
+    assert seen.tasks_for_queue("q") is None
+    seen.set_tasks(1, "w2", frozenset("ab"))
+    assert seen.tasks_for_queue("q") == {"a", "b"}
+    assert seen.tasks_for_queue("r") is None
+    now += WORKER_EXPIRY_S - 1
+    seen.record_contact(1, "w1", now, {}, ["q"])
     now += 2
-    assert seen.known_in("q") == {"a"}, "the other was not heard of for long"
+    assert seen.tasks_for_queue("q") == {"a"}, "the other was not heard of for long"
 
 
-@pytest.mark.parametrize("tasks", ["a", {"a": 1}, [1], [""], ["a"] * (MOST_TASKS + 1)])
+@pytest.mark.parametrize("tasks", ["a", {"a": 1}, [1], [""], ["a"] * (MAX_TASKS_PER_WORKER + 1)])
 def test_the_names_of_tasks_are_checked(tasks: object) -> None:
     with pytest.raises(BadArgument, match="task"):
         check_tasks(tasks)

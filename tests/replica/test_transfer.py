@@ -8,12 +8,12 @@ from glassraft.errors import BadArgument
 from glassraft.raft.messages import AppendEntries, LogPosition, TimeoutNow, TimeoutNowReply
 from glassraft.replica.inputs import (
     Applied,
+    DeadlineReached,
     NotServed,
-    ReadArrived,
+    ReadRequest,
     ShutDown,
-    TimePassed,
-    TransferArrived,
     TransferCompleted,
+    TransferRequest,
 )
 from glassraft.rpc.faults import Fault
 from tests.replica.fakes import Bench, Waiter, opening
@@ -23,7 +23,7 @@ from tests.support.live_cluster import eventually
 
 def hand_over(bench: Bench, target: int | None = 3) -> Waiter:
     waiter = Waiter()
-    bench.turn(TransferArrived(waiter, target))
+    bench.turn(TransferRequest(waiter, target))
     return waiter
 
 
@@ -41,7 +41,7 @@ def test_what_comes_meanwhile_is_held_until_it_is_known_who_leads(led: Bench) ->
     led.turn(led.arrives(TimeoutNowReply(3, 1, 2)))  # n3 stands: n1 leads no longer
     take, taken = led.take()
     read = Waiter()
-    led.turn(take, ReadArrived(read))
+    led.turn(take, ReadRequest(read))
     assert (waiter.result, taken.result, read.result) == (None, None, None)
     led.turn(led.arrives(of_new_leader(led, term=2)))
     assert led.server.leader_id == 3
@@ -53,7 +53,7 @@ def test_where_nobody_takes_the_lead_over_the_leader_serves_what_it_held(led: Be
     item, waiter = led.command()
     led.turn(item)
     led.pass_time(1.3)
-    led.turn(TimePassed())
+    led.turn(DeadlineReached())
     led.acknowledge()
     assert isinstance(waiter.result, Applied)
 
@@ -101,7 +101,7 @@ def test_whoever_asked_is_told_who_leads(led: Bench) -> None:
 def test_whoever_asked_is_told_when_it_is_given_up(led: Bench) -> None:
     waiter = hand_over(led)
     led.pass_time(1.3)
-    led.turn(TimePassed())
+    led.turn(DeadlineReached())
     assert waiter.result == NotServed("transfer_failed")
 
 
@@ -117,7 +117,7 @@ def test_a_tick_that_is_due_waits_and_makes_no_haste(led: Bench) -> None:
     led.pass_time(1.1)
     led.acknowledge()
     before = led.server.log.last_index
-    assert not led.turn(TimePassed())
+    assert not led.turn(DeadlineReached())
     assert led.server.log.last_index == before
     assert led.replica.next_deadline > led.clock.now + 0.01
 
@@ -132,7 +132,7 @@ def test_a_waiting_take_is_served_after_a_transfer_that_failed(led: Bench) -> No
     hand_over(led)
     led.turn(item)
     led.pass_time(1.3)
-    led.turn(TimePassed())
+    led.turn(DeadlineReached())
     led.submit()
     led.acknowledge()
     assert waiter.result is not None

@@ -10,18 +10,18 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.machine import OPERATIONS, Capabilities, UnknownCommand
 from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.raft.settings import Settings
-from glassraft.replica.inputs import Applied, CommandArrived, NotServed, Result
+from glassraft.replica.inputs import Applied, CommandRequest, NotServed, Result
 from glassraft.simulation.queue_model import model
-from glassraft.simulation.run import node_in_memory
-from glassraft.simulation.scenario.world import settings_by_hand
-from glassraft.simulation.world.components import REAL
+from glassraft.simulation.run import make_node_in_memory
+from glassraft.simulation.scenario.world import scenario_settings
+from glassraft.simulation.world.components import REAL_COMPONENTS
 from glassraft.simulation.world.node import Node
 from glassraft.simulation.world.queue_disk import QueueDisk
 from glassraft.simulation.world.world import World
 
 
 def greet(store: Any, arguments: dict[str, Any]) -> dict[str, Any]:
-    return {"greeted": ids.to_text(ids.number(store.index, 0))}
+    return {"greeted": ids.to_text(ids.make_id(store.index, 0))}
 
 
 LATER = VERSION + 1
@@ -32,9 +32,13 @@ NEXT = Capabilities(LATER, {**OPERATIONS, "Greet": greet}, {"Greet": LATER})
 @pytest.fixture
 def world(monkeypatch: pytest.MonkeyPatch) -> Iterator[World]:
     """Three nodes with a leader, and clients who submit without a pause."""
-    monkeypatch.setitem(model.OPERATIONS, "Greet", lambda model, arguments: {})  # the rest is not compared
-    settings = replace(settings_by_hand(3, 0, Settings()), client_widths=(1, 1, 1), client_gap_s=0.02)
-    made = World(7, settings, REAL, node_in_memory)
+    monkeypatch.setitem(
+        model.COMMAND_HANDLERS, "Greet", lambda model, arguments: {}
+    )  # the rest is not compared
+    settings = replace(
+        scenario_settings(3, 0, Settings()), client_concurrency=(1, 1, 1), client_interval_s=0.02
+    )
+    made = World(7, settings, REAL_COMPONENTS, make_node_in_memory)
     made.run(3.0)
     yield made
     for node in made.nodes.values():
@@ -51,7 +55,7 @@ def leader(world: World) -> Node:
 
 
 def versions(world: World) -> set[int]:
-    return {node.machine.version for node in world.running}
+    return {node.machine.version for node in world.running_nodes}
 
 
 def greeted(world: World) -> Result | None:
@@ -62,7 +66,7 @@ def greeted(world: World) -> Result | None:
         def resolve(self, result: Result) -> None:
             results.append(result)
 
-    leader(world).arrive(CommandArrived("Greet", "{}", Waiting()))
+    leader(world).deliver(CommandRequest("Greet", "{}", Waiting()))
     world.run(1.0)
     return results[0] if results else None
 
@@ -88,7 +92,7 @@ def test_a_rolling_upgrade_stops_nobody(world: World) -> None:
     assert versions(world) == {LATER}
     answer = greeted(world)
     assert isinstance(answer, Applied)
-    assert answer.outcome.answer is not None
+    assert answer.outcome.response is not None
     before = acknowledged(world)
     world.run(2.0)
     assert acknowledged(world) > before + 10

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from glassraft.errors import BadArgument
-from glassraft.rpc.call_context import CALLER, Caller
+from glassraft.rpc.call_context import CURRENT_CALLER, Caller
 from glassraft.rpc.client import Connection
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.server import RpcServer, ServerLimits
@@ -29,7 +29,7 @@ class Gate:
 
     def wait(self) -> str:
         """Waits for the test."""
-        self.callers.append(CALLER.get())
+        self.callers.append(CURRENT_CALLER.get())
         self.entered.release()
         assert self.opened.wait(PATIENCE_S)
         return "opened"
@@ -48,9 +48,9 @@ class Promise:
         """Is answered by the test."""
         answer: Future[str] = Future()
         self.answers.append(answer)
-        self.callers.append(CALLER.get())
+        self.callers.append(CURRENT_CALLER.get())
         self.threads.append(threading.current_thread().name)
-        CALLER.get().send_when_done(answer)
+        CURRENT_CALLER.get().send_when_done(answer)
         self.entered.release()
         return answer
 
@@ -116,7 +116,9 @@ class Served:
     def __init__(self, limits: ServerLimits, **options: Any) -> None:
         self.gate = Gate()
         self.promise = Promise()
-        self.server = RpcServer("127.0.0.1", 0, limits=limits, name="test", vital=("Vital",), **options)
+        self.server = RpcServer(
+            "127.0.0.1", 0, limits=limits, name="test", priority_methods=("Vital",), **options
+        )
         for name, function in {
             "Echo": echo,
             "EchoStruct": echo_struct,

@@ -13,9 +13,9 @@ from typing import Any
 import pytest
 
 from glassraft.rpc import sockets
-from glassraft.rpc.client import Connection, ConnectionFailed, Silence
+from glassraft.rpc.client import Connection, ConnectionFailed, SilenceCheck
 from glassraft.rpc.codec import encode_reply
-from glassraft.rpc.fast_http import OUR_REQUEST, answer_bytes
+from glassraft.rpc.fast_http import REQUEST_HEADER_PATTERN, build_response
 from tests.support.forks import in_a_fork
 from tests.support.live_cluster import Ports, eventually
 
@@ -66,7 +66,7 @@ def test_a_server_is_not_silent_while_a_call_is_on_its_way_to_it(served: Any, co
     assert connection._socket is not None
     connection._socket.setsockopt(socket.SOL_SOCKET, 47, 100_000)  # SO_MAX_PACING_RATE, bytes a second
     text = "x" * 300_000
-    assert connection.call("Echo", text, timeout_s=1.5, longest_s=PATIENCE_S) == text
+    assert connection.call("Echo", text, timeout_s=1.5, max_duration_s=PATIENCE_S) == text
 
 
 def test_a_server_that_does_not_answer(listener: socket.socket, connect: Connect) -> None:
@@ -88,7 +88,7 @@ def test_a_silence_is_looked_into_often_once_it_is_one(listener: socket.socket, 
         return len(waited) < 3
 
     with pytest.raises(ConnectionFailed, match="no answer in time"):
-        connection.call("Ping", silence=Silence(0.2, 0.01, waits_on))
+        connection.call("Ping", silence=SilenceCheck(0.2, 0.01, waits_on))
     assert waited == [0.2, 0.01, 0.01]
 
 
@@ -108,7 +108,7 @@ def test_an_answer_that_trickles_does_not_outlast_the_timeout(
     def trickle() -> None:
         accepted, _ = listener.accept()
         with accepted:
-            for byte in answer_bytes(b"x" * 10_000):
+            for byte in build_response(b"x" * 10_000):
                 if stop.wait(0.02):
                     return
                 accepted.send(bytes([byte]))
@@ -130,7 +130,9 @@ def answer_once(listener: socket.socket, answer: bytes) -> threading.Thread:
         accepted, _ = listener.accept()
         with accepted:
             request = b""
-            while not (ours := OUR_REQUEST.match(request)) or len(request) < ours.end() + int(ours[1]):
+            while not (ours := REQUEST_HEADER_PATTERN.match(request)) or len(request) < ours.end() + int(
+                ours[1]
+            ):
                 request += accepted.recv(65536)
             accepted.sendall(answer)
 
@@ -146,8 +148,8 @@ def answer_once(listener: socket.socket, answer: bytes) -> threading.Thread:
         b"HTTP/1.1 200 OK\r\nContent-Le",
         b"HTTP/1.1 200 OK\r\nContent-Length: 100\r\n\r\n<meth",
         b"garbage\r\n\r\n",
-        answer_bytes(b"<html/>"),
-        answer_bytes(b""),
+        build_response(b"<html/>"),
+        build_response(b""),
     ],
 )
 def test_what_is_no_answer(listener: socket.socket, connect: Connect, answer: bytes) -> None:
@@ -168,7 +170,7 @@ def test_an_interrupted_call_leaves_its_answer_to_nobody(served: Any, connect: C
         raise KeyboardInterrupt
 
     with pytest.raises(KeyboardInterrupt):
-        connection.call("Gate", silence=Silence(0.05, 0.05, interrupted))
+        connection.call("Gate", silence=SilenceCheck(0.05, 0.05, interrupted))
     served.gate.opened.set()
     assert [connection.call("Echo", text, timeout_s=PATIENCE_S) for text in ("mine", "too")] == [
         "mine",
@@ -186,7 +188,7 @@ def test_a_signal_handler_calls_while_its_thread_waits_for_an_answer(served: Any
         return True
 
     with pytest.raises(ConnectionFailed) as caught:  # whoever searches a leader calls again
-        connection.call("Gate", silence=Silence(0.05, 0.05, handled))
+        connection.call("Gate", silence=SilenceCheck(0.05, 0.05, handled))
     assert caught.value.sent
     assert heard == ["handler"]
     assert connection.call("Echo", "next", timeout_s=PATIENCE_S) == "next"
@@ -198,14 +200,14 @@ def test_a_kept_connection_that_the_server_closed_is_opened_again(
     """Seen before the call is sent, so that nothing is in doubt."""
     connection = connect(listener.getsockname()[1])
     for number in (1, 2):
-        server = answer_once(listener, answer_bytes(encode_reply(number)))
+        server = answer_once(listener, build_response(encode_reply(number)))
         assert connection.call("Ping", timeout_s=PATIENCE_S) == number
         server.join(PATIENCE_S)
         time.sleep(0.06)  # longer than a connection is taken to be fresh
 
 
 def test_a_server_that_wants_the_connection_closed(listener: socket.socket, connect: Connect) -> None:
-    server = answer_once(listener, answer_bytes(encode_reply("x"), closes=True))
+    server = answer_once(listener, build_response(encode_reply("x"), close=True))
     connection = connect(listener.getsockname()[1])
     assert connection.call("Ping", timeout_s=PATIENCE_S) == "x"
     assert not connection.is_open
@@ -227,10 +229,10 @@ def test_a_pipeline_is_answered_in_order_and_accounted_for(served: Any, connect:
     connection = connect(served.port)
     connection.connect()
     lengths = [connection.send("Echo", [str(i)]) for i in range(100)]
-    assert connection.unanswered == 100
-    assert connection.unanswered_bytes == sum(lengths)
+    assert connection.pending_calls == 100
+    assert connection.pending_bytes == sum(lengths)
     assert [connection.receive(PATIENCE_S) for _ in range(100)] == [str(i) for i in range(100)]
-    assert (connection.unanswered, connection.unanswered_bytes) == (0, 0)
+    assert (connection.pending_calls, connection.pending_bytes) == (0, 0)
 
 
 def test_one_thread_sends_while_another_receives(served: Any, connect: Connect) -> None:
@@ -256,7 +258,7 @@ def test_a_send_into_the_buffer_does_not_block(listener: socket.socket, connect:
     connection = connect(listener.getsockname()[1])
     connection.connect()
     began = time.monotonic()
-    while connection.unanswered_bytes < 128 * 1024:
+    while connection.pending_bytes < 128 * 1024:
         connection.send("Echo", ["x" * 1000])
     assert time.monotonic() - began < PATIENCE_S / 2
 
@@ -326,7 +328,7 @@ def test_a_client_that_does_not_read_holds_up_no_sender(
     ):
         reader, _ = listener.accept()
         with reader:
-            sent = sockets.send_at_once(opened, message)
+            sent = sockets.send_nonblocking(opened, message)
             assert 0 < sent < len(message)
             opened.shutdown(socket.SHUT_WR)
             received = b"".join(iter(lambda: reader.recv(1 << 20), b""))

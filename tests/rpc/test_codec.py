@@ -13,7 +13,7 @@ from hypothesis import strategies as st
 from glassraft.errors import BadArgument
 from glassraft.rpc.codec import (
     MAX_NESTING,
-    Malformed,
+    MalformedMessage,
     decode_call,
     decode_reply,
     encode_call,
@@ -126,10 +126,10 @@ def test_nesting_is_bounded_when_reading() -> None:
         return one_param("<array><data><value>" * depth + "<int>1</int>" + "</value></data></array>" * depth)
 
     decode_call(call(MAX_NESTING))
-    with pytest.raises(Malformed, match="nested deeper"):
+    with pytest.raises(MalformedMessage, match="nested deeper"):
         decode_call(call(MAX_NESTING + 1))
     began = time.thread_time()
-    with pytest.raises(Malformed):
+    with pytest.raises(MalformedMessage):
         decode_call(call(100_000))
     assert time.thread_time() - began < 10
 
@@ -198,7 +198,7 @@ def test_values_in_all_their_spellings(value: str, read: Any) -> None:
     ],
 )
 def test_values_that_are_none(value: str) -> None:
-    with pytest.raises(Malformed):
+    with pytest.raises(MalformedMessage):
         decode_call(one_param(value))
 
 
@@ -227,7 +227,7 @@ def test_values_that_are_none(value: str) -> None:
     ],
 )
 def test_bodies_that_are_no_calls(body: bytes) -> None:
-    with pytest.raises(Malformed):
+    with pytest.raises(MalformedMessage):
         decode_call(body)
 
 
@@ -243,7 +243,7 @@ def test_bodies_that_are_no_calls(body: bytes) -> None:
     ],
 )
 def test_bodies_that_are_no_replies(body: bytes) -> None:
-    with pytest.raises(Malformed):
+    with pytest.raises(MalformedMessage):
         decode_reply(body)
 
 
@@ -258,7 +258,7 @@ def test_a_document_type_is_refused_before_it_can_expand() -> None:
     bomb = f"<?xml version='1.0'?><!DOCTYPE x [{entities}]>{call}"
     for encoding, words in (("utf-8", "document type"), ("utf-16", "UTF-16"), ("utf-16-le", "UTF-16")):
         began = time.thread_time()  # what others do with this machine meanwhile does not count
-        with pytest.raises(Malformed, match=words):
+        with pytest.raises(MalformedMessage, match=words):
             decode_call(bomb.encode(encoding))
         assert time.thread_time() - began < 1
 
@@ -266,7 +266,7 @@ def test_a_document_type_is_refused_before_it_can_expand() -> None:
 @given(st.binary(max_size=200))
 def test_no_bytes_raise_anything_else(noise: bytes) -> None:
     for body in (noise, one_param("<string>a</string>")[: len(noise)] + noise):
-        with contextlib.suppress(Malformed):
+        with contextlib.suppress(MalformedMessage):
             decode_call(body)
 
 

@@ -8,7 +8,7 @@ from hypothesis import assume, given
 from hypothesis import strategies as st
 
 from glassraft.rpc import codec, fast_codec
-from glassraft.rpc.codec import Malformed, decode_call, decode_reply, encode_call, encode_reply
+from glassraft.rpc.codec import MalformedMessage, decode_call, decode_reply, encode_call, encode_reply
 
 texts = st.text(st.characters(min_codepoint=32, max_codepoint=126), max_size=30) | st.sampled_from(
     ['{"a":"<b>&amp;"}', "&lt;", "&amp;lt;", "&", "]]>", "\t", "\r\n", "é", "<![CDATA[", ""]
@@ -59,9 +59,9 @@ replies = (
 def parsed(body: bytes) -> Any:
     """What the parser says of a message, without any short cut."""
     try:
-        reader = codec._read(body)
-    except Malformed:
-        return Malformed
+        reader = codec._parse_message(body)
+    except MalformedMessage:
+        return MalformedMessage
     return reader.method, reader.values
 
 
@@ -97,7 +97,7 @@ def test_damaged_calls_are_read_as_the_parser_reads_them(
     call: tuple[str, tuple[Any, ...]], chance: random.Random
 ) -> None:
     body = damaged(encode_call(*call), chance)
-    known = fast_codec.read_call(body.decode("ascii")) if body.isascii() else None
+    known = fast_codec.try_decode_call(body.decode("ascii")) if body.isascii() else None
     assume(known is not None)
     assert repr(known) == repr(parsed(body))
 
@@ -108,7 +108,7 @@ def test_damaged_replies_are_read_as_the_parser_reads_them(
     reply: dict[str, Any], chance: random.Random
 ) -> None:
     body = damaged(encode_reply(reply), chance)
-    known = fast_codec.read_reply(body.decode("ascii")) if body.isascii() else None
+    known = fast_codec.try_decode_reply(body.decode("ascii")) if body.isascii() else None
     assume(known is not None)
     assert repr((None, [known])) == repr(parsed(body))
 
@@ -129,14 +129,14 @@ SUBMIT = encode_call("Submit", ["s", 1, 2, "{}"]).decode()
     ],
 )
 def test_the_short_cut_is_taken(method: str, params: list[Any]) -> None:
-    assert fast_codec.read_call(encode_call(method, params).decode()) == (method, params)
+    assert fast_codec.try_decode_call(encode_call(method, params).decode()) == (method, params)
 
 
 @pytest.mark.parametrize(
     "reply", [{"job": "a1", "index": 2}, {"jobs": "[]"}, {"jobs": "[]", "index": 2}, {"state": "succeeded"}]
 )
 def test_the_short_cut_is_taken_for_replies(reply: dict[str, Any]) -> None:
-    assert fast_codec.read_reply(encode_reply(reply).decode()) == reply
+    assert fast_codec.try_decode_reply(encode_reply(reply).decode()) == reply
 
 
 @pytest.mark.parametrize(
@@ -157,4 +157,4 @@ def test_the_short_cut_is_taken_for_replies(reply: dict[str, Any]) -> None:
     ],
 )
 def test_whatever_is_different_is_left_to_the_parser(written: str, instead: str) -> None:
-    assert fast_codec.read_call(SUBMIT.replace(written, instead, 1)) is None
+    assert fast_codec.try_decode_call(SUBMIT.replace(written, instead, 1)) is None

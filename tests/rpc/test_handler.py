@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from glassraft.rpc.codec import encode_call
-from glassraft.rpc.fast_http import request_bytes
+from glassraft.rpc.fast_http import build_request
 
 PATIENCE_S = 20.0
 CALL = encode_call("Echo", ["said"])
@@ -28,7 +28,7 @@ def test_calls_are_answered_in_order_whatever_pieces_they_come_in(served: Any, r
     draw = random.Random(seed)
     texts = [str(number) * draw.randrange(1, 12_000) for number in range(8)]
     stream = b"".join(
-        draw.choice((request_bytes, lambda host, body: post(body=body)))("x", encode_call("Echo", [text]))
+        draw.choice((build_request, lambda host, body: post(body=body)))("x", encode_call("Echo", [text]))
         for text in texts
     )
     cuts = sorted(draw.sample(range(len(stream)), 12))
@@ -73,7 +73,7 @@ def test_what_is_taken(served: Any, raw: Any, data: bytes, stays_open: bool) -> 
         assert client.read_all() == b""
 
 
-@pytest.mark.parametrize("data", [post(), request_bytes("x", CALL)])
+@pytest.mark.parametrize("data", [post(), build_request("x", CALL)])
 def test_an_empty_line_before_a_request_is_none(served: Any, raw: Any, data: bytes) -> None:
     client = raw(served.port)
     client.send(b"\r\n" + data)
@@ -105,7 +105,7 @@ REFUSED = [
     (404, post(line="POST /admin HTTP/1.1")),
     (411, post(length="")),
     (413, post(length="1000001", body=b"")),
-    (413, request_bytes("x", b"").replace(b"Length: 0", b"Length: 1000001")),
+    (413, build_request("x", b"").replace(b"Length: 0", b"Length: 1000001")),
     (413, post("Expect: 100-continue", length="1000001", body=b"")),
     (413, post(length="9" * 5000, body=b"")),
     (415, post("Content-Type: text/plain")),

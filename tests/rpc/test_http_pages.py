@@ -6,7 +6,7 @@ from typing import Any
 import pytest
 
 from glassraft.rpc.codec import encode_call
-from glassraft.rpc.fast_http import request_bytes
+from glassraft.rpc.fast_http import build_request
 from glassraft.rpc.http_pages import Page
 from glassraft.rpc.server import RpcServer
 
@@ -40,7 +40,7 @@ def get(path: str, headers: str = "") -> bytes:
 
 
 def test_pages_and_calls_share_a_connection_in_order(server: RpcServer) -> None:
-    call = request_bytes("x", encode_call("Echo", ("called",)))
+    call = build_request("x", encode_call("Echo", ("called",)))
     answer = exchange(server, get("/page?x=1") + call + get("/ill") + get("/page"))
     parts = [answer.find(part) for part in (b"\r\n\r\n\xc3\xa9\n", b"called", b"\r\n\r\nill\n")]
     assert parts == sorted(parts)
@@ -52,7 +52,7 @@ def test_pages_and_calls_share_a_connection_in_order(server: RpcServer) -> None:
 def test_a_connection_that_rests_after_short_calls_shows_pages(server: RpcServer, raw: Any) -> None:
     client = raw(server.port)
     for _ in range(2):
-        client.send(request_bytes("x", encode_call("ShortRefuse", ("fault",))))
+        client.send(build_request("x", encode_call("ShortRefuse", ("fault",))))
         assert b"not the leader" in client.read_answer()[1]
         client.send(get("/page"))
         assert client.read_answer()[1] == "é\n".encode()

@@ -14,7 +14,7 @@ import pytest
 
 from glassraft.errors import ConfigError, NoCluster, NoQuorum, OutcomeUnknown
 from glassraft.rpc import leader_client
-from glassraft.rpc.client_credentials import Access
+from glassraft.rpc.client_credentials import ClientCredentials
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.rpc.server import RpcServer
@@ -98,7 +98,7 @@ def calls(nodes: Nodes) -> Iterator[LeaderClient]:
 @pytest.fixture
 def patient(monkeypatch: pytest.MonkeyPatch) -> None:
     """No answer is in doubt because it comes late on a busy machine."""
-    monkeypatch.setattr(leader_client, "LEAST_TRY_S", 10.0)
+    monkeypatch.setattr(leader_client, "MIN_ATTEMPT_TIMEOUT_S", 10.0)
 
 
 def hasty(nodes: Nodes, timeout_s: float = 0.3, try_timeout_s: float = 10.0) -> LeaderClient:
@@ -122,21 +122,23 @@ class SlowLine(socket.socket):
         return self._takes(super().recv_into(buffer, nbytes, flags))
 
 
-class SlowAccess(Access):
+class SlowAccess(ClientCredentials):
     def connect(self, host: str, port: int, timeout_s: float) -> socket.socket:
         return SlowLine(fileno=super().connect(host, port, timeout_s).detach())
 
 
 @pytest.fixture
-def slow_line(monkeypatch: pytest.MonkeyPatch) -> Access:
+def slow_line(monkeypatch: pytest.MonkeyPatch) -> ClientCredentials:
     monkeypatch.setattr(SlowLine, "passed_s", 0.0)
     clock = SimpleNamespace(monotonic=lambda: time.monotonic() + SlowLine.passed_s, sleep=time.sleep)
-    for reader in ("client", "leader"):
+    for reader in ("client", "leader_client"):
         monkeypatch.setattr(f"glassraft.rpc.{reader}.time", clock)
     return SlowAccess()
 
 
-def test_a_long_call_and_its_answer_have_their_time_on_a_slow_line(served: Any, slow_line: Access) -> None:
+def test_a_long_call_and_its_answer_have_their_time_on_a_slow_line(
+    served: Any, slow_line: ClientCredentials
+) -> None:
     """A node is silent that says and takes nothing, and not one to which four megabytes are still on their way."""
     with contextlib.closing(
         LeaderClient([("127.0.0.1", served.port)], timeout_s=60.0, try_timeout_s=2.5, access=slow_line)
@@ -274,7 +276,7 @@ def test_a_leader_that_takes_no_more_says_so_itself(nodes: Nodes) -> None:
     nodes.lead(1)
     nodes.behaviours[1] = fault("busy")
     with contextlib.closing(hasty(nodes)) as calls:
-        calls.known.leader = 1  # there may be no time to ask another one first
+        calls.known_nodes.leader = 1  # there may be no time to ask another one first
         with pytest.raises(NoQuorum, match="because of busy"):
             calls.call("Act")
 
@@ -297,7 +299,7 @@ def test_no_cluster_is_told_soon_with_its_addresses(nodes: Nodes) -> None:
 def test_why_nobody_answers_is_said_where_nodes_are_not_just_down(nodes: Nodes) -> None:
     """Where their certificates have expired, for example, it is no help to be asked whether the cluster runs."""
     nodes.kill(0)
-    client = LeaderClient(nodes.addresses, timeout_s=0.3, access=Access(speaks_tls=True))
+    client = LeaderClient(nodes.addresses, timeout_s=0.3, access=ClientCredentials(uses_tls=True))
     with contextlib.closing(client), pytest.raises(NoCluster) as caught:
         client.call("Act")
     addresses = ", ".join(f"127.0.0.1:{port}" for _, port in nodes.addresses)
@@ -336,16 +338,16 @@ def test_a_silent_leader_is_left_for_the_next(nodes: Nodes) -> None:
         nodes.addresses[0] = ("127.0.0.1", paused.getsockname()[1])
         nodes.lead(1)
         client = LeaderClient(nodes.addresses, timeout_s=20.0, try_timeout_s=0.1)
-        client.known.leader = 0
+        client.known_nodes.leader = 0
         assert client.call("Act") == "from 1"
-        client.known.leader = None
+        client.known_nodes.leader = None
         assert client.call("Act") == "from 1"
         client.close()
 
 
 def test_a_silent_leader_is_left_once_another_leads(nodes: Nodes, monkeypatch: pytest.MonkeyPatch) -> None:
     """Long before its own time is over."""
-    monkeypatch.setattr(leader_client, "SILENT_S", 0.05)
+    monkeypatch.setattr(leader_client, "LEADER_CHECK_DELAY_S", 0.05)
     with socket.socket() as paused:
         paused.bind(("127.0.0.1", 0))
         paused.listen()
@@ -354,7 +356,7 @@ def test_a_silent_leader_is_left_once_another_leads(nodes: Nodes, monkeypatch: p
         nodes.lead(1)
         nodes.says = [{}, {"term": 2, "role": "follower"}, {"term": 2, "role": "follower"}]
         client = LeaderClient(nodes.addresses, timeout_s=20.0, try_timeout_s=15.0)
-        client.known.leader = 0
+        client.known_nodes.leader = 0
         elected = threading.Timer(0.3, lambda: nodes.says.__setitem__(1, {"term": 3, "role": "leader"}))
         began = time.monotonic()
         elected.start()
@@ -366,12 +368,12 @@ def test_a_silent_leader_is_left_once_another_leads(nodes: Nodes, monkeypatch: p
 def test_a_slow_leader_is_not_left_for_one_that_was_deposed(
     nodes: Nodes, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(leader_client, "SILENT_S", 0.05)
+    monkeypatch.setattr(leader_client, "LEADER_CHECK_DELAY_S", 0.05)
     nodes.lead(0)
     nodes.says = [{}, {"term": 2, "role": "leader"}, {"term": 3, "role": "follower"}]
     nodes.behaviours[0] = lambda: time.sleep(0.5) or "late"
     client = LeaderClient(nodes.addresses, timeout_s=20.0)
-    client.known.leader = 0
+    client.known_nodes.leader = 0
     assert client.call("Act") == "late"
     assert nodes.asked == [0]
     client.close()
@@ -444,7 +446,7 @@ def test_a_client_of_old_nodes_learns_of_new_ones(nodes: Nodes) -> None:
     nodes.behaviours = [refuse, refuse, lambda: "from 2"]
     client = LeaderClient(nodes.addresses[:1], timeout_s=20.0)
     assert client.call("Act") == "from 2"
-    assert client.known.nodes == nodes.addresses
+    assert client.known_nodes.nodes == nodes.addresses
     nodes.kill(0)
     assert client.call("Act") == "from 2"
     client.close()
@@ -454,7 +456,7 @@ def test_a_client_whose_calls_all_succeed_learns_of_new_nodes_too(
     nodes: Nodes, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Else it would be lost once all three are replaced while one leads."""
-    monkeypatch.setattr(leader_client, "LEARN_EVERY_S", 0.0)
+    monkeypatch.setattr(leader_client, "MEMBER_REFRESH_INTERVAL_S", 0.0)
     client = LeaderClient(nodes.addresses[:1], timeout_s=20.0)
     nodes.lead(0)
     assert client.call("Act") == "from 0"
@@ -471,7 +473,7 @@ def test_a_process_forked_off_while_nodes_are_learned_learns_them_too(nodes: Nod
 
     nodes.behaviours[:2] = [refuse, lambda: "from 1"]
     client = LeaderClient(nodes.addresses[:1], timeout_s=20.0)
-    with client.known._lock:  # as another thread would
+    with client.known_nodes._lock:  # as another thread would
         assert in_a_fork(lambda: str(client.call("Act"))) == "from 1"
     client.close()
 
@@ -485,5 +487,5 @@ def test_what_is_no_address_is_not_remembered(nodes: Nodes) -> None:
     client = LeaderClient(nodes.addresses[:1], timeout_s=0.3)
     with pytest.raises(NoQuorum):
         client.call("Act")
-    assert client.known.nodes == nodes.addresses[:1]
+    assert client.known_nodes.nodes == nodes.addresses[:1]
     client.close()

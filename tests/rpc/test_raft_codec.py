@@ -23,16 +23,24 @@ from glassraft.raft.messages import (
     TimeoutNowReply,
 )
 from glassraft.rpc.codec import decode_call, decode_reply, encode_call, encode_reply
-from glassraft.rpc.raft_codec import Context, Reply, Request, from_call, from_reply, to_call, to_reply
+from glassraft.rpc.raft_codec import (
+    MessageContext,
+    Reply,
+    Request,
+    decode_request,
+    encode_request,
+    reply_from_struct,
+    reply_to_struct,
+)
 
 naturals = st.integers(0, 2**62)
 words = st.text("abc_ é€", max_size=20)
 
 
 @st.composite
-def contexts(draw: st.DrawFn, sender: int = 3) -> Context:
+def contexts(draw: st.DrawFn, sender: int = 3) -> MessageContext:
     digest = draw(st.sampled_from(["", "ab" * 32]))
-    return Context(
+    return MessageContext(
         id=draw(words),
         clock=draw(naturals),
         wall_ms=draw(naturals),
@@ -124,31 +132,31 @@ append_successes = st.builds(
 
 
 @given(votes | pre_votes | appends() | installs() | wishes, contexts(), st.booleans())
-def test_a_call_arrives_as_it_was_sent(message: Request, context: Context, as_they_are: bool) -> None:
-    method, params = decode_call(encode_call(*to_call(message, context, as_they_are=as_they_are)))
+def test_a_call_arrives_as_it_was_sent(message: Request, context: MessageContext, as_they_are: bool) -> None:
+    method, params = decode_call(encode_call(*encode_request(message, context, raw_commands=as_they_are)))
     assert method == type(message).__name__
-    assert from_call(method, params, receiver=1) == (message, context)
+    assert decode_request(method, params, receiver=1) == (message, context)
 
 
 @given(
     vote_replies | pre_vote_replies | append_refusals | append_successes | install_replies | wish_replies,
     contexts(),
 )
-def test_a_reply_arrives_as_it_was_sent(reply: Reply, context: Context) -> None:
+def test_a_reply_arrives_as_it_was_sent(reply: Reply, context: MessageContext) -> None:
     kind = type(reply).__name__.removesuffix("Reply")
-    struct = decode_reply(encode_reply(to_reply(reply, context)))
-    assert from_reply(kind, struct, receiver=1) == (reply, context)
+    struct = decode_reply(encode_reply(reply_to_struct(reply, context)))
+    assert reply_from_struct(kind, struct, receiver=1) == (reply, context)
 
 
-CONTEXT = Context(id="n3-7", clock=12, wall_ms=1_700_000_000_000, sender=3, cluster="c1")
+CONTEXT = MessageContext(id="n3-7", clock=12, wall_ms=1_700_000_000_000, sender=3, cluster="c1")
 VOTE = RequestVote(3, 1, 5, LogPosition(4, 17))
 APPEND = AppendEntries(3, 1, 5, LogPosition(4, 17), (Entry(18, 5, "command", '{"op":"Submit"}'),), 16, 9)
 
 
 def test_calls_have_the_papers_parameters_in_the_papers_order() -> None:
-    method, params = to_call(VOTE, CONTEXT)
+    method, params = encode_request(VOTE, CONTEXT)
     assert (method, params[:4]) == ("RequestVote", (5, 3, 17, 4))
-    method, params = to_call(APPEND, CONTEXT)
+    method, params = encode_request(APPEND, CONTEXT)
     assert (method, params[:4], params[5]) == ("AppendEntries", (5, 3, 17, 4), 16)
     assert json.loads(params[4]) == [[18, 5, "command", '{"op":"Submit"}']]
     assert params[6]["round"] == 9
@@ -159,7 +167,7 @@ INSTALL = InstallSnapshot(3, 1, 5, SNAPSHOT, 4, b"4567", True, 9)
 
 
 def test_a_snapshots_chunk_has_the_papers_parameters_in_the_papers_order() -> None:
-    method, params = to_call(INSTALL, CONTEXT)
+    method, params = encode_request(INSTALL, CONTEXT)
     assert (method, params[:7]) == ("InstallSnapshot", (5, 3, 17, 4, 4, b"4567", True))
     struct = params[7]
     assert (struct["snapshot"], struct["size"], struct["sha256"], struct["round"]) == ("n3-4-17", 8, "ab", 9)
@@ -182,21 +190,21 @@ def test_a_snapshots_chunk_has_the_papers_parameters_in_the_papers_order() -> No
     ],
 )
 def test_a_wrong_chunk_is_refused(at: int, value: Any, named: str) -> None:
-    _, sent = to_call(INSTALL, CONTEXT)
+    _, sent = encode_request(INSTALL, CONTEXT)
     params = [*sent]
     params[at] = {**sent[7], **value} if at == 7 else value
     with pytest.raises(BadArgument, match=named):
-        from_call("InstallSnapshot", params, receiver=1)
+        decode_request("InstallSnapshot", params, receiver=1)
 
 
 def vote_params(**changes: Any) -> list[Any]:
-    _, params = to_call(VOTE, CONTEXT)
+    _, params = encode_request(VOTE, CONTEXT)
     named = dict(zip(["term", "candidateId", "lastLogIndex", "lastLogTerm", "struct"], params, strict=True))
     return list({**named, **changes}.values())
 
 
 def append_params(**changes: Any) -> list[Any]:
-    _, params = to_call(APPEND, CONTEXT)
+    _, params = encode_request(APPEND, CONTEXT)
     names = ["term", "leaderId", "prevLogIndex", "prevLogTerm", "entries", "leaderCommit", "struct"]
     return list({**dict(zip(names, params, strict=True)), **changes}.values())
 
@@ -221,7 +229,7 @@ def append_params(**changes: Any) -> list[Any]:
 )
 def test_a_wrong_request_for_a_vote_is_refused(changes: dict[str, Any], named: str) -> None:
     with pytest.raises(BadArgument, match=named):
-        from_call("RequestVote", vote_params(**changes), 1)
+        decode_request("RequestVote", vote_params(**changes), 1)
 
 
 @pytest.mark.parametrize(
@@ -254,7 +262,7 @@ def test_a_wrong_request_for_a_vote_is_refused(changes: dict[str, Any], named: s
 )
 def test_entries_that_no_sound_leader_sends_are_refused(entries: str) -> None:
     with pytest.raises(BadArgument, match="entries"):
-        from_call("AppendEntries", append_params(entries=entries), 1)
+        decode_request("AppendEntries", append_params(entries=entries), 1)
 
 
 @pytest.mark.parametrize(
@@ -268,26 +276,26 @@ def test_entries_that_no_sound_leader_sends_are_refused(entries: str) -> None:
 )
 def test_a_wrong_append_is_refused(changes: dict[str, Any], named: str) -> None:
     with pytest.raises(BadArgument, match=named):
-        from_call("AppendEntries", append_params(**changes), 1)
+        decode_request("AppendEntries", append_params(**changes), 1)
 
 
 def test_calls_and_replies_of_the_wrong_kind_are_refused() -> None:
     with pytest.raises(BadArgument, match="takes term, candidateId"):
-        from_call("RequestVote", append_params(), 1)
+        decode_request("RequestVote", append_params(), 1)
     with pytest.raises(BadArgument, match="takes term, leaderId"):
-        from_call("AppendEntries", vote_params(), 1)
+        decode_request("AppendEntries", vote_params(), 1)
     with pytest.raises(BadArgument, match="takes term, leaderId and a struct"):
-        from_call("TimeoutNow", vote_params(), 1)
+        decode_request("TimeoutNow", vote_params(), 1)
     with pytest.raises(BadArgument, match="'Submit' is not one of Raft's calls"):
-        from_call("Submit", [], 1)
+        decode_request("Submit", [], 1)
     with pytest.raises(BadArgument, match="'Submit' is not one of Raft's calls"):
-        from_reply("Submit", {}, 1)
+        reply_from_struct("Submit", {}, 1)
     with pytest.raises(BadArgument, match="must be a struct"):
-        from_reply("RequestVote", "yes", 1)
+        reply_from_struct("RequestVote", "yes", 1)
     with pytest.raises(BadArgument, match="success"):
-        from_reply("AppendEntries", to_reply(RequestVoteReply(3, 1, 5, True), CONTEXT), 1)
+        reply_from_struct("AppendEntries", reply_to_struct(RequestVoteReply(3, 1, 5, True), CONTEXT), 1)
     with pytest.raises(BadArgument, match="voteGranted"):
-        from_reply("RequestVote", to_reply(AppendEntriesReply(3, 1, 5, True, 1), CONTEXT), 1)
+        reply_from_struct("RequestVote", reply_to_struct(AppendEntriesReply(3, 1, 5, True, 1), CONTEXT), 1)
 
 
 def test_many_entries_travel_in_little_time() -> None:
@@ -296,5 +304,5 @@ def test_many_entries_travel_in_little_time() -> None:
         Entry(i, 5, "command", '{"op":"Submit","a":"' + "x" * 200 + '"}') for i in range(18, 10_018)
     )
     message = AppendEntries(3, 1, 5, LogPosition(4, 17), entries, 16, 9)
-    method, params = decode_call(encode_call(*to_call(message, CONTEXT)))
-    assert from_call(method, params, 1)[0] == message
+    method, params = decode_call(encode_call(*encode_request(message, CONTEXT)))
+    assert decode_request(method, params, 1)[0] == message

@@ -8,17 +8,17 @@ from typing import Any
 import pytest
 
 from glassraft.rpc.codec import encode_call
-from glassraft.rpc.fast_http import request_bytes
+from glassraft.rpc.fast_http import build_request
 from glassraft.rpc.faults import Fault
 from tests.support.live_cluster import eventually
 
 PATIENCE_S = 20.0
 RECEPTION = "test-reception"
-SHORT = request_bytes("127.0.0.1", encode_call("Promise", []))
+SHORT = build_request("127.0.0.1", encode_call("Promise", []))
 
 
 def echo(text: str) -> bytes:
-    return request_bytes("127.0.0.1", encode_call("Echo", [text]))
+    return build_request("127.0.0.1", encode_call("Echo", [text]))
 
 
 def ask(served: Any, client: Any, text: str) -> None:
@@ -31,9 +31,9 @@ def ask(served: Any, client: Any, text: str) -> None:
 
 def rest(served: Any, client: Any) -> None:
     """Bring the client's connection to rest: its first short call is its own thread's."""
-    resting = served.server.reception.guest_count
+    resting = served.server.selector_loop.parked_connection_count
     ask(served, client, "first")
-    eventually(lambda: served.server.reception.guest_count != resting)
+    eventually(lambda: served.server.selector_loop.parked_connection_count != resting)
 
 
 def test_after_a_short_call_the_reception_reads_the_next(served: Any, raw: Any) -> None:
@@ -57,7 +57,7 @@ def test_it_goes_on_where_the_system_refuses_to_wait(
         refused.set()
         raise OSError("not a socket")
 
-    monkeypatch.setattr(served.server.reception._selector, "select", refuse)
+    monkeypatch.setattr(served.server.selector_loop._selector, "select", refuse)
     ask(served, client, "one")  # the reception waits in the true select, which this ends
     assert refused.wait(PATIENCE_S)
     ask(served, client, "two")
@@ -148,12 +148,12 @@ def test_a_resting_connection_that_is_idle_for_too_long_is_closed(
 def test_after_a_refusal_a_resting_connection_may_be_idle_for_its_whole_time(served: Any, raw: Any) -> None:
     client = raw(served.port)
     rest(served, client)
-    client.send(request_bytes("127.0.0.1", encode_call("ShortRefuse", ["fault"])))
+    client.send(build_request("127.0.0.1", encode_call("ShortRefuse", ["fault"])))
     assert b"not the leader" in client.read_answer()[1]
     [connection] = served.server._connections.values()
     half_s = served.server.limits.idle_timeout_s / 2
     eventually(lambda: connection.deadline >= time.monotonic() + half_s)
-    assert not connection.is_cut
+    assert not connection.is_aborted
 
 
 def test_stopping_ends_resting_connections(serve: Any, raw: Any) -> None:

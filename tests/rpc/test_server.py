@@ -18,10 +18,10 @@ import pytest
 from glassraft.errors import ConfigError
 from glassraft.rpc.client import Connection
 from glassraft.rpc.codec import encode_call
-from glassraft.rpc.fast_http import request_bytes
+from glassraft.rpc.fast_http import build_request
 from glassraft.rpc.faults import Fault
 from glassraft.rpc.server import RpcServer
-from glassraft.rpc.sockets import AddressMissing
+from glassraft.rpc.sockets import AddressNotAvailable
 from tests.support.live_cluster import eventually
 
 PATIENCE_S = 20.0
@@ -56,7 +56,7 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
 
 
 def ping_call(text: str = "x") -> bytes:
-    return request_bytes("127.0.0.1", encode_call("Echo", [text]))
+    return build_request("127.0.0.1", encode_call("Echo", [text]))
 
 
 # --- The standard library's client ---------------------------------------------------------
@@ -229,7 +229,7 @@ def test_a_body_that_is_no_call_gets_a_fault_and_the_connection_goes_on(
     served: Any, raw: Any, body: bytes
 ) -> None:
     client = raw(served.port)
-    client.send(request_bytes("x", body) + ping_call())
+    client.send(build_request("x", body) + ping_call())
     assert b"<int>19</int>" in client.read_answer()[1]
     assert b"<string>x</string>" in client.read_answer()[1]
 
@@ -290,7 +290,7 @@ def test_an_idle_connection_is_closed_in_the_end(clock: Clock, served: Any, raw:
 
 
 def test_a_client_that_does_not_read_its_answers_is_closed(serve: Serve, raw: Any) -> None:
-    served = serve(header_timeout_s=0.2, slowest_bytes_per_s=100_000_000)
+    served = serve(header_timeout_s=0.2, min_bytes_per_s=100_000_000)
     client = raw(served.port)
     with contextlib.suppress(ConnectionError):
         for _ in range(100):
@@ -361,19 +361,19 @@ def test_many_connections_at_once(served: Any, connect: Connect) -> None:
 
 def test_a_method_sees_that_its_caller_is_gone(served: Any, raw: Any) -> None:
     client = raw(served.port)
-    client.send(request_bytes("x", encode_call("Gate", [])))
+    client.send(build_request("x", encode_call("Gate", [])))
     assert served.gate.entered.acquire(timeout=PATIENCE_S)
     [caller] = served.gate.callers
-    assert caller.is_there()
+    assert caller.is_connected()
     client.close()
-    eventually(lambda: not caller.is_there())
+    eventually(lambda: not caller.is_connected())
 
 
 def test_a_pipelining_caller_counts_as_alive(served: Any, raw: Any) -> None:
     client = raw(served.port)
-    client.send(request_bytes("x", encode_call("Gate", [])) + ping_call())
+    client.send(build_request("x", encode_call("Gate", [])) + ping_call())
     assert served.gate.entered.acquire(timeout=PATIENCE_S)
-    assert served.gate.callers[0].is_there()
+    assert served.gate.callers[0].is_connected()
 
 
 # --- Answers that come later, from another thread ------------------------------------------
@@ -382,7 +382,7 @@ def test_a_pipelining_caller_counts_as_alive(served: Any, raw: Any) -> None:
 def promise_call(*headers: str) -> bytes:
     """As our own client sends it, unless there are more headers."""
     body = encode_call("Promise", [])
-    message = request_bytes("x", body)
+    message = build_request("x", body)
     return message.replace(
         b"\r\nContent-Length", "".join(f"\r\n{one}" for one in headers).encode() + b"\r\nContent-Length"
     )
@@ -462,7 +462,7 @@ def test_a_caller_that_leaves_before_its_later_answer(served: Any, raw: Any) -> 
     client.send(promise_call())
     assert served.promise.entered.acquire(timeout=PATIENCE_S)
     client.close()
-    eventually(lambda: not served.promise.callers[0].is_there())
+    eventually(lambda: not served.promise.callers[0].is_connected())
     served.promise.answers[0].set_result("to nobody")
     eventually(lambda: served.server.connection_count == 0)
 
@@ -512,14 +512,14 @@ def test_a_later_answer_gets_out_where_the_server_stops_while_it_is_promised(ser
 
     class Entered:
         def release(self) -> None:
-            promise.callers[0].end_after_answer()  # type: ignore[attr-defined]
+            promise.callers[0].close_after_response()  # type: ignore[attr-defined]
             was_promised.set()
 
     promise.entered = Entered()  # type: ignore[assignment]
     client = raw(served.port)
     client.send(promise_call())
     assert was_promised.wait(PATIENCE_S)
-    eventually(lambda: promise.callers[0].encode is None)  # type: ignore[attr-defined]  # its method has returned
+    eventually(lambda: promise.callers[0].encode_result is None)  # type: ignore[attr-defined]  # its method has returned
     promise.answers[0].set_result("at last")
     assert b"at last" in client.read_all()
 
@@ -539,7 +539,7 @@ def test_stop_does_not_wait_for_ever_for_a_later_answer(serve: Serve, raw: Any) 
 def test_stop_answers_the_call_under_way(serve: Serve, raw: Any) -> None:
     served = serve()
     client = raw(served.port)
-    client.send(request_bytes("x", encode_call("Gate", [])))
+    client.send(build_request("x", encode_call("Gate", [])))
     assert served.gate.entered.acquire(timeout=PATIENCE_S)
     stopper = threading.Thread(target=served.server.stop, args=(PATIENCE_S,))
     stopper.start()
@@ -618,7 +618,7 @@ def test_an_address_that_cannot_be_had_is_named(host: str, port: int, words: str
 
 def test_an_address_that_may_come_later_is_told_apart() -> None:
     for host in ("192.0.2.1", "no-such-host.invalid"):
-        with pytest.raises(AddressMissing):
+        with pytest.raises(AddressNotAvailable):
             RpcServer(host, 0)
 
 

@@ -9,25 +9,25 @@ from typing import Any
 import pytest
 
 from glassraft.rpc.faults import FAULTS
-from glassraft.rpc.methods import ServedMethod
+from glassraft.rpc.methods import RpcMethod
 from glassraft.service.service import Service
 from tests.support.live_cluster import Cluster
 
 DOCUMENT = (Path(__file__).parents[2] / "docs" / "wire.md").read_text("utf-8")
 SERVICE = Service(1, "c")
 METHODS = {
-    "RequestVote": SERVICE.peer_calls.request_vote,
-    "AppendEntries": SERVICE.peer_calls.append_entries,
-    "InstallSnapshot": SERVICE.peer_calls.install_snapshot,
-    "TimeoutNow": SERVICE.peer_calls.timeout_now,
+    "RequestVote": SERVICE.raft_methods.request_vote,
+    "AppendEntries": SERVICE.raft_methods.append_entries,
+    "InstallSnapshot": SERVICE.raft_methods.install_snapshot,
+    "TimeoutNow": SERVICE.raft_methods.timeout_now,
     **SERVICE.methods(),
 }
 
 
 @pytest.mark.parametrize("name", METHODS)
 def test_every_method_is_documented_as_it_is_served(name: str) -> None:
-    method = ServedMethod(name, METHODS[name])
-    assert f"#### `{method.spoken()} -> {method.returns}`\n" in DOCUMENT
+    method = RpcMethod(name, METHODS[name])
+    assert f"#### `{method.format_signature()} -> {method.return_type}`\n" in DOCUMENT
     assert method.__doc__
 
 

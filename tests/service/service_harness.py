@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from glassraft.replica.driver import Driver
-from glassraft.rpc.call_context import CALLER, Caller
+from glassraft.rpc.call_context import CURRENT_CALLER, Caller
 from glassraft.rpc.faults import Fault
 from glassraft.service.service import Service
 from tests.replica.fakes import Bench
@@ -22,25 +22,25 @@ class Client(Caller):
     """Calls a service's methods as the RPC server does."""
 
     def __init__(self, service: Service) -> None:
-        self.methods = service.methods() | {"AppendEntries": service.peer_calls.append_entries}
+        self.methods = service.methods() | {"AppendEntries": service.raft_methods.append_entries}
         self.alive = True
         self.error: Exception | None = None
         """What becomes of sending an answer that comes later."""
 
     def call(self, method: str, *params: Any) -> Any:
         """The answer, whether it comes at once or later. Raises the Fault."""
-        before = CALLER.set(self)
+        before = CURRENT_CALLER.set(self)
         try:
             value = self.methods[method](*params)
             return value.result(timeout=20) if isinstance(value, Future) else value
         finally:
-            CALLER.reset(before)
+            CURRENT_CALLER.reset(before)
 
-    def is_there(self) -> bool:
+    def is_connected(self) -> bool:
         return self.alive
 
-    def send_when_done(self, answer: Future[Any]) -> None:
-        answer.add_done_callback(self._send)
+    def send_when_done(self, future: Future[Any]) -> None:
+        future.add_done_callback(self._send)
 
     def _send(self, answer: Future[Any]) -> None:
         if self.error is not None:
@@ -56,8 +56,8 @@ class Desk:
         self.driver = Driver(self.bench.replica, self.failures.append)
         self.bench.replica.addresses.update({id: ADDRESSES[id] for id in range(1, size + 1)})
         self.service = Service(1, CLUSTER)
-        self.service._backend.finished = self.bench.finished
-        self.service.serve(self.bench.replica, self.driver, self.bench.queue, self.bench.writer)  # type: ignore[arg-type]
+        self.service._backend.job_waiters = self.bench.finished
+        self.service.attach(self.bench.replica, self.driver, self.bench.queue, self.bench.writer)  # type: ignore[arg-type]
         self.client = Client(self.service)
         self.call = self.client.call
 

@@ -10,7 +10,7 @@ from glassraft import JobQueue
 from glassraft.raft.messages import AppendEntries, LogPosition
 from glassraft.rpc.faults import Fault
 from glassraft.service import worker_registry
-from glassraft.service.worker_registry import FORGET_S, SILENT_S, WorkersSeen
+from glassraft.service.worker_registry import SILENT_AFTER_S, WORKER_EXPIRY_S, WorkerRegistry
 from tests.replica.fakes import opening
 from tests.service.service_harness import JOB, SESSION, Desk, named
 
@@ -31,7 +31,7 @@ def test_a_leader_knows_who_asks(lone: Desk, monkeypatch: pytest.MonkeyPatch) ->
     asks = "a worker asks for its queue"
     said = "The leader is new, and has heard of no worker of queue 'default' yet: ask again in a few seconds."
     assert why(lone, first) == [asks, None, said]
-    monkeypatch.setattr(worker_registry, "HEARD_FROM_ALL_S", 0.0)
+    monkeypatch.setattr(worker_registry, "WORKER_DISCOVERY_S", 0.0)
     assert why(lone, first) == [asks, False, "No worker asks for jobs of queue 'default': start one."]
     lone.call("Take", SESSION, 1, 1, "w1", '["default"]', 1, 30_000, 0)
     assert why(lone, first)[2].startswith("No: w1 has had it for")
@@ -83,7 +83,7 @@ def test_texts_that_xml_cannot_carry_are_spelled_out(lone: Desk) -> None:
 
 def test_an_error_of_the_answer_ends_no_turn(lone: Desk, monkeypatch: pytest.MonkeyPatch) -> None:
     job = submit(lone)
-    monkeypatch.setattr(lone.bench.queue.machine, "why_waiting", lambda *_: 1 / 0)
+    monkeypatch.setattr(lone.bench.queue.machine, "explain_waiting", lambda *_: 1 / 0)
     with pytest.raises(ZeroDivisionError):
         lone.call("Why", job)
     assert lone.call("Get", job)
@@ -91,23 +91,26 @@ def test_an_error_of_the_answer_ends_no_turn(lone: Desk, monkeypatch: pytest.Mon
 
 def test_who_takes_jobs_of_a_queue(monkeypatch: pytest.MonkeyPatch) -> None:
     """w1 knows a, w2 has not said; w3 was not heard for a minute; w4 only extends, so that its queues are not known."""
-    seen, now = WorkersSeen(), time.monotonic()
+    seen, now = WorkerRegistry(), time.monotonic()
     for worker, at, queues in (
-        ("w3", now - SILENT_S, ["q"]),
+        ("w3", now - SILENT_AFTER_S, ["q"]),
         ("w1", now - 2, ["p", "q"]),
         ("w2", now - 1, ["q"]),
     ):
-        seen.heard(1, worker, at, {}, queues)
-    seen.tells_tasks(1, "w1", frozenset("a"))
-    takers = seen.takers_of(1, "q", now, 10.0)
-    assert (takers.names, takers.heard_ms, takers.silent) == (["w2", "w1"], 1_000, ["w3"])
-    assert (takers.tasks, takers.are_all) == (None, True)
-    assert seen.takers_of(1, "p", now, 9.9)[:3] == (["w1"], 2_000, frozenset("a"))
-    assert [seen.takers_of(1, "p", now, led_s).are_all for led_s in (9.9, 10.0)] == [False, True]
-    assert (seen.takers_of(1, "q", now, 10.0).first_from, seen.takers_of(1, "p", now, 10.0).first_from) == (
+        seen.record_contact(1, worker, at, {}, queues)
+    seen.set_tasks(1, "w1", frozenset("a"))
+    takers = seen.workers_for_queue(1, "q", now, 10.0)
+    assert (takers.active, takers.last_contact_ago_ms, takers.silent) == (["w2", "w1"], 1_000, ["w3"])
+    assert (takers.tasks, takers.is_complete) == (None, True)
+    assert seen.workers_for_queue(1, "p", now, 9.9)[:3] == (["w1"], 2_000, frozenset("a"))
+    assert [seen.workers_for_queue(1, "p", now, led_s).is_complete for led_s in (9.9, 10.0)] == [False, True]
+    assert (
+        seen.workers_for_queue(1, "q", now, 10.0).preferred_queues,
+        seen.workers_for_queue(1, "p", now, 10.0).preferred_queues,
+    ) == (
         ["p"],
         [],
     )
-    seen.heard(1, "w4", now, {}, None)
-    assert not seen.takers_of(1, "p", now, 10.0).are_all
-    assert seen.takers_of(1, "q", now + FORGET_S, 10.0).names == []
+    seen.record_contact(1, "w4", now, {}, None)
+    assert not seen.workers_for_queue(1, "p", now, 10.0).is_complete
+    assert seen.workers_for_queue(1, "q", now + WORKER_EXPIRY_S, 10.0).active == []

@@ -11,10 +11,9 @@ import pytest
 
 from glassraft.client.client import JobQueue
 from glassraft.replica.recorder import Histogram
-from glassraft.replica.replica import NEVER
 from glassraft.rpc.http_pages import Page
-from glassraft.service.http_pages import NodePages, Paced, not_ready_because
-from glassraft.service.prometheus import Metric, by_label, exposition, histogram, metric
+from glassraft.service.http_pages import NodePages, RenderCache, not_ready_reason
+from glassraft.service.prometheus import Metric, format_metrics, histogram, labelled_metric, metric
 from tests.conftest import MakeCluster
 from tests.support.live_cluster import eventually
 
@@ -80,7 +79,7 @@ def check_histogram(family: str, samples: Samples) -> None:
 
 def test_every_character_is_escaped() -> None:
     name = 'a"b\\c\nd é'
-    page = exposition([by_label("m", "Help with \\ and\nlines.", "queue", {name: 0.25})])
+    page = format_metrics([labelled_metric("m", "Help with \\ and\nlines.", "queue", {name: 0.25})])
     assert page == (
         "# HELP m Help with \\\\ and\\nlines.\n# TYPE m gauge\n" + 'm{queue="a\\"b\\\\c\\nd é"} 0.25\n'
     )
@@ -91,13 +90,13 @@ def test_buckets_are_cumulative_and_bounds_belong_to_them() -> None:
     values = Histogram((0.5, 1.0))
     for value in (0.1, 0.5, 0.75, 9.0):
         values.add(value)
-    found = checked(exposition([histogram("took_seconds", "Time.", values)]))
+    found = checked(format_metrics([histogram("took_seconds", "Time.", values)]))
     assert [value for (name, _), value in found.items() if name.endswith("_bucket")] == [2, 3, 4]
     assert found["took_seconds_sum", ()] == 10.35
 
 
 def test_large_whole_numbers_are_whole_and_what_has_no_sample_is_left_out() -> None:
-    page = exposition([metric("i", "Index.", 2**53), Metric("none", "gauge", "Nothing.", [])])
+    page = format_metrics([metric("i", "Index.", 2**53), Metric("none", "gauge", "Nothing.", [])])
     assert page == f"# HELP i Index.\n# TYPE i gauge\ni {2**53}\n"
 
 
@@ -177,27 +176,27 @@ def test_a_node_without_a_leader_is_well_but_not_ready(make_cluster: MakeCluster
 
 
 @pytest.mark.parametrize(
-    ("had_all_at", "said"),
-    [(-NEVER, "it has not yet all that its leader, n2, has committed"), (99.0, "")],
+    ("caught_up_at", "said"),
+    [(-math.inf, "it has not yet all that its leader, n2, has committed"), (99.0, "")],
 )
-def test_a_node_is_ready_once_it_has_caught_up(had_all_at: float, said: str) -> None:
+def test_a_node_is_ready_once_it_has_caught_up(caught_up_at: float, said: str) -> None:
     """What it knows to be committed may be as far behind as all that it has."""
     server = SimpleNamespace(role="follower", leader_id=2, commit_index=7)
     replica = SimpleNamespace(
         stopping=False,
         server=server,
         clock=SimpleNamespace(monotonic=lambda: 100.0),
-        leader_heard_at=99.9,
-        had_all_at=had_all_at,
+        leader_contact_at=99.9,
+        caught_up_at=caught_up_at,
         queue=SimpleNamespace(machine=SimpleNamespace(applied_index=7)),
     )
-    assert not_ready_because(replica) == said  # type: ignore[arg-type]
+    assert not_ready_reason(replica) == said  # type: ignore[arg-type]
 
 
 def test_a_node_whose_turn_stalls_is_not_well() -> None:
     """Without a turn of its own: the page would hang with the disk."""
-    driver = SimpleNamespace(stuck_s=lambda: 12.34)
-    pages = NodePages(SimpleNamespace(driver=driver)).pages()  # type: ignore[arg-type]
+    driver = SimpleNamespace(stalled_for_s=lambda: 12.34)
+    pages = NodePages(SimpleNamespace(driver=driver)).routes()  # type: ignore[arg-type]
     told = "no turn was finished for 12.3 s: does its disk stall?\n"
     assert pages["/healthz"]() == Page(503, told)
     assert pages["/readyz"]() == Page(503, told)
@@ -213,9 +212,9 @@ def test_a_page_that_takes_long_is_served_again_for_nine_times_as_long() -> None
         made.append(now[0])
         return f"page {len(made)}"
 
-    paced = Paced(make, lambda: now[0])
-    assert [paced.text(), paced.text()] == ["page 1", "page 1"]
+    paced = RenderCache(make, lambda: now[0])
+    assert [paced.get(), paced.get()] == ["page 1", "page 1"]
     now[0] += 4.4
-    assert paced.text() == "page 1"
+    assert paced.get() == "page 1"
     now[0] += 0.1
-    assert paced.text() == "page 2"
+    assert paced.get() == "page 2"

@@ -12,11 +12,11 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.fields import TooLarge
 from glassraft.jobqueue.machine.versions import V2
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, LogPosition
-from glassraft.replica.inputs import MessageLost, MessageMetadata, NotServed, TimePassed
-from glassraft.replica.link_faults import Links
+from glassraft.replica.inputs import DeadlineReached, MessageLost, MessageMetadata, NotServed
+from glassraft.replica.link_faults import LinkFaults
 from glassraft.replica.peers import PeerNetwork
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.raft_codec import Context, to_call
+from glassraft.rpc.raft_codec import MessageContext, encode_request
 from glassraft.service import queue_reads, responses
 from glassraft.service import service as services
 from tests.replica.fakes import opening, submission
@@ -268,7 +268,7 @@ def test_an_answer_that_cannot_be_made_is_its_callers_error(
     def breaks(*_: object) -> None:
         raise KeyError("a bug")
 
-    monkeypatch.setattr(responses, "as_json", breaks)
+    monkeypatch.setattr(responses, "canonical_unchecked", breaks)
     with pytest.raises(KeyError, match="a bug"):
         lone.call("SubmitMany", "", 1, 1, f"[{JOB}]")
     assert not lone.failures
@@ -276,7 +276,9 @@ def test_an_answer_that_cannot_be_made_is_its_callers_error(
 
 
 def test_a_peers_reply_that_cannot_be_sent_ends_no_node(follower: Desk) -> None:
-    follower.bench.replica.network = PeerNetwork(lambda id, address: pytest.fail("it meets nobody"), Links())
+    follower.bench.replica.network = PeerNetwork(
+        lambda id, address: pytest.fail("it meets nobody"), LinkFaults()
+    )
     follower.client.error = ValueError("a bug")
     append(follower, context=context())
     assert not follower.failures
@@ -313,8 +315,8 @@ def test_a_follower_reads_stale_and_says_how_old(follower: Desk) -> None:
     follower.bench.turn(follower.bench.arrives(AppendEntries(2, 1, 1, LogPosition(1, 1), entries, 3, 2)))
     follower.bench.queue.commit()
     replica = follower.bench.replica
-    assert replica.had_all_at == follower.bench.clock.monotonic()
-    replica.had_all_at = time.monotonic() - 5.0
+    assert replica.caught_up_at == follower.bench.clock.monotonic()
+    replica.caught_up_at = time.monotonic() - 5.0
     found = follower.call("List", "{}", True)
     assert len(json.loads(found["jobs"])) == 2
     assert 5_000 <= found["stale_ms"] < 60_000
@@ -332,7 +334,7 @@ def test_a_follower_reads_stale_and_says_how_old(follower: Desk) -> None:
     ],
 )
 def test_what_became_of_a_command_is_told_by_its_fault(follower: Desk, why: str, fault: str) -> None:
-    assert follower.service._backend.unserved(NotServed(why)).name == fault
+    assert follower.service._backend.not_served_fault(NotServed(why)).name == fault
 
 
 def test_a_read_without_a_majority_is_told_and_nothing_is_in_doubt(led: Desk) -> None:
@@ -349,7 +351,7 @@ def test_a_read_without_a_majority_is_told_and_nothing_is_in_doubt(led: Desk) ->
     reader.start()
     eventually(lambda: led.bench.server.reads.pending)
     led.bench.pass_time(10)
-    led.driver.enqueue(TimePassed())
+    led.driver.enqueue(DeadlineReached())
     reader.join(20)
     assert [fault.name for fault in faults] == ["no_quorum"]
     assert "2 of 3 nodes are needed" in str(faults[0])
@@ -387,7 +389,7 @@ def test_wait_answers_as_soon_as_one_is_done(lone: Desk) -> None:
     client = Client(lone.service)
     waiting = threading.Thread(target=lambda: answers.append(client.call("Wait", json.dumps(jobs), 60_000)))
     waiting.start()
-    eventually(lambda: lone.bench.finished._watches)
+    eventually(lambda: lone.bench.finished._events_by_job)
     complete(lone)
     waiting.join(20)
     assert [job["id"] for job in json.loads(answers[0]["jobs"])] == jobs[:1]
@@ -395,7 +397,7 @@ def test_wait_answers_as_soon_as_one_is_done(lone: Desk) -> None:
 
 def test_wait_answers_with_no_more_than_fits(lone: Desk, monkeypatch: pytest.MonkeyPatch) -> None:
     """Results of a thousand jobs could be hundreds of megabytes: the client asks again for the rest."""
-    monkeypatch.setattr(queue_reads, "BYTES_AT_ONCE", 100)
+    monkeypatch.setattr(queue_reads, "MAX_PAGE_BYTES", 100)
     jobs = [lone.call("Submit", "", 1, 1, JOB)["job"] for _ in range(10)]
     complete(lone, 10)
     waiting = list(jobs)
@@ -427,14 +429,14 @@ def test_wait_is_over_when_its_client_is_gone(lone: Desk) -> None:
 # Peers
 
 
-def context(**other: Any) -> Context:
+def context(**other: Any) -> MessageContext:
     fields: dict[str, Any] = {"id": "n2-1", "clock": 1, "wall_ms": 1, "sender": 2, "cluster": CLUSTER}
-    return Context(**{**fields, **other})
+    return MessageContext(**{**fields, **other})
 
 
-def append(desk: Desk, *, context: Context, sender: int = 2) -> Any:
+def append(desk: Desk, *, context: MessageContext, sender: int = 2) -> Any:
     message = AppendEntries(sender, 1, 1, LogPosition(1, 1), (), 1, 2)
-    method, params = to_call(message, context)
+    method, params = encode_request(message, context)
     return desk.call(method, *params)
 
 
@@ -446,7 +448,7 @@ def test_another_clusters_message_is_refused(follower: Desk) -> None:
 def test_over_a_cut_link_nothing_is_taken(follower: Desk) -> None:
     with named("unauthorised"):
         follower.call("SetLinks", "[2]", True)
-    follower.service._backend.links.may_be_cut = True
+    follower.service._backend.links.allow_faults = True
     for wrong in ("{}", "[1]", '["2"]', "[true]"):
         with pytest.raises(BadArgument, match="other nodes' ids"):
             follower.call("SetLinks", wrong, True)
@@ -463,14 +465,14 @@ def test_over_a_cut_link_nothing_is_taken(follower: Desk) -> None:
 
 
 def test_over_a_link_that_is_cut_one_way_the_other_way_passes(follower: Desk) -> None:
-    follower.service._backend.links.may_be_cut = True
+    follower.service._backend.links.allow_faults = True
     to = follower.call("SetLinks", "[2]", True, "to")
     assert to == {"cut": "[]", "ways": "[[1,2,0,100]]"}
     brought: list[Any] = []
     follower.service._backend.enqueue = brought.append  # type: ignore[method-assign]
     reply, origin = AppendEntriesReply(1, 2, 1, True, 1), MessageMetadata("n1-7", 1, 1)
-    calls = follower.service.peer_calls
-    _, params = to_call(AppendEntries(2, 1, 1, LogPosition(1, 1), (), 1, 2), context())
+    calls = follower.service.raft_methods
+    _, params = encode_request(AppendEntries(2, 1, 1, LogPosition(1, 1), (), 1, 2), context())
     answer = calls.append_entries(*params)  # it is taken, and its answer kept back
     brought.pop().respond(reply, origin)
     with named("cut_off"):
@@ -495,7 +497,7 @@ def test_over_a_link_that_is_cut_one_way_the_other_way_passes(follower: Desk) ->
     ],
 )
 def test_wrong_faults_are_refused(follower: Desk, wrong: tuple[str, int, int], why: str) -> None:
-    follower.service._backend.links.may_be_cut = True
+    follower.service._backend.links.allow_faults = True
     with pytest.raises(BadArgument, match=why):
         follower.call("SetLinks", "[2]", False, *wrong)
     assert follower.call("SetLinks", "[]", True)["ways"] == "[]"
@@ -518,12 +520,12 @@ def test_state_shows_one_moment_and_whether_anything_changed(lone: Desk) -> None
 
 
 def test_ping_answers_without_the_driver(lone: Desk) -> None:
-    with lone.driver._driving:
+    with lone.driver._loop_lock:
         assert lone.call("Ping")["role"] == "leader"
 
 
 def test_events_are_given_in_bounded_pieces(lone: Desk, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(services, "BYTES_AT_ONCE", 500)
+    monkeypatch.setattr(services, "MAX_PAGE_BYTES", 500)
     for _ in range(10):
         lone.call("Submit", "", 1, 1, JOB)
     lone.bench.writer.flush()

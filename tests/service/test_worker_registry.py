@@ -8,21 +8,21 @@ import pytest
 
 from glassraft.errors import BadArgument
 from glassraft.service import worker_registry
-from glassraft.service.worker_registry import FORGET_S, WorkersSeen, check_about
+from glassraft.service.worker_registry import WORKER_EXPIRY_S, WorkerRegistry, check_worker_info
 from tests.service.service_harness import JOB, SESSION, Desk, named
 
 ABOUT = {"host": "h", "pid": 7, "slots": 2, "running": 1, "executor": "threads"}
 
 
-def names(seen: WorkersSeen, now: float, term: int = 1) -> list[str]:
-    return [each["worker"] for each in seen.listed(term, now)]
+def names(seen: WorkerRegistry, now: float, term: int = 1) -> list[str]:
+    return [each["worker"] for each in seen.list_workers(term, now)]
 
 
 def test_takes_and_extends_tell_of_a_worker() -> None:
-    seen = WorkersSeen()
-    seen.heard(1, "w1", 10.0, ABOUT, ["a", "b"])
-    seen.heard(1, "w1", 12.0, {**ABOUT, "running": 2}, None)
-    [worker] = seen.listed(1, 12.5)
+    seen = WorkerRegistry()
+    seen.record_contact(1, "w1", 10.0, ABOUT, ["a", "b"])
+    seen.record_contact(1, "w1", 12.0, {**ABOUT, "running": 2}, None)
+    [worker] = seen.list_workers(1, 12.5)
     assert worker == {
         **ABOUT,
         **{"running": 2, "worker": "w1", "queues": ["a", "b"], "seen_ms": 500, "quiet": False},
@@ -30,61 +30,61 @@ def test_takes_and_extends_tell_of_a_worker() -> None:
 
 
 def test_a_worker_that_is_not_heard_of_is_forgotten(monkeypatch: pytest.MonkeyPatch) -> None:
-    seen = WorkersSeen()
-    seen.heard(1, "w1", 10.0, ABOUT, [])
-    seen.heard(1, "w2", 20.0, ABOUT, [])
-    assert names(seen, 10.0 + FORGET_S) == ["w1", "w2"]
-    assert names(seen, 10.1 + FORGET_S) == ["w2"]
-    monkeypatch.setattr(worker_registry, "MOST", 1)
-    seen.heard(1, "w3", 21.0, ABOUT, [])
+    seen = WorkerRegistry()
+    seen.record_contact(1, "w1", 10.0, ABOUT, [])
+    seen.record_contact(1, "w2", 20.0, ABOUT, [])
+    assert names(seen, 10.0 + WORKER_EXPIRY_S) == ["w1", "w2"]
+    assert names(seen, 10.1 + WORKER_EXPIRY_S) == ["w2"]
+    monkeypatch.setattr(worker_registry, "MAX_WORKERS", 1)
+    seen.record_contact(1, "w3", 21.0, ABOUT, [])
     assert names(seen, 21.0) == ["w2"]
 
 
 def test_a_new_leader_knows_nobody_and_hears_who_is_quiet() -> None:
-    seen = WorkersSeen()
-    seen.heard(1, "w1", 10.0, ABOUT, [])
+    seen = WorkerRegistry()
+    seen.record_contact(1, "w1", 10.0, ABOUT, [])
     assert seen.set_quiet(1, "w1", True)
     assert names(seen, 10.0, term=2) == []
     assert not seen.is_quiet("w1")
-    seen.heard(2, "w1", 11.0, {**ABOUT, "quiet": True}, [])
+    seen.record_contact(2, "w1", 11.0, {**ABOUT, "quiet": True}, [])
     assert seen.is_quiet("w1")
 
 
 def test_a_new_worker_is_not_quiet_because_an_earlier_one_of_its_name_was() -> None:
-    seen = WorkersSeen()
-    seen.heard(1, "w1", 10.0, {**ABOUT, "life": "a"}, [])
+    seen = WorkerRegistry()
+    seen.record_contact(1, "w1", 10.0, {**ABOUT, "life": "a"}, [])
     assert seen.set_quiet(1, "w1", True)
-    seen.heard(1, "w1", 11.0, {**ABOUT, "life": "a"}, [])
+    seen.record_contact(1, "w1", 11.0, {**ABOUT, "life": "a"}, [])
     assert seen.is_quiet("w1")
-    seen.heard(1, "w1", 12.0, {**ABOUT, "life": "b"}, [])
+    seen.record_contact(1, "w1", 12.0, {**ABOUT, "life": "b"}, [])
     assert not seen.is_quiet("w1")
 
 
 def test_workers_with_one_name_do_not_make_each_other_new() -> None:
-    seen, now = WorkersSeen(), time.monotonic()
+    seen, now = WorkerRegistry(), time.monotonic()
     for life in ("a", "b"):
-        seen.heard(1, "w", now, {"life": life}, ["q"])
-    seen.tells_tasks(1, "w", frozenset(("t",)))
+        seen.record_contact(1, "w", now, {"life": life}, ["q"])
+    seen.set_tasks(1, "w", frozenset(("t",)))
     seen.set_quiet(1, "w", True)
-    seen.heard(1, "w", now, {"life": "a"}, ["q"])
-    assert (seen.is_quiet("w"), seen.known_in("q")) == (True, {"t"})
-    seen.heard(1, "w", now, {"life": "c"}, ["q"])
+    seen.record_contact(1, "w", now, {"life": "a"}, ["q"])
+    assert (seen.is_quiet("w"), seen.tasks_for_queue("q")) == (True, {"t"})
+    seen.record_contact(1, "w", now, {"life": "c"}, ["q"])
     assert not seen.is_quiet("w")
 
 
 def test_a_worker_that_said_that_it_ends_is_listed_no_more_but_its_successor_is() -> None:
-    seen = WorkersSeen()
-    seen.heard(1, "w1", 10.0, {**ABOUT, "life": "a"}, ["q"])
-    seen.ended(1, "w1", "b")
+    seen = WorkerRegistry()
+    seen.record_contact(1, "w1", 10.0, {**ABOUT, "life": "a"}, ["q"])
+    seen.remove(1, "w1", "b")
     assert names(seen, 10.0) == ["w1"]
-    seen.ended(1, "w1", "a")
+    seen.remove(1, "w1", "a")
     assert names(seen, 10.0) == []
 
 
 @pytest.mark.parametrize("about", [[], {"colour": "red"}, {"pid": "7"}, {"host": "x" * 201}])
 def test_what_a_worker_may_tell_of_itself_is_checked(about: Any) -> None:
     with pytest.raises(BadArgument):
-        check_about(about)
+        check_worker_info(about)
 
 
 def take(lone: Desk, number: int) -> dict[str, Any]:

@@ -7,8 +7,8 @@ from pathlib import Path
 import pytest
 
 from glassraft.simulation import __main__ as command
-from glassraft.simulation.seed_runner import dask_cluster
-from glassraft.util.dask_cluster import NoDask
+from glassraft.simulation.seed_runner import dask_pool
+from glassraft.util.dask_cluster import DaskUnavailable
 from tests.support.scripts import run_script
 
 has_dask = importlib.util.find_spec("distributed") is not None
@@ -37,7 +37,7 @@ def test_seeds_are_spread_over_a_local_cluster(tmp_path: Path) -> None:
 
 def test_without_dask_it_says_what_to_install(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "distributed", None)
-    with pytest.raises(NoDask, match="pip install"), dask_cluster("dask://localhost:1"):
+    with pytest.raises(DaskUnavailable, match="pip install"), dask_pool("dask://localhost:1"):
         pass
 
 

@@ -2,13 +2,13 @@
 
 from glassraft.raft.rules import Rules
 from glassraft.simulation.faults.kinds import EmptyDisk
-from glassraft.simulation.faults.plan import Storm
-from glassraft.simulation.run import plan_of, simulate
+from glassraft.simulation.faults.plan import FaultPhase
+from glassraft.simulation.run import plan_run, simulate
 
 
 def test_an_emptied_node_is_refused_removed_and_joins_as_a_new_server() -> None:
-    seed = next(seed for seed in range(100) if plan_of(seed).settings.nodes == 3)
-    result = simulate(seed, schedule=(Storm(5.0, (EmptyDisk(2.0, "n2", 0.5),)),))
+    seed = next(seed for seed in range(100) if plan_run(seed).settings.nodes == 3)
+    result = simulate(seed, schedule=(FaultPhase(5.0, (EmptyDisk(2.0, "n2", 0.5),)),))
     assert result.failure is None
     seen = ("disks_emptied", "emptied_nodes_refused", "emptied_nodes_back")
     assert [result.coverage[name] for name in seen] == [1, 1, 1]

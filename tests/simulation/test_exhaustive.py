@@ -4,52 +4,59 @@ import pytest
 
 from glassraft.raft.inputs import TimerTick
 from glassraft.simulation import __main__ as command
-from glassraft.simulation.exhaustive.cluster import Bounds
-from glassraft.simulation.exhaustive.history import FIGURE_3
+from glassraft.simulation.exhaustive.cluster import SearchBounds
+from glassraft.simulation.exhaustive.history import FIGURE_3_PROPERTIES
 from glassraft.simulation.exhaustive.search import search
-from glassraft.simulation.exhaustive.server_state import Frozen, Kind, freeze, thaw
-from glassraft.simulation.exhaustive.shard import Plan
-from glassraft.simulation.mutants.raft import ZOO
+from glassraft.simulation.exhaustive.server_state import (
+    FrozenServer,
+    ServerConfig,
+    freeze_server,
+    thaw_server,
+)
+from glassraft.simulation.exhaustive.shard import SearchPlan
+from glassraft.simulation.mutants.raft import MUTANTS
 
-KIND = Kind(members=(1, 2, 3))
-SMALL = Bounds(nodes=3, terms=2, entries=0, crashes=0)
+KIND = ServerConfig(members=(1, 2, 3))
+SMALL = SearchBounds(nodes=3, terms=2, entries=0, crashes=0)
 
 
 def test_a_server_is_what_it_was_after_it_was_frozen() -> None:
-    server = thaw(Frozen(1), KIND)
+    server = thaw_server(FrozenServer(1), KIND)
     server.step(TimerTick(), server.next_deadline)
-    frozen = freeze(server, server.hard_state)
+    frozen = freeze_server(server, server.hard_state)
     assert (frozen.role, frozen.term, frozen.voted_for) == ("candidate", 1, 1)
-    assert freeze(thaw(frozen, KIND), frozen.saved) == frozen
+    assert freeze_server(thaw_server(frozen, KIND), frozen.persisted) == frozen
 
 
 def test_no_property_breaks_in_any_state_of_a_small_cluster() -> None:
-    result = search(Plan(SMALL))
-    assert (result.is_complete, result.broken) == (True, "")
-    assert (result.states, result.moves) == (1321, 9)
+    result = search(SearchPlan(SMALL))
+    assert (result.is_complete, result.violation) == (True, "")
+    assert (result.states, result.depth) == (1321, 9)
 
 
 def test_several_processes_visit_the_same_states() -> None:
-    result = search(Plan(SMALL), jobs=2)
-    assert (result.is_complete, result.states, result.moves) == (True, 1321, 9)
+    result = search(SearchPlan(SMALL), jobs=2)
+    assert (result.is_complete, result.states, result.depth) == (True, 1321, 9)
 
 
 @pytest.mark.thorough
 def test_nor_with_every_order_of_messages() -> None:
-    result = search(Plan(SMALL, by_messages=True))
-    assert (result.is_complete, result.broken, result.states) == (True, "", 28_614)
+    result = search(SearchPlan(SMALL, by_messages=True))
+    assert (result.is_complete, result.violation, result.states) == (True, "", 28_614)
 
 
 @pytest.mark.thorough
 def test_nor_with_a_command_a_crash_and_a_late_message() -> None:
-    assert search(Plan(SMALL._replace(entries=1, crashes=1))).is_complete
-    assert search(Plan(SMALL._replace(late=1))).is_complete
+    assert search(SearchPlan(SMALL._replace(entries=1, crashes=1))).is_complete
+    assert search(SearchPlan(SMALL._replace(late_messages=1))).is_complete
 
 
 def test_a_broken_rule_is_found_in_the_fewest_moves() -> None:
-    result = search(Plan(SMALL, "votes-twice", watched=FIGURE_3))
-    assert (result.broken, len(result.run)) == ("Election Safety", 2)
-    assert ZOO["votes-twice"].breaks == "One vote a term", "which is what Election Safety rests on"
+    result = search(SearchPlan(SMALL, "votes-twice", checked_properties=FIGURE_3_PROPERTIES))
+    assert (result.violation, len(result.counterexample)) == ("Election Safety", 2)
+    assert MUTANTS["votes-twice"].violated_property == "One vote a term", (
+        "which is what Election Safety rests on"
+    )
 
 
 def test_the_command_tells_what_it_visited(capsys: pytest.CaptureFixture[str]) -> None:

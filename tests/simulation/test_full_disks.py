@@ -1,15 +1,15 @@
 """Machines short of disk, simulated: each holds up only itself while the others have room."""
 
 from glassraft.simulation.faults.kinds import DiskFills
-from glassraft.simulation.faults.plan import Storm
-from glassraft.simulation.run import Result, plan_of, simulate
+from glassraft.simulation.faults.plan import FaultPhase
+from glassraft.simulation.run import Result, plan_run, simulate
 
 
 def play(*full: str) -> Result:
     """A cluster of three in which nothing goes wrong but that these disks are full for 6 s each."""
-    seed = next(seed for seed in range(100) if plan_of(seed).settings.nodes == 3)
+    seed = next(seed for seed in range(100) if plan_run(seed).settings.nodes == 3)
     faults = tuple(DiskFills(float(at), who, 6.0) for at, who in enumerate(full, 1))
-    result = simulate(seed, schedule=(Storm(8.0, faults),))
+    result = simulate(seed, schedule=(FaultPhase(8.0, faults),))
     assert result.failure is None
     return result
 

@@ -2,8 +2,8 @@
 
 import pytest
 
-from glassraft.simulation.checks.job_model import REFUSED, JobModel, Submission, with_ends_of_leases
-from glassraft.simulation.checks.linearizability import Operation, Violation, check
+from glassraft.simulation.checks.job_model import REJECTED, JobModel, Submission, with_lease_expiries
+from glassraft.simulation.checks.linearizability import Operation, Violation, find_violation
 
 
 class History:
@@ -27,7 +27,7 @@ class History:
         return self
 
     def check(self) -> Violation | None:
-        return check(with_ends_of_leases(self.operations), JobModel())
+        return find_violation(with_lease_expiries(self.operations), JobModel())
 
 
 def submitted(**asked: object) -> History:
@@ -51,11 +51,11 @@ GOOD = {
     .add("get", result="ready")
     .add("take", 10.0, 9),
     "out of attempts": submitted(max_attempts=1).add("take", 10.0, 5).add("fail", (5, True), "dead"),
-    "given back": taken().add("release", 5, "ready").add("take", 10.0, 6).add("complete", 5, REFUSED),
+    "given back": taken().add("release", 5, "ready").add("take", 10.0, 6).add("complete", 5, REJECTED),
     "its lease ran out": taken(lease_s=3.0)
     .add("get", result="running")
     .add("take", 3.0, 8)
-    .add("extend", 5, REFUSED),
+    .add("extend", 5, REJECTED),
     "a lost completion may count": taken().lose("complete", 5).add("get", result="succeeded"),
     "a lost completion may come late": taken()
     .lose("complete", 5)
@@ -68,16 +68,16 @@ GOOD = {
     .add("take", 3.0, 9),
     "a lost submission may never be there": History().lose("submit", Submission()).add("get", result=None),
     "a lost submission may be there": History().lose("submit", Submission()).add("get", result="ready"),
-    "a submission refused": History().add("submit", Submission(), REFUSED).add("get", result=None),
-    "an unknown job's completion is refused": History().add("complete", 5, REFUSED),
+    "a submission refused": History().add("submit", Submission(), REJECTED).add("get", result=None),
+    "an unknown job's completion is refused": History().add("complete", 5, REJECTED),
     "cancelled, tried again, and done": submitted()
     .add("cancel", None, "cancelled")
     .add("cancel", None, "cancelled")
     .add("retry", None, "ready")
     .add("take", 1000.0, 9)
     .add("complete", 9, "succeeded")
-    .add("cancel", None, REFUSED)
-    .add("retry", None, REFUSED),
+    .add("cancel", None, REJECTED)
+    .add("retry", None, REJECTED),
     "told to stop, and stopped": taken()
     .add("cancel", None, "running")
     .add("extend", 5, "running")
@@ -102,13 +102,13 @@ GOOD = {
     .add("get", result=None),
     "pruned": submitted(may_be_pruned=True).add("cancel", None, "cancelled").add("get", result=None),
     "too late": submitted(has_deadline=True).add("get", result="cancelled").add("cancel", None, "cancelled"),
-    "cancelled by a bad end, and brought back": submitted(comes_after=True, follows=True)
+    "cancelled by a bad end, and brought back": submitted(has_dependencies=True, fails_with_dependency=True)
     .add("get", result="cancelled")
     .add("get", result="waiting")
     .add("get", result="ready"),
     "its key is another's": submitted(has_key=True)
     .add("cancel", None, "cancelled")
-    .add("retry", None, REFUSED),
+    .add("retry", None, REJECTED),
     "another with its key brought a deadline": submitted(has_key=True)
     .add("take", 1000.0, 5)
     .add("release", 5, "cancelled"),
@@ -125,12 +125,12 @@ BAD = {
     .add("release", 5, "ready")
     .add("take", 10.0, 7)
     .add("complete", 5, "succeeded"),
-    "a valid token is refused": taken().add("complete", 5, REFUSED),
-    "a completion that is undone": taken().add("complete", 5, "succeeded").add("complete", 5, REFUSED),
+    "a valid token is refused": taken().add("complete", 5, REJECTED),
+    "a completion that is undone": taken().add("complete", 5, "succeeded").add("complete", 5, REJECTED),
     "dead before its attempts are over": taken().add("fail", (5, True), "dead"),
     "two jobs of one submission": submitted().add("submit", Submission(), "submitted"),
     "a refused submission that is there": History()
-    .add("submit", Submission(), REFUSED)
+    .add("submit", Submission(), REJECTED)
     .add("get", result="ready"),
     "a lease that ran out too early": taken(lease_s=1000.0).add("get", result="ready"),
     "told to stop, and tried again": taken()
@@ -176,12 +176,12 @@ def test_what_clients_may_not_be_told(history: History) -> None:
 def test_two_takes_beside_each_other_get_one_job_once() -> None:
     history = submitted()
     takes = [Operation(f"w{number}", 3.0, 9.0, "take", "job", 100.0, 4 + number) for number in range(2)]
-    assert check(with_ends_of_leases(history.operations + takes[:1]), JobModel()) is None
-    assert check(with_ends_of_leases(history.operations + takes), JobModel()) is not None
+    assert find_violation(with_lease_expiries(history.operations + takes[:1]), JobModel()) is None
+    assert find_violation(with_lease_expiries(history.operations + takes), JobModel()) is not None
 
 
 def test_a_completion_beside_the_end_of_the_lease_goes_either_way() -> None:
-    for told in ("succeeded", REFUSED):
+    for told in ("succeeded", REJECTED):
         history = taken(lease_s=2.0)
         history.now = 3.5
         assert history.add("complete", 5, told, lasts=2.0).check() is None

@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.gui.lesson_catalog import lessons_in
-from glassraft.simulation.scenario import Block, clusters, played
+from glassraft.gui.lesson_catalog import read_lessons
+from glassraft.simulation.scenario import TranscriptBlock, run_transcript, split_by_cluster
 
 LESSONS = Path(__file__).parents[2] / "lessons"
 
@@ -28,13 +28,13 @@ FIGURE_7 = {
 """The leader of term 8, and the followers (a) to (f), as printed."""
 
 
-def parts_of(number: int) -> list[list[Block]]:
+def parts_of(number: int) -> list[list[TranscriptBlock]]:
     """The blocks of each of a lesson's clusters, as they come out now."""
     [file] = (LESSONS / "classic").glob(f"{number:02}_*.txt")
-    return [played(part) for part in clusters(file.read_text(encoding="utf-8"))]
+    return [run_transcript(part) for part in split_by_cluster(file.read_text(encoding="utf-8"))]
 
 
-def logs_in(block: Block) -> dict[str, str]:
+def logs_in(block: TranscriptBlock) -> dict[str, str]:
     """The logs that a block shows, as terms, by node."""
     return {line[:2]: line.partition(" log ")[2] for line in block.outcome if STATE.match(line)}
 
@@ -175,7 +175,7 @@ def test_every_lesson_is_one_file_and_ends_with_the_logs() -> None:
 
 def test_the_rules_by_section_are_no_lessons() -> None:
     files = (LESSONS / "paper").glob("*.txt")
-    assert not [lesson.title for file in files for lesson in lessons_in(file) if lesson.number]
+    assert not [lesson.title for file in files for lesson in read_lessons(file) if lesson.number]
 
 
 def test_only_where_a_rule_is_broken_or_a_clock_does_a_property_break() -> None:

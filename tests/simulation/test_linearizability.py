@@ -8,7 +8,12 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from glassraft.simulation.checks.linearizability import Operation, check, check_key, first_unexplained
+from glassraft.simulation.checks.linearizability import (
+    Operation,
+    find_key_violation,
+    find_unexplained_response,
+    find_violation,
+)
 
 
 class Register:
@@ -25,8 +30,8 @@ class Register:
         if operation.kind == "swap":  # swap argument[0] for argument[1]; answers whether it did
             does = state == argument[0]
             after = argument[1] if does else state
-            return [after] if not operation.is_answered or result == does else []
-        return [state] if not operation.is_answered or result == state else []
+            return [after] if not operation.has_response or result == does else []
+        return [state] if not operation.has_response or result == state else []
 
 
 def op(
@@ -103,14 +108,14 @@ BAD = {
 
 @pytest.mark.parametrize("history", GOOD.values(), ids=GOOD)
 def test_good_histories_are_explained(history: list[Operation]) -> None:
-    assert check(history, Register()) is None
+    assert find_violation(history, Register()) is None
 
 
 @pytest.mark.parametrize("history", BAD.values(), ids=BAD)
 def test_bad_histories_are_not(history: list[Operation]) -> None:
-    violation = check(history, Register())
+    violation = find_violation(history, Register())
     assert violation is not None
-    assert violation.culprit in violation.part
+    assert violation.culprit in violation.operations
 
 
 def test_a_violation_shows_only_what_contradicts() -> None:
@@ -121,7 +126,7 @@ def test_a_violation_shows_only_what_contradicts() -> None:
         op("b", 14, 15, "read", result=4),
         op("c", 16, 17, "read", result=4),
     ]
-    violation = check(history, Register())
+    violation = find_violation(history, Register())
     assert violation is not None
     assert violation.culprit == history[-2]
     assert str(violation).splitlines() == [
@@ -136,7 +141,9 @@ def test_a_violation_shows_only_what_contradicts() -> None:
 
 def test_keys_are_apart() -> None:
     lost = Operation("a", 0, None, "write", "x", 5)
-    violation = check([lost, *(Operation("b", 1, 2, "read", key, None, 5) for key in ("x", "y"))], Register())
+    violation = find_violation(
+        [lost, *(Operation("b", 1, 2, "read", key, None, 5) for key in ("x", "y"))], Register()
+    )
     assert violation is not None
     assert violation.key == "y"
 
@@ -148,7 +155,7 @@ def test_many_operations_are_checked_fast() -> None:
         for turn in range(1000)
         for client in range(6)
     ]
-    assert check(history, Register()) is None
+    assert find_violation(history, Register()) is None
 
 
 # Against trying everything
@@ -156,7 +163,7 @@ def test_many_operations_are_checked_fast() -> None:
 
 def explained_by_trying_all(history: Sequence[Operation]) -> bool:
     """Every order of the answered operations and of any of the others that keeps to the times."""
-    answered = [number for number, operation in enumerate(history) if operation.is_answered]
+    answered = [number for number, operation in enumerate(history) if operation.has_response]
     for count in range(len(answered), len(history) + 1):
         for order in permutations(range(len(history)), count):
             if set(answered) <= set(order) and keeps_time(history, order) and has_results(history, order):
@@ -196,24 +203,26 @@ def operations(draw: st.DrawFn) -> Operation:
 @given(st.lists(operations(), max_size=5))
 @pytest.mark.thorough
 def test_the_same_verdict_as_trying_all(history: list[Operation]) -> None:
-    violation = check(history, Register())
+    violation = find_violation(history, Register())
     assert (violation is None) == explained_by_trying_all(history)
     if violation is not None:
-        assert violation.culprit in violation.part
+        assert violation.culprit in violation.operations
 
 
 @settings(max_examples=200, deadline=None)
 @given(st.lists(operations(), max_size=6))
 def test_the_part_shown_is_as_short_as_it_can_be(history: list[Operation]) -> None:
     history = [replace(operation, client=f"c{number}") for number, operation in enumerate(history)]
-    violation = check_key("x", history, Register())
+    violation = find_key_violation("x", history, Register())
     if violation is None:
         return
-    told = [operation if operation in violation.part else unanswered(operation) for operation in history]
-    assert first_unexplained(told, Register()) is not None
-    for operation in violation.part:
+    told = [
+        operation if operation in violation.operations else unanswered(operation) for operation in history
+    ]
+    assert find_unexplained_response(told, Register()) is not None
+    for operation in violation.operations:
         without = [unanswered(other) if other is operation else other for other in told]
-        assert first_unexplained(without, Register()) is None
+        assert find_unexplained_response(without, Register()) is None
 
 
 def unanswered(operation: Operation) -> Operation:

@@ -11,8 +11,14 @@ import pytest
 
 from glassraft.raft.assertions import NoAssertions
 from glassraft.simulation import __main__ as command
-from glassraft.simulation.mutants.raft import ZOO
-from glassraft.simulation.mutants.runner import WITHIN, Row, hunt, play, table
+from glassraft.simulation.mutants.raft import MUTANTS
+from glassraft.simulation.mutants.runner import (
+    MAX_SEEDS_PER_TRIAL,
+    MutantResult,
+    format_results,
+    run_seed,
+    run_trial,
+)
 
 DAY = int(os.environ.get("GLASSRAFT_DAY", "1"))
 ROTATING = 2
@@ -55,9 +61,9 @@ def marks(name: str) -> list[pytest.MarkDecorator]:
     return [pytest.mark.thorough] if name in LONG else []
 
 
-@pytest.mark.parametrize("name", [pytest.param(name, marks=marks(name)) for name in ZOO])
+@pytest.mark.parametrize("name", [pytest.param(name, marks=marks(name)) for name in MUTANTS])
 def test_a_broken_rule_is_caught(name: str) -> None:
-    catch = hunt(name, FOUND_AT.get(name, 0), WITHIN)
+    catch = run_trial(name, FOUND_AT.get(name, 0), MAX_SEEDS_PER_TRIAL)
     assert catch is not None
     assert catch.failure.from_outside
 
@@ -65,23 +71,23 @@ def test_a_broken_rule_is_caught(name: str) -> None:
 @pytest.mark.parametrize("number", range(ROTATING))
 def test_a_broken_rule_is_caught_elsewhere(number: int) -> None:
     """Not by the luck of known seeds; GLASSRAFT_DAY plays another day's."""
-    name = Random(DAY).sample(list(ZOO), ROTATING)[number]
-    assert hunt(name, DAY * 1_000, WITHIN) is not None, f"{name} on day {DAY}"
+    name = Random(DAY).sample(list(MUTANTS), ROTATING)[number]
+    assert run_trial(name, DAY * 1_000, MAX_SEEDS_PER_TRIAL) is not None, f"{name} on day {DAY}"
 
 
 def test_the_zoo_says_what_is_misread() -> None:
-    assert len(ZOO) >= 24
-    for rule in ZOO.values():
-        assert isinstance(rule.parts.assertions, NoAssertions)
-        assert rule.misreading.endswith(".")
+    assert len(MUTANTS) >= 24
+    for rule in MUTANTS.values():
+        assert isinstance(rule.components.assertions, NoAssertions)
+        assert rule.description.endswith(".")
         assert rule.section
-        assert rule.breaks
+        assert rule.violated_property
 
 
 def test_the_same_seed_is_caught_again() -> None:
-    catch = hunt("votes-twice", 0, 50)
+    catch = run_trial("votes-twice", 0, 50)
     assert catch is not None
-    assert play(ZOO["votes-twice"], catch.seed) == catch.failure
+    assert run_seed(MUTANTS["votes-twice"], catch.seed) == catch.failure
 
 
 def test_one_that_survives_is_told(capsys: pytest.CaptureFixture[str]) -> None:
@@ -92,6 +98,6 @@ def test_one_that_survives_is_told(capsys: pytest.CaptureFixture[str]) -> None:
 
 
 def test_the_table_counts_what_was_not_caught_as_late() -> None:
-    row = Row(ZOO["votes-twice"], [None, None, None], 10)
+    row = MutantResult(MUTANTS["votes-twice"], [None, None, None], 10)
     assert not row.is_caught
-    assert table([row]).splitlines()[1].split() == ["votes-twice", "§5.2", ">10", "nothing"]
+    assert format_results([row]).splitlines()[1].split() == ["votes-twice", "§5.2", ">10", "nothing"]

@@ -9,9 +9,9 @@ from tests.support.live_cluster import eventually
 
 SCRIPT = """
 import os, time
-from glassraft.simulation.seed_runner import processes
+from glassraft.simulation.seed_runner import process_pool
 if __name__ == "__main__":
-    with processes(2) as pool:
+    with process_pool(2) as pool:
         print(pool.executor.submit(os.getpid).result(), flush=True)
         time.sleep(60)
 """

@@ -17,12 +17,12 @@ from glassraft.jobqueue.machine.jobs import bulk
 from glassraft.jobqueue.machine.machine import Outcome, StateMachine
 from glassraft.jobqueue.machine.store import Store
 from glassraft.raft.messages import Entry
-from glassraft.simulation.actors.client_call import Answer
-from glassraft.simulation.checks.client_history import HISTORY_KEPT, History
-from glassraft.simulation.checks.queue_invariants import AS_PROMISED, QueueChecks
+from glassraft.simulation.actors.client_call import CallOutcome
+from glassraft.simulation.checks.client_history import JOB_HISTORY_TUNABLE, ClientHistory
+from glassraft.simulation.checks.queue_invariants import MATCHES_MODEL_PROPERTY, QueueChecks
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.coverage import Coverage
-from glassraft.simulation.mutants.raft import ZOO
+from glassraft.simulation.mutants.raft import MUTANTS
 from glassraft.simulation.world import tunables
 from tests.support.queue_driver import START_MS, QueueDriver
 
@@ -46,7 +46,7 @@ class WatchedQueue(QueueDriver):
     def apply(self, kind: str, command: str) -> Outcome:
         outcome = super().apply(kind, command)
         entry = Entry(self.machine.applied_index, 1, kind, command)
-        self.checks.applied(self.node(), entry, outcome)
+        self.checks.on_entry_applied(self.node(), entry, outcome)
         return outcome
 
     def node(self) -> Any:
@@ -58,7 +58,7 @@ class WatchedQueue(QueueDriver):
 
     def told(self, op: str, arguments: str) -> dict[str, Any]:
         outcome = self.command(op, arguments)
-        return outcome.answer or {}
+        return outcome.response or {}
 
     def numbered(self, op: str, arguments: str, number: int, low: int) -> Outcome:
         return self.command(op, arguments, "ab" * 16, number, low)
@@ -258,18 +258,18 @@ STORIES = [
 def test_what_is_promised_passes(story: Story) -> None:
     queue = WatchedQueue()
     story.play(queue)
-    assert not [name for name in story.seen if not queue.checks.events[name]]
+    assert not [name for name in story.seen if not queue.checks.probe_counts[name]]
 
 
 @pytest.mark.parametrize("story", STORIES, ids=lambda story: story.rule)
 def test_a_broken_promise_is_seen(story: Story) -> None:
-    queue = WatchedQueue(ZOO[story.rule].parts.store)
-    with pytest.raises(PropertyViolation, match=AS_PROMISED):
+    queue = WatchedQueue(MUTANTS[story.rule].components.store)
+    with pytest.raises(PropertyViolation, match=MATCHES_MODEL_PROPERTY):
         story.play(queue)
 
 
 def test_every_rule_of_the_queue_that_is_broken_has_a_story() -> None:
-    of_the_queue = {name for name, rule in ZOO.items() if rule.where.mixed}
+    of_the_queue = {name for name, rule in MUTANTS.items() if rule.conditions.rich_workload}
     assert of_the_queue == {story.rule for story in STORIES}
 
 
@@ -281,11 +281,11 @@ def test_a_lost_job_is_seen_at_the_end() -> None:
     job, other = queue.submit(args=[1]), queue.submit(args=[2])
     for each in (job, other):
         queue.cancel(each)
-    queue.checks.told_submitted((1,), job)
-    queue.checks.at_the_end(queue.node())
+    queue.checks.on_submit_acknowledged((1,), job)
+    queue.checks.check_final_state(queue.node())
     queue.connection.execute("DELETE FROM jobs WHERE id = (SELECT min(id) FROM jobs)")
     with pytest.raises(PropertyViolation, match="What was acknowledged is there"):
-        queue.checks.at_the_end(queue.node())
+        queue.checks.check_final_state(queue.node())
 
 
 def test_one_that_was_purged_is_not_missed_and_must_not_come_back() -> None:
@@ -294,11 +294,11 @@ def test_one_that_was_purged_is_not_missed_and_must_not_come_back() -> None:
     queue.cancel(job)
     rows = queue.connection.execute("SELECT * FROM jobs").fetchall()
     queue.purge(job)
-    queue.checks.at_the_end(queue.node())
+    queue.checks.check_final_state(queue.node())
     queue.connection.execute(f"INSERT INTO jobs VALUES ({','.join('?' * len(rows[0]))})", rows[0])
     queue.connection.execute("INSERT INTO arguments VALUES (?, '[1]', '{}')", (rows[0][0],))
     with pytest.raises(PropertyViolation, match="What was acknowledged is there"):
-        queue.checks.at_the_end(queue.node())
+        queue.checks.check_final_state(queue.node())
 
 
 def test_a_chain_of_which_a_part_is_missing_is_seen() -> None:
@@ -307,19 +307,19 @@ def test_a_chain_of_which_a_part_is_missing_is_seen() -> None:
 
     def loses_one(*entry: Any) -> Outcome:
         outcome = apply(*entry)
-        return Outcome(outcome.answer, outcome.refusal, outcome.transitions[:-1])
+        return Outcome(outcome.response, outcome.rejection, outcome.transitions[:-1])
 
     queue.machine.apply = loses_one  # type: ignore[method-assign]
-    with pytest.raises(PropertyViolation, match=AS_PROMISED):
+    with pytest.raises(PropertyViolation, match=MATCHES_MODEL_PROPERTY):
         queue.submit_many([{"task": "t"}, {"task": "t", "after": [0]}])
 
 
 def test_a_lease_that_ends_soon_after_a_blackout_is_seen() -> None:
-    queue = WatchedQueue(ZOO["leases-age-without-a-leader"].parts.store)
+    queue = WatchedQueue(MUTANTS["leases-age-without-a-leader"].components.store)
     queue.submit()
     queue.take_one(lease_ms=5_000)
-    queue.checks.all_is_dark(0.0, 0.05)
-    queue.checks.model.gap_ms -= (
+    queue.checks.on_blackout(0.0, 0.05)
+    queue.checks.model.lease_gap_ms -= (
         600_000  # the model's clock is wrong as the machine's is: the blackout alone shows it
     )
     queue.dark_ms = 600_000
@@ -330,13 +330,13 @@ def test_a_lease_that_ends_soon_after_a_blackout_is_seen() -> None:
 
 def test_a_lease_may_stand_for_as_long_as_more_is_due_than_a_command_sees_to() -> None:
     queue = WatchedQueue()
-    with tunables.in_force({"jobqueue.machine.timers.DUE_BUDGET": 2}):
+    with tunables.apply_overrides({"jobqueue.machine.timers.MAX_TIMERS_PER_COMMAND": 2}):
         queue.submit_many([{"task": "t"}] * 3)
         queue.take(3, lease_ms=1_000)
         queue.tick(2_000)
         assert len(queue.reader.list(state="running")["jobs"]) == 1
         queue.tick()
-    assert queue.checks.events["leases_expired"] == 3
+    assert queue.checks.probe_counts["leases_expired"] == 3
 
 
 def test_a_schedule_that_missed_its_time_cancels_nothing() -> None:
@@ -347,7 +347,7 @@ def test_a_schedule_that_missed_its_time_cancels_nothing() -> None:
     queue.fire()
     queue.pass_time(90_000)
     queue.fire(for_ms=None)
-    assert queue.checks.events["schedules_skipped"] == 1
+    assert queue.checks.probe_counts["schedules_skipped"] == 1
 
 
 def test_a_completion_hands_on_once_and_only_with_its_token() -> None:
@@ -357,8 +357,8 @@ def test_a_completion_hands_on_once_and_only_with_its_token() -> None:
     arguments = commands.check_complete([[job, token, None, [{"task": "next"}]]])
     queue.told("Complete", arguments)
     queue.told("Complete", arguments)
-    assert queue.checks.events["completions_that_submit"] == 1
-    assert queue.checks.events["stale_completions_that_submit"] == 1
+    assert queue.checks.probe_counts["completions_that_submit"] == 1
+    assert queue.checks.probe_counts["stale_completions_that_submit"] == 1
 
 
 # Operations on all jobs of a filter
@@ -376,13 +376,13 @@ def cancel_those_of_a_queue_that_are_tagged(queue: WatchedQueue) -> None:
 def test_all_jobs_of_a_filter_and_no_others_are_cancelled() -> None:
     queue = WatchedQueue()
     cancel_those_of_a_queue_that_are_tagged(queue)
-    assert (queue.checks.events["filters"], queue.checks.events["jobs_swept"]) == (1, 2)
+    assert (queue.checks.probe_counts["filters"], queue.checks.probe_counts["jobs_swept"]) == (1, 2)
 
 
 @pytest.mark.parametrize("means_it", [False, True], ids=["passes over some", "takes others"])
 def test_a_filter_that_means_fewer_or_more_is_seen(monkeypatch: pytest.MonkeyPatch, means_it: bool) -> None:
-    monkeypatch.setattr(bulk, "_is_meant", lambda *_: means_it)
-    with pytest.raises(PropertyViolation, match=AS_PROMISED):
+    monkeypatch.setattr(bulk, "_matches_filter", lambda *_: means_it)
+    with pytest.raises(PropertyViolation, match=MATCHES_MODEL_PROPERTY):
         cancel_those_of_a_queue_that_are_tagged(WatchedQueue())
 
 
@@ -395,10 +395,10 @@ def test_a_running_job_that_is_told_to_stop_within_a_take_is_no_start() -> None:
     queue.told("SetQueue", commands.check_set_queue("default", {"max_running": 1}))
     queue.told("Cancel", commands.check_cancel({"tag": "nightly"}))
     queue.take(1)
-    assert queue.checks.events["jobs_swept"] == 2
+    assert queue.checks.probe_counts["jobs_swept"] == 2
 
 
-def history_of_one_job(*, blackouts: int = 0, bounds: dict[str, int] | None = None) -> History:
+def history_of_one_job(*, blackouts: int = 0, bounds: dict[str, int] | None = None) -> ClientHistory:
     """Of a world in which c1 submitted the job a100, five seconds after its beginning."""
     world: Any = SimpleNamespace(
         time=SimpleNamespace(now=5.0),
@@ -406,26 +406,28 @@ def history_of_one_job(*, blackouts: int = 0, bounds: dict[str, int] | None = No
         queue_checks=SimpleNamespace(jobs={ids.from_text("a100"): SimpleNamespace(submission=("c1", 1, 0))}),
         settings=SimpleNamespace(bounds=bounds or {}),
     )
-    world.coverage.saw("blackouts", blackouts)
-    return History(world)
+    world.coverage.record_hit("blackouts", blackouts)
+    return ClientHistory(world)
 
 
 @pytest.mark.parametrize(("blackouts", "is_kept"), [(0, True), (1, False)])
 def test_a_refusal_after_a_blackout_may_be_of_a_second_run(blackouts: int, is_kept: bool) -> None:
     """The first one purged the job, and its session ran out in the blackout."""
     history = history_of_one_job(blackouts=blackouts)
-    answer = Answer(value={"jobs": [{"job": "a100", "ok": False, "why": "not_found"}]}, repeated=True)
-    history.asked_by_hand("steward", 1.0, "Purge", ["a100"], None, answer)
+    answer = CallOutcome(value={"jobs": [{"job": "a100", "ok": False, "why": "not_found"}]}, was_retried=True)
+    history.record_admin_request("steward", 1.0, "Purge", ["a100"], None, answer)
     [operation] = history.operations
     assert (operation.return_at is not None) is is_kept
 
 
-@pytest.mark.parametrize(("bounds", "is_kept"), [({}, True), ({HISTORY_KEPT: 4}, False)])
+@pytest.mark.parametrize(("bounds", "is_kept"), [({}, True), ({JOB_HISTORY_TUNABLE: 4}, False)])
 def test_an_end_told_again_may_have_left_a_short_history(bounds: dict[str, int], is_kept: bool) -> None:
     """The job was released, taken twice more and done before its worker asked again."""
     history = history_of_one_job(bounds=bounds)
-    answer = Answer(value={"jobs": [{"job": "a100", "ok": False, "why": "stale_token"}]}, repeated=True)
-    history.ended("w1", 1.0, "Release", "a100", 29, answer)
+    answer = CallOutcome(
+        value={"jobs": [{"job": "a100", "ok": False, "why": "stale_token"}]}, was_retried=True
+    )
+    history.record_worker_request("w1", 1.0, "Release", "a100", 29, answer)
     [operation] = history.operations
     assert (operation.return_at is not None) is is_kept
 
@@ -433,19 +435,19 @@ def test_an_end_told_again_may_have_left_a_short_history(bounds: dict[str, int],
 def test_a_retry_refused_for_the_jobs_before_it_says_nothing_of_its_own() -> None:
     """As where a command brings back one link."""
     history = history_of_one_job()
-    answer = Answer(value={"jobs": [{"job": "a100", "ok": False, "why": "busy"}]})
-    history.asked_by_hand("steward", 1.0, "Retry", ["a100"], None, answer)
+    answer = CallOutcome(value={"jobs": [{"job": "a100", "ok": False, "why": "busy"}]})
+    history.record_admin_request("steward", 1.0, "Retry", ["a100"], None, answer)
     [operation] = history.operations
     assert operation.return_at is None
 
 
 def test_a_take_that_looks_at_few_rows_may_get_a_later_job_of_the_same_task() -> None:
     """A job that the worker does not know stands before both of its own."""
-    with tunables.in_force({"jobqueue.machine.store.SKIPPED": 1}):
+    with tunables.apply_overrides({"jobqueue.machine.store.MAX_SKIPPED_JOBS": 1}):
         queue = WatchedQueue()
         queue.set_queue(partitions={"ada": {"max_running": 1}})
         queue.submit("rare", partition="ada")
         queue.submit("work")
         later = queue.submit("work")
         take = commands.check_take("w1", ["default"], 1, 30_000)
-        assert queue.answer("Take", commands.with_chosen(take, [ids.from_text(later)])) == [[later, 5]]
+        assert queue.answer("Take", commands.add_chosen_jobs(take, [ids.from_text(later)])) == [[later, 5]]

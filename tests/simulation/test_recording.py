@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.events import Fold, problems, read_all
+from glassraft.events import Fold, read_all, validate_event
 from glassraft.simulation.run import simulate
 from glassraft.simulation.world import world as worlds
 
@@ -19,11 +19,11 @@ def test_event_files_fit_the_schema_and_fold_to_the_state(
         server = node.server
         ends[node.id] = (server.current_term, server.commit_index, server.log.last_index, server.role)
 
-    monkeypatch.setattr(worlds.World, "node_settled", settled)
+    monkeypatch.setattr(worlds.World, "on_iteration_finished", settled)
     simulate(seed, record=tmp_path)
     fold = Fold()
     for event in read_all(tmp_path):
-        assert problems(event) == []
+        assert validate_event(event) == []
         fold.apply(event)
     folded = {
         id: (node.term, node.commit_index, node.last_index, node.role) for id, node in fold.nodes.items()

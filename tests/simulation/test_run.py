@@ -15,10 +15,10 @@ from glassraft.raft.messages import LogPosition
 from glassraft.raft.rules import Rules
 from glassraft.simulation import __main__ as program
 from glassraft.simulation import run
-from glassraft.simulation.coverage import SITUATIONS
+from glassraft.simulation.coverage import PROBES
 from glassraft.simulation.faults.kinds import AddServer, Crash, MajorityDown, RemoveServer
-from glassraft.simulation.faults.plan import Storm
-from glassraft.simulation.run import plan_of, simulate
+from glassraft.simulation.faults.plan import FaultPhase
+from glassraft.simulation.run import plan_run, simulate
 from glassraft.simulation.scenario import Scenario
 from glassraft.simulation.world.components import Components
 from tests.support.scripts import ROOT
@@ -47,7 +47,7 @@ def test_every_property_holds(chunk: int) -> None:
     ],
 )
 def test_every_property_holds_on_real_files(seed: int, seen: str) -> None:
-    assert plan_of(seed).on_files
+    assert plan_run(seed).uses_files
     result = simulate(seed)
     assert result.failure is None, f"seed {seed} fails {result.failure}"
     assert result.coverage[seen]
@@ -66,7 +66,7 @@ def test_what_seeds_pass_through_has_a_name() -> None:
     counts: Counter[str] = Counter()
     for seed in range(5):
         counts.update(simulate(seed).coverage)
-    assert set(counts) <= set(SITUATIONS)
+    assert set(counts) <= set(PROBES)
     assert counts["elections"] > 5
     assert counts["operations"] > 5 * 40
 
@@ -96,8 +96,8 @@ def record(seed: int, folder: Path, hash_seed: str) -> dict[str, bytes]:
 def test_event_files_are_the_same_to_the_byte(tmp_path: Path) -> None:
     first = record(5, tmp_path / "first", "1")
     second = record(5, tmp_path / "second", "2")
-    settings = plan_of(5).settings
-    assert len(first) == settings.nodes + settings.spares
+    settings = plan_run(5).settings
+    assert len(first) == settings.nodes + settings.standby_hosts
     assert first == second
 
 
@@ -151,34 +151,34 @@ def test_a_broken_rule_is_seen_from_outside(rules: Rules) -> None:
 
 def test_a_cluster_without_a_majority_is_noticed_and_served_again() -> None:
     down = MajorityDown(0.5, 1.0)
-    result = simulate(8, schedule=(Storm(3.0, (down,)),))
+    result = simulate(8, schedule=(FaultPhase(3.0, (down,)),))
     assert result.failure is None
     assert result.coverage["clusters_without_quorum"] == 1
     assert result.coverage["power_failures"] >= 2
 
 
 def test_the_cluster_changes_its_members_and_the_leader_leaves() -> None:
-    plans = ((seed, plan_of(seed).settings) for seed in range(100))
-    seed = next(seed for seed, settings in plans if settings.spares and settings.raft.check_quorum)
+    plans = ((seed, plan_run(seed).settings) for seed in range(100))
+    seed = next(seed for seed, settings in plans if settings.standby_hosts and settings.raft.check_quorum)
     changes = (AddServer(1.5), RemoveServer(3.0, "leader"))
-    result = simulate(seed, schedule=(Storm(5.0, changes),))
+    result = simulate(seed, schedule=(FaultPhase(5.0, changes),))
     assert result.failure is None
     assert result.coverage["servers_added"] == 1
     assert result.coverage["leaders_removed"] == 1
 
 
 def test_a_node_that_was_away_comes_back_by_a_snapshot() -> None:
-    settings = plan_of(4).settings
+    settings = plan_run(4).settings
     short_log = replace(settings.raft, kept_entries=4, kept_for_snapshot=30, compact_entries=3)
     away = Crash(1.0, "n2", 4.0, power=True)
-    result = simulate(4, replace(settings, raft=short_log), schedule=(Storm(5.0, (away,)),))
+    result = simulate(4, replace(settings, raft=short_log), schedule=(FaultPhase(5.0, (away,)),))
     assert result.failure is None
     assert result.coverage["strides_compacted"]
     assert result.coverage["snapshots_installed"] == 1
 
 
 def test_a_schedule_without_faults_loses_nothing() -> None:
-    result = simulate(9, schedule=(Storm(2.0),))
+    result = simulate(9, schedule=(FaultPhase(2.0),))
     assert result.failure is None
     assert result.coverage["crashes"] == 0
     assert result.coverage["messages_lost"] == 0
@@ -190,13 +190,13 @@ def test_a_run_does_not_end_while_a_job_may_still_be_committed() -> None:
     for line in ("cluster 3 leader=n1", "cut n1 | n2 n3", "propose n1 a"):
         scenario.run(line)
     world = scenario.world
-    assert not world.queue_checks.unfinished
-    assert not run._all_finished(world)
+    assert not world.queue_checks.unfinished_count
+    assert not run._all_jobs_finished(world)
     for line in ("crash n1", "heal"):
         scenario.run(line)
-    assert not run._all_finished(world)  # n1 may be elected again
+    assert not run._all_jobs_finished(world)  # n1 may be elected again
     scenario.run("timeout n2")  # which commits another entry at that index
-    assert run._all_finished(world)
+    assert run._all_jobs_finished(world)
     scenario.close()
 
 

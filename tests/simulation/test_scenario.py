@@ -4,14 +4,22 @@ from pathlib import Path
 
 import pytest
 
-from glassraft.events.merge import by_time, read_all
+from glassraft.events.merge import merge_by_time, read_all
 from glassraft.events.replay import Fold
-from glassraft.events.types import problems
+from glassraft.events.types import validate_event
 from glassraft.raft import core
 from glassraft.simulation import __main__ as command
-from glassraft.simulation.faults.kinds import EFFECTS
-from glassraft.simulation.scenario import Scenario, ScenarioError, clusters, glossary, parse, play, played
-from glassraft.simulation.scenario.commands.cluster import FIELDS, OTHERS
+from glassraft.simulation.faults.kinds import CRASH_POINTS
+from glassraft.simulation.scenario import (
+    Scenario,
+    ScenarioError,
+    format_command_help,
+    parse_transcript,
+    regenerate_transcript,
+    run_transcript,
+    split_by_cluster,
+)
+from glassraft.simulation.scenario.commands.cluster import OTHER_CLUSTER_OPTIONS, RAFT_SETTING_OPTIONS
 
 RAFT = Path(__file__).parents[2] / "lessons" / "paper"
 DOCS = Path(__file__).parents[2] / "docs" / "correctness.md"
@@ -32,32 +40,32 @@ def told(*lines: str) -> list[str]:
 
 def test_a_transcript_is_blocks_of_lines_and_what_came_of_them() -> None:
     text = "# one\ncluster 1\n\ntimeout n1\n---\nn1 stands in term 1\n\nlogs\n---\nn1 leader\n"
-    blocks = parse(text)
+    blocks = parse_transcript(text)
     assert [block.lines for block in blocks] == [["# one", "cluster 1", "", "timeout n1"], ["logs"]]
     assert "".join(block.written() + "\n" for block in blocks)[:-1] == text
-    assert parse("") == []
+    assert parse_transcript("") == []
 
 
 def test_a_transcript_may_be_indented_as_in_a_page() -> None:
-    blocks = parse("    timeout n1\n    --- \n    n1 stands in term 1\n    \n    logs\n")
+    blocks = parse_transcript("    timeout n1\n    --- \n    n1 stands in term 1\n    \n    logs\n")
     assert [len(block.lines) for block in blocks] == [1, 1]
 
 
 def test_playing_a_transcript_twice_changes_nothing() -> None:
-    once = play("cluster 3 leader=n1\npropose n1 a\n")
-    assert play(once) == once
+    once = regenerate_transcript("cluster 3 leader=n1\npropose n1 a\n")
+    assert regenerate_transcript(once) == once
     assert "n1 answers a" in once
 
 
 def test_a_wrong_line_is_told_by_its_number() -> None:
     with pytest.raises(ScenarioError, match="line 5: 'boost n1': 'boost' is no word of a scenario"):
-        played("cluster 3\n---\n\ntimeout n1\nboost n1\n")
+        run_transcript("cluster 3\n---\n\ntimeout n1\nboost n1\n")
 
 
 def test_a_scenario_writes_the_event_files_of_real_nodes(tmp_path: Path) -> None:
     """Folded as the window folds them, they tell the same of each node as the transcript's last lines."""
     text = (RAFT.with_name("classic") / "05_six_followers.txt").read_text(encoding="utf-8")
-    last = played(clusters(text)[0], Scenario(record=tmp_path))[-1].outcome
+    last = run_transcript(split_by_cluster(text)[0], Scenario(record=tmp_path))[-1].outcome
     fold = Fold()
     for event in read_all(tmp_path):
         fold.apply(event)
@@ -70,7 +78,7 @@ def test_a_scenario_that_is_recorded_has_one_cluster(tmp_path: Path) -> None:
     with pytest.raises(
         ScenarioError, match="line 2: 'cluster 3': a scenario that is recorded has one cluster"
     ):
-        played("cluster 1\ncluster 3\n", Scenario(record=tmp_path))
+        run_transcript("cluster 1\ncluster 3\n", Scenario(record=tmp_path))
 
 
 def test_the_command_plays_a_file_and_says_what_is_wrong_with_it(
@@ -90,7 +98,11 @@ def test_the_command_plays_a_file_and_says_what_is_wrong_with_it(
 
 def test_the_options_of_a_cluster_are_in_the_documentation() -> None:
     documented = DOCS.read_text(encoding="utf-8")
-    assert [option for option in (*OTHERS, *FIELDS) if f"`{option}=" not in documented] == []
+    assert [
+        option
+        for option in (*OTHER_CLUSTER_OPTIONS, *RAFT_SETTING_OPTIONS)
+        if f"`{option}=" not in documented
+    ] == []
 
 
 # Wrong lines
@@ -259,7 +271,7 @@ CRASHES = {
 }
 
 
-@pytest.mark.parametrize("effect", EFFECTS)
+@pytest.mark.parametrize("effect", CRASH_POINTS)
 def test_a_process_can_end_before_each_effect_and_come_back(effect: str) -> None:
     lines = [line.format(effect) for line in CRASHES[effect]]
     whom = next(line for line in lines if "before" in line).split()[1]
@@ -295,8 +307,8 @@ def test_what_reaches_a_paused_process_waits() -> None:
 
 def test_a_broken_property_is_told_once_even_in_silence() -> None:
     file = RAFT.with_name("classic") / "06_an_old_entry_on_a_majority.txt"
-    text = clusters(file.read_text(encoding="utf-8"))[2]
-    broken = [line for block in played(text) for line in block.outcome if line.startswith("BROKEN")]
+    text = split_by_cluster(file.read_text(encoding="utf-8"))[2]
+    broken = [line for block in run_transcript(text) for line in block.outcome if line.startswith("BROKEN")]
     assert [line.split(":")[0] for line in broken] == [
         "BROKEN Leader Completeness",
         "BROKEN Committed entries stay",
@@ -335,13 +347,13 @@ def test_a_copy_that_did_not_count_may_go_though_its_entry_is_committed_elsewher
 
 def test_every_word_is_in_the_documentation() -> None:
     documented = DOCS.read_text(encoding="utf-8")
-    assert glossary() in documented
+    assert format_command_help() in documented
 
 
 def test_a_recording_says_what_its_author_does_and_who_is_cut_off(tmp_path: Path) -> None:
     text = "# All is well.\ncluster 3\n# n3 is alone,\n# and hears nobody.\ncut n3\ncrash n3\nheal\ncut n1 -> n2\n"
-    played(text, Scenario(tmp_path))
-    events = list(read_all(tmp_path, by_time))
+    run_transcript(text, Scenario(tmp_path))
+    events = list(read_all(tmp_path, merge_by_time))
     assert [event["text"] for event in events if event["event"] == "remark"] == [
         "All is well.",
         "n3 is alone, and hears nobody.",
@@ -356,27 +368,27 @@ def test_a_recording_says_what_its_author_does_and_who_is_cut_off(tmp_path: Path
         (2, []),
     ]
     assert [event["ways"] for event in events if event["event"] == "links"][-1] == [[1, 2, 0, 100]]
-    assert all(not problems(event) for event in events)
+    assert all(not validate_event(event) for event in events)
 
 
 def test_who_watches_a_lesson_is_asked_and_told_why_and_does_not_see_the_answers(tmp_path: Path) -> None:
     text = "# Who leads?\ncluster 3\n# ? n2\n# ? n1 | n1 leads term 1\ntimeout n1\n# = It has a majority.\n"
-    played(text, Scenario(tmp_path))
-    remarks = [event["text"] for event in read_all(tmp_path, by_time) if event["event"] == "remark"]
+    run_transcript(text, Scenario(tmp_path))
+    remarks = [event["text"] for event in read_all(tmp_path, merge_by_time) if event["event"] == "remark"]
     assert remarks == ["Who leads?", "It has a majority."]
 
 
 @pytest.mark.parametrize(("title", "said"), [("No leader", "No leader."), ("Who leads?", "Who leads?")])
 def test_a_title_is_a_sentence_before_the_text_below_it(tmp_path: Path, title: str, said: str) -> None:
-    played(f"# {title}\n# n1 waits,\n# and n2.\ncluster 3\n", Scenario(tmp_path))
-    remarks = [event["text"] for event in read_all(tmp_path, by_time) if event["event"] == "remark"]
+    run_transcript(f"# {title}\n# n1 waits,\n# and n2.\ncluster 3\n", Scenario(tmp_path))
+    remarks = [event["text"] for event in read_all(tmp_path, merge_by_time) if event["event"] == "remark"]
     assert remarks == [f"{said} n1 waits, and n2."]
 
 
 def test_each_cluster_of_a_file_comes_to_the_same_alone() -> None:
     text = "cluster 3\nquiet\ntimeout n1\n---\n\ncluster 3\ntimeout n2\n---\n"
-    assert [block.outcome for part in clusters(text) for block in played(part)] == [
-        block.outcome for block in played(text)
+    assert [block.outcome for part in split_by_cluster(text) for block in run_transcript(part)] == [
+        block.outcome for block in run_transcript(text)
     ]
 
 
@@ -495,6 +507,6 @@ def test_what_waits_for_a_disk_is_done_once_it_goes_on() -> None:
 
 def test_clusters_are_told_apart_before_anything_was_played() -> None:
     text = "# One\ncluster 3\n\n# It begins.\ntimeout n1\n\n# Two,\n# and more\ncluster 5\ntimeout n2\n"
-    first, second = clusters(text)
+    first, second = split_by_cluster(text)
     assert first == "# One\ncluster 3\n\n# It begins.\ntimeout n1\n\n---\n"
     assert second == "# Two,\n# and more\ncluster 5\ntimeout n2\n---\n"

@@ -23,7 +23,7 @@ def no_cut(name: str) -> None:
 def test_what_was_synced_outlives_every_later_power_failure(tmp_path: Path) -> None:
     disk = FileDisk(tmp_path, Identity("c0ffee", "simulation", 1, {1: "sim:1"}), no_cut, lambda: False)
     queue = FileQueue(disk, no_cut)
-    log = [Entry(index, 1, "noop", commands.opening(index)) for index in (1, 2, 3)]
+    log = [Entry(index, 1, "noop", commands.encode_noop(index)) for index in (1, 2, 3)]
     left = []
     for life in range(3):
         disk.open()

@@ -5,9 +5,9 @@ from collections import Counter
 import pytest
 
 from glassraft.simulation.faults.kinds import BeginCoup
-from glassraft.simulation.faults.plan import Storm
-from glassraft.simulation.faults.targeted import STORIES
-from glassraft.simulation.mutants.raft import ZOO
+from glassraft.simulation.faults.plan import FaultPhase
+from glassraft.simulation.faults.targeted import FAULT_SCRIPTS
+from glassraft.simulation.mutants.raft import MUTANTS
 from glassraft.simulation.mutants.runner import schedule_for, settings_for
 from glassraft.simulation.run import simulate
 
@@ -15,8 +15,8 @@ SEEDS = 4
 
 AIMED = {
     fault.story: rule
-    for rule in ZOO.values()
-    if rule.where.only
+    for rule in MUTANTS.values()
+    if rule.conditions.exclusive
     for storm in schedule_for(rule, 0)
     for fault in storm.faults
     if isinstance(fault, BeginCoup)
@@ -25,10 +25,10 @@ AIMED = {
 
 
 def test_each_story_is_aimed_at_a_broken_rule() -> None:
-    assert set(AIMED) == set(STORIES)
+    assert set(AIMED) == set(FAULT_SCRIPTS)
 
 
-@pytest.mark.parametrize("story", STORIES)
+@pytest.mark.parametrize("story", FAULT_SCRIPTS)
 def test_it_comes_to_its_end(story: str) -> None:
     seen: Counter[str] = Counter()
     for seed in range(SEEDS):
@@ -56,6 +56,6 @@ def test_one_is_under_way_at_a_time() -> None:
     """The second begins when the first is over."""
     rule = AIMED["late_append"]
     coups = tuple(BeginCoup(2.0 + number / 100, "late_append") for number in range(10))
-    result = simulate(1, settings_for(rule, 1), schedule=(Storm(6.0, coups),))
+    result = simulate(1, settings_for(rule, 1), schedule=(FaultPhase(6.0, coups),))
     assert result.failure is None
     assert result.coverage["late_append"] == 1

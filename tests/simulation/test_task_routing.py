@@ -6,10 +6,10 @@ from unittest.mock import patch
 import pytest
 
 from glassraft.jobqueue.machine.dispatch import matching
-from glassraft.jobqueue.machine.dispatch.matching import Matching
-from glassraft.simulation.run import plan_of, simulate
+from glassraft.jobqueue.machine.dispatch.matching import TaskMatcher
+from glassraft.simulation.run import plan_run, simulate
 
-SPECIALISTS = [seed for seed in range(1, 400) if plan_of(seed).settings.specialists]
+SPECIALISTS = [seed for seed in range(1, 400) if plan_run(seed).settings.specialised_workers]
 CAUGHT = ("No job starves beside a worker that knows its task", "Every job is finished")
 
 
@@ -17,7 +17,10 @@ CAUGHT = ("No job starves beside a worker that knows its task", "Every job is fi
 def test_workers_that_know_different_tasks_finish_all_jobs() -> None:
     """Also where the leader looks at few rows at a time, and remembers how far."""
     left = 0
-    with patch.object(matching, "LOOKED_AT", 3), patch.object(matching, "WORTH_KEEPING", 1):
+    with (
+        patch.object(matching, "MAX_ROWS_PER_TASK_SCAN", 3),
+        patch.object(matching, "MIN_ROWS_TO_SAVE_CURSOR", 1),
+    ):
         for seed in SPECIALISTS[:12]:
             result = simulate(seed)
             assert result.failure is None, f"seed {seed} fails {result.failure}"
@@ -28,9 +31,9 @@ def test_workers_that_know_different_tasks_finish_all_jobs() -> None:
 def test_a_leader_that_forgets_jobs_is_seen() -> None:
     """It looks on from its place, and not at what became ready before."""
     with (
-        patch.object(matching, "LOOKED_AT", 3),
-        patch.object(matching, "WORTH_KEEPING", 1),
-        patch.object(Matching, "_sort_in", lambda self: None),
+        patch.object(matching, "MAX_ROWS_PER_TASK_SCAN", 3),
+        patch.object(matching, "MIN_ROWS_TO_SAVE_CURSOR", 1),
+        patch.object(TaskMatcher, "_add_newly_ready_to_cursors", lambda self: None),
     ):
         failures = (simulate(seed).failure for seed in SPECIALISTS)
         found = next(islice((failure for failure in failures if failure is not None), 1))

@@ -15,9 +15,9 @@ from glassraft.jobqueue.machine.jobs import history
 from glassraft.raft import core, log
 from glassraft.replica import ready_loop
 from glassraft.simulation.checks import schedules as promised
-from glassraft.simulation.run import plan_of, simulate
+from glassraft.simulation.run import plan_run, simulate
 from glassraft.simulation.world import tunables
-from glassraft.simulation.world.tunable_table import KEPT, TUNABLES
+from glassraft.simulation.world.tunable_table import EXCLUDED_CONSTANTS, TUNABLES
 from tests.support.scripts import ROOT
 
 REPLICATED = tuple(f"glassraft.{package}." for package in ("raft", "replica", "jobqueue", "storage"))
@@ -55,10 +55,10 @@ def test_each_number_of_a_simulated_node_is_a_bound_or_said_to_be_none() -> None
     found = {
         path for module, source in modules() if module.__name__ in loaded for path in numbers(module, source)
     }
-    kept = set(" ".join(KEPT.values()).split())
+    kept = set(" ".join(EXCLUDED_CONSTANTS.values()).split())
     drawn = {path for path in found if not {path, path.rpartition(".")[0]} & kept}
     assert drawn == set(TUNABLES), (
-        "bound_table.py has to say of each number how a run reaches it, or why none does"
+        "tunable_table.py has to say of each number how a run reaches it, or why none does"
     )
     assert kept <= found | {path.rpartition(".")[0] for path in found}
 
@@ -76,10 +76,14 @@ def test_bounds_are_read_when_they_are_needed() -> None:
 
 
 def test_whoever_knows_a_bound_has_it_changed() -> None:
-    values = {"raft.core.APPLY_BATCH_ENTRIES": 1, "replica.schedules.CAUGHT_UP": 2}
-    with tunables.in_force(values):
-        assert (core.APPLY_BATCH_ENTRIES, ready_loop.APPLY_BATCH_ENTRIES, promised.CAUGHT_UP) == (1, 1, 2)
-    assert (core.APPLY_BATCH_ENTRIES, ready_loop.APPLY_BATCH_ENTRIES, promised.CAUGHT_UP) == (
+    values = {"raft.core.APPLY_BATCH_ENTRIES": 1, "replica.schedules.MAX_CATCH_UP_FIRINGS": 2}
+    with tunables.apply_overrides(values):
+        assert (core.APPLY_BATCH_ENTRIES, ready_loop.APPLY_BATCH_ENTRIES, promised.MAX_CATCH_UP_FIRINGS) == (
+            1,
+            1,
+            2,
+        )
+    assert (core.APPLY_BATCH_ENTRIES, ready_loop.APPLY_BATCH_ENTRIES, promised.MAX_CATCH_UP_FIRINGS) == (
         1_000,
         1_000,
         100,
@@ -87,8 +91,8 @@ def test_whoever_knows_a_bound_has_it_changed() -> None:
 
 
 def test_bounds_of_the_same_name_are_changed_apart() -> None:
-    with tunables.in_force({"jobqueue.machine.jobs.history.HISTORY_KEPT": 4}):
-        assert (history.HISTORY_KEPT, schedules.HISTORY_KEPT) == (4, 50)
+    with tunables.apply_overrides({"jobqueue.machine.jobs.history.MAX_JOB_HISTORY": 4}):
+        assert (history.MAX_JOB_HISTORY, schedules.MAX_FIRING_HISTORY) == (4, 50)
 
 
 @pytest.mark.thorough
@@ -98,13 +102,13 @@ def test_everything_is_as_usual_after_a_run() -> None:
         return {f"{module.__name__}.{name}": vars(module).get(name) for module, name in holders}
 
     before, slice_of_log, whole_turn = constants(), log.Log.slice, ready_loop.run_once
-    simulate(next(seed for seed in range(100) if plan_of(seed).settings.bounds))
+    simulate(next(seed for seed in range(100) if plan_run(seed).settings.bounds))
     assert constants() == before
     assert (log.Log.slice, ready_loop.run_once) == (slice_of_log, whole_turn)
 
 
 def test_a_run_with_small_bounds_comes_to_them_and_is_the_same_again() -> None:
-    seed = next(seed for seed in range(100) if "raft.log.TAIL_ENTRIES" in plan_of(seed).settings.bounds)
+    seed = next(seed for seed in range(100) if "raft.log.TAIL_ENTRIES" in plan_run(seed).settings.bounds)
     first, second = simulate(seed), simulate(seed)
     assert (first.steps, first.coverage, first.history) == (second.steps, second.coverage, second.history)
     assert first.coverage["runs_with_small_bounds"] == 1
@@ -112,7 +116,7 @@ def test_a_run_with_small_bounds_comes_to_them_and_is_the_same_again() -> None:
 
 
 def test_small_bounds_are_drawn_for_some_runs_and_each_of_them_for_some() -> None:
-    drawn = [tunables.draw(Random(seed)) for seed in range(1_000)]
+    drawn = [tunables.draw_overrides(Random(seed)) for seed in range(1_000)]
     small = [values for values in drawn if values]
     one_by_one = [values for values in small if values.get("raft.core.APPLY_BATCH_ENTRIES") == 1]
     assert 200 < len(one_by_one) < len(small) < 400
@@ -124,5 +128,5 @@ def test_each_bound_is_what_it_says(path: str) -> None:
     """Its small values are smaller, or for a period at least others, and the function is there to be watched."""
     bound = TUNABLES[path]
     usual = getattr(sys.modules[bound.module], bound.name)
-    assert all(type(value) is type(usual) and value != usual for value in bound.small)
-    assert (bound.before is None) != (bound.after is None)
+    assert all(type(value) is type(usual) and value != usual for value in bound.small_values)
+    assert (bound.check_before is None) != (bound.check_after is None)

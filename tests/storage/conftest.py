@@ -45,7 +45,7 @@ class Place:
 def short_wal(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> None:
     """Opening a file writes its write-ahead log to full length, 16 MiB: not in every test."""
     if "full_length_wal" not in request.fixturenames:
-        monkeypatch.setattr(RaftStore, "_lengthen_wal", lambda store: None)
+        monkeypatch.setattr(RaftStore, "_preallocate_wal", lambda store: None)
 
 
 @pytest.fixture

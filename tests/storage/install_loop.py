@@ -18,10 +18,10 @@ from random import Random
 from glassraft.raft.configuration import Configuration
 from glassraft.raft.messages import SnapshotMeta
 from glassraft.raft.ready import HardState, SnapshotChunk, SnapshotInstallation
-from glassraft.replica.snapshots import SnapshotKeeper
+from glassraft.replica.snapshots import SnapshotManager
 from glassraft.storage import node_files, snapshot_file
 from glassraft.storage.queue_store import QueueStore
-from glassraft.storage.snapshot_file import SnapshotNames
+from glassraft.storage.snapshot_file import SnapshotPaths
 from tests.storage.samples import IDENTITY, but, submissions
 
 STEPS = ("written", "checked", "placed", "committing", "installed", "opened", "removed")
@@ -48,8 +48,8 @@ def main(folder: Path, seed: str, step: str) -> None:
     source = QueueStore(folder / "node-2.queue.db", but(node_id=2))
     files = node_files.open_files(folder / "node-1.raft.db", IDENTITY)
     raft_file = folder / "node-1.raft.db"
-    names = SnapshotNames(raft_file)
-    keeper = SnapshotKeeper(names, files.raft.identity, files.queue, lambda work: None)
+    names = SnapshotPaths(raft_file)
+    keeper = SnapshotManager(names, files.raft.identity, files.queue, lambda work: None)
     files.raft.connection.set_trace_callback(
         lambda statement: killer.reached("committing") if statement == "COMMIT" else None
     )
@@ -60,7 +60,7 @@ def main(folder: Path, seed: str, step: str) -> None:
         source.apply(submissions(applied + 1, applied + random.randrange(1, 30)))
         source.commit()
         copy = folder / "copy.db"
-        made = snapshot_file.make(source.path, copy)
+        made = snapshot_file.create(source.path, copy)
         snapshot = SnapshotMeta(made.last, "s", made.size, made.sha256, Configuration((1, 2, 3)), 0)
         watching = sqlite3.connect(files.queue.path)
         watching.execute("SELECT count(*) FROM jobs").fetchone()
@@ -68,10 +68,10 @@ def main(folder: Path, seed: str, step: str) -> None:
         for offset in range(0, made.size, 40_000):
             keeper.write(SnapshotChunk(snapshot, offset, snapshot_file.read_chunk(copy, offset, 40_000)))
         killer.reached("written")
-        incoming = keeper._the_incoming(snapshot)
-        incoming.configuration = snapshot_file.check(incoming.path, snapshot, files.raft.identity)
+        incoming = keeper._require_incoming(snapshot)
+        incoming.configuration = snapshot_file.verify(incoming.path, snapshot, files.raft.identity)
         killer.reached("checked")
-        file, configuration = keeper.put_in_place(snapshot)
+        file, configuration = keeper.install_file(snapshot)
         killer.reached("placed")
         term += 1
         files.raft.install(
@@ -79,9 +79,9 @@ def main(folder: Path, seed: str, step: str) -> None:
         )
         print("has", made.last.index, flush=True)
         killer.reached("installed")
-        files.queue.go_on_from(file)
+        files.queue.switch_to_file(file)
         killer.reached("opened")
-        files.queue.remove_left()
+        files.queue.remove_old_files()
         killer.reached("removed")
         watching.close()
 

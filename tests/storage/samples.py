@@ -20,7 +20,7 @@ def but(**changes: object) -> Identity:
 def submission(index: int, term: int = 1, text: str = "x") -> Entry:
     """An entry that submits one job."""
     arguments = commands.check_submit([{"task": "nothing", "args": [index, text]}])
-    return Entry(index, term, "command", commands.envelope("Submit", arguments, START_MS + index))
+    return Entry(index, term, "command", commands.encode_command("Submit", arguments, START_MS + index))
 
 
 def submissions(first: int, last: int, term: int = 1, text: str = "x") -> list[Entry]:
@@ -31,7 +31,7 @@ def submissions(first: int, last: int, term: int = 1, text: str = "x") -> list[E
 def take(index: int, count: int = 1, term: int = 1) -> Entry:
     """An entry that leases jobs."""
     arguments = commands.check_take("w1", ["default"], count, 30_000)
-    return Entry(index, term, "command", commands.envelope("Take", arguments, START_MS + index))
+    return Entry(index, term, "command", commands.encode_command("Take", arguments, START_MS + index))
 
 
 def save(store: RaftStore, entries: Sequence[Entry], truncate_from: int | None = None) -> None:

@@ -45,8 +45,8 @@ def test_it_is_read_as_it_was_written(backup: Backup, tmp_path: Path) -> None:
         1_700_000_000_000,
         "1.2",
     )
-    with backup_file.opened(read.path) as connection:
-        assert backup_file.applied(connection, read.path).index == 0
+    with backup_file.open_database(read.path) as connection:
+        assert backup_file.read_applied_state(connection, read.path).index == 0
     read.copy_to(tmp_path / "copy.db")
     assert (tmp_path / "copy.db").read_bytes() == (tmp_path / "queue.db").read_bytes()
 
@@ -61,8 +61,8 @@ def test_anybody_opens_it_with_sqlite(backup: Backup) -> None:
 def test_it_is_read_from_a_windows_share(backup: Backup, monkeypatch: pytest.MonkeyPatch) -> None:
     r"""Of \\host\orders, Python writes file://host/orders, and SQLite takes no host."""
     monkeypatch.setattr(Path, "as_uri", lambda path: f"file:/{path}")
-    with backup_file.opened(backup.path) as connection:
-        assert backup_file.applied(connection, backup.path).index == 0
+    with backup_file.open_database(backup.path) as connection:
+        assert backup_file.read_applied_state(connection, backup.path).index == 0
 
 
 def breaking_off(content: bytes) -> Iterator[bytes]:
@@ -138,10 +138,10 @@ def test_what_is_wrong_with_it_is_said(
 def test_a_newer_queue_is_refused(tmp_path: Path, column: str) -> None:
     backup = write(tmp_path / "backup", queue_file(tmp_path / "q.db", f"UPDATE applied SET {column} = 99"))
     with (
-        backup_file.opened(backup.path) as connection,
+        backup_file.open_database(backup.path) as connection,
         pytest.raises(BadBackup, match=r"newer Glassraft.* 99"),
     ):
-        backup_file.applied(connection, backup.path)
+        backup_file.read_applied_state(connection, backup.path)
 
 
 def test_a_file_that_is_not_there(tmp_path: Path) -> None:

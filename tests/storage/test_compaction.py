@@ -12,11 +12,11 @@ from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition, SnapshotMeta
 from glassraft.raft.ready import HardState, SnapshotInstallation
 from glassraft.storage.identity import DamagedFile, WrongFile
 from glassraft.storage.raft_store import RaftStore
-from glassraft.storage.snapshot_file import SnapshotNames
+from glassraft.storage.snapshot_file import SnapshotPaths
 from tests.storage.conftest import Place
 from tests.storage.samples import IDENTITY, save, submissions
 
-CONFIGURATION = IDENTITY.configuration_text()
+CONFIGURATION = IDENTITY.encode_initial_configuration()
 
 
 def installation(index: int, term: int, *, keeps_log: bool) -> SnapshotInstallation:
@@ -112,7 +112,7 @@ def test_an_installed_snapshot_takes_the_whole_logs_place(made: Place) -> None:
     assert again.queue_file == "node-1.queue.50.db"
     log = again.load_log()
     assert (log.base, log.last) == (LogPosition(4, 50), LogPosition(4, 50))
-    assert again.load_history() == [(0, Configuration((1, 2, 3)))]
+    assert again.load_configurations() == [(0, Configuration((1, 2, 3)))]
 
 
 def test_what_follows_an_installed_snapshot_is_kept_truncated_and_saved_in_the_same_transaction(
@@ -181,4 +181,4 @@ def test_a_start_removes_what_snapshots_left(made: Place) -> None:
     assert not names & {f"node-1.{name}" for name in leftovers}
     assert others.exists()
     assert made.queue.exists()
-    assert SnapshotNames(made.raft).installed(7).name == "node-1.queue.7.db"
+    assert SnapshotPaths(made.raft).installed(7).name == "node-1.queue.7.db"

@@ -4,7 +4,7 @@ import pytest
 
 from glassraft.raft.configuration import Configuration, encode_configuration
 from glassraft.raft.messages import Entry
-from glassraft.storage.identity import Identity, WrongFile, read_identity, read_newest_members
+from glassraft.storage.identity import Identity, WrongFile, read_identity, read_latest_members
 from tests.storage.conftest import Place
 from tests.storage.samples import IDENTITY, but, save, submission
 
@@ -22,7 +22,7 @@ def change(index: int, term: int = 1) -> Entry:
 
 def test_a_new_cluster_has_the_configuration_that_it_is_made_of(made: Place) -> None:
     store = made.open_raft()
-    assert store.load_history() == [(0, THREE)]
+    assert store.load_configurations() == [(0, THREE)]
     assert store.load_addresses() == ADDRESSES
 
 
@@ -31,17 +31,17 @@ def test_a_configuration_is_there_again_after_a_restart(made: Place) -> None:
     save(store, [submission(1), change(2), submission(3)])
     store.close()
     again = made.open_raft()
-    assert again.load_history() == [(0, THREE), (2, FOUR)]
+    assert again.load_configurations() == [(0, THREE), (2, FOUR)]
     assert again.load_addresses() == WITH_FOURTH
     again.close()
-    assert read_newest_members(made.raft) == (2, WITH_FOURTH)
+    assert read_latest_members(made.raft) == (2, WITH_FOURTH)
 
 
 def test_a_configuration_goes_with_its_entry(made: Place) -> None:
     store = made.open_raft()
     save(store, [submission(1), change(2)])
     save(store, [submission(2, term=2)], truncate_from=2)
-    assert store.load_history() == [(0, THREE)]
+    assert store.load_configurations() == [(0, THREE)]
 
 
 def test_once_the_members_have_changed_the_configured_list_has_no_say(made: Place) -> None:
@@ -62,14 +62,14 @@ def test_a_server_that_joins_has_no_members_until_it_is_told(made: Place) -> Non
     made.raft.unlink()
     made.create(identity)
     store = made.open_raft()
-    assert store.load_history() == [(0, Configuration(()))]
+    assert store.load_configurations() == [(0, Configuration(()))]
     assert store.load_addresses() == {}
 
 
 def test_the_queue_knows_the_configuration_as_of_what_it_applied(made: Place) -> None:
     files = made.open()
     query = "SELECT configuration FROM applied"
-    assert files.queue.connection.execute(query).fetchone()[0] == IDENTITY.configuration_text()
+    assert files.queue.connection.execute(query).fetchone()[0] == IDENTITY.encode_initial_configuration()
     files.queue.apply([submission(1), change(2)])
     assert files.queue.connection.execute(query).fetchone()[0] == change(2).command
     assert files.queue.machine.now_ms >= 17

@@ -14,8 +14,8 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.machine import UnknownCommand
 from glassraft.raft.messages import Entry
 from glassraft.storage.identity import DiskFailed
-from glassraft.storage.queue_store import IDLE_READERS, QueueStore
-from glassraft.storage.sqlite_files import pages_of
+from glassraft.storage.queue_store import MAX_IDLE_READERS, QueueStore
+from glassraft.storage.sqlite_files import measure_space
 from tests.storage.conftest import Place
 from tests.storage.samples import IDENTITY, save, submission, submissions, take
 
@@ -44,12 +44,12 @@ def busy_log(length: int) -> list[Entry]:
 def test_what_is_applied_is_read_after_commit(made: Place) -> None:
     store = made.open().queue
     store.apply(submissions(1, 3))
-    with store.reading() as reader:
+    with store.open_reader() as reader:
         assert reader.stats()["applied_index"] == 0
-    assert store.own_reader().stats()["applied_index"] == 0, "the applied row is written by commit"
-    assert store.own_reader().get(ids.to_text(ids.number(2, 0))) is not None
+    assert store.uncommitted_reader().stats()["applied_index"] == 0, "the applied row is written by commit"
+    assert store.uncommitted_reader().get(ids.to_text(ids.make_id(2, 0))) is not None
     store.commit()
-    with store.reading() as reader:
+    with store.open_reader() as reader:
         assert reader.stats()["applied_index"] == 3
 
 
@@ -266,7 +266,7 @@ def test_readers_never_wait_for_the_writer_nor_the_writer_for_them(made: Place) 
     store = made.open().queue
     store.apply(submissions(1, 3))
     store.commit()
-    with store.reading() as reader:
+    with store.open_reader() as reader:
         reader._connection.execute("BEGIN")
         assert reader.stats()["applied_index"] == 3
         store.apply(submissions(4, 6))
@@ -278,34 +278,34 @@ def test_readers_never_wait_for_the_writer_nor_the_writer_for_them(made: Place) 
 
 def test_a_readers_connection_is_used_again_also_after_an_error(made: Place) -> None:
     store = made.open().queue
-    with store.reading() as reader:
+    with store.open_reader() as reader:
         first = reader._connection
-    with pytest.raises(BadArgument), store.reading() as reader:
+    with pytest.raises(BadArgument), store.open_reader() as reader:
         reader.list(state="nonsense")
-    with store.reading() as reader:
+    with store.open_reader() as reader:
         assert reader._connection is first
 
 
 def test_no_more_idle_readers_are_kept_than_a_few(made: Place) -> None:
     store = made.open().queue
-    together = threading.Barrier(3 * IDLE_READERS)
+    together = threading.Barrier(3 * MAX_IDLE_READERS)
 
     def read() -> None:
-        with store.reading() as reader:
+        with store.open_reader() as reader:
             reader.stats()
             together.wait(20)
 
-    threads = [threading.Thread(target=read) for _ in range(3 * IDLE_READERS)]
+    threads = [threading.Thread(target=read) for _ in range(3 * MAX_IDLE_READERS)]
     for thread in threads:
         thread.start()
     for thread in threads:
         thread.join()
-    assert len(store._readers._idle) == IDLE_READERS
+    assert len(store._readers._idle) == MAX_IDLE_READERS
 
 
 def test_a_reader_cannot_write(made: Place) -> None:
     store = made.open().queue
-    with pytest.raises(DiskFailed, match="readonly"), store.reading() as reader:
+    with pytest.raises(DiskFailed, match="readonly"), store.open_reader() as reader:
         reader._connection.execute("DELETE FROM jobs")
 
 
@@ -324,9 +324,9 @@ def test_what_is_removed_is_free_within_the_file(place: Place) -> None:
         connection.execute("CREATE TABLE large (text)")
         connection.executemany("INSERT INTO large VALUES (?)", [("x" * 10_000,)] * 100)
         connection.commit()
-        full = pages_of(connection)
+        full = measure_space(connection)
         connection.execute("DROP TABLE large")
         connection.commit()
-        left = pages_of(connection)
+        left = measure_space(connection)
     assert full.used + full.free == left.used + left.free
     assert left.free - full.free > 1_000_000

@@ -16,7 +16,7 @@ from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition
 from glassraft.raft.ready import HardState
 from glassraft.storage import raft_store as raft_stores
 from glassraft.storage.identity import DiskFailed
-from glassraft.storage.raft_store import CHECKPOINT_PAGES, PAGE_BYTES, READ_BYTES, RaftStore
+from glassraft.storage.raft_store import CHECKPOINT_PAGES, PAGE_BYTES, READ_BATCH_BYTES, RaftStore
 from glassraft.util import fsync
 from tests.storage.conftest import Place
 from tests.storage.samples import IDENTITY, save, submissions
@@ -28,7 +28,7 @@ def test_what_a_killed_process_wrote_is_synced_before_it_counts(
     """The server promises what it finds without another save."""
     synced: list[Path] = []
     monkeypatch.setattr(fsync, "sync_file", synced.append)
-    monkeypatch.setattr(fsync, "sync_folder", synced.append)
+    monkeypatch.setattr(fsync, "sync_directory", synced.append)
     made.open_raft()
     assert synced == [made.raft.with_name("node-1.raft.db-wal"), made.raft.parent]
 
@@ -143,7 +143,7 @@ def test_an_error_in_the_middle_of_a_save_leaves_nothing_of_it(
     store.connection = real
     assert not real.in_transaction
     assert store.hard_state == HardState(1, 2)
-    assert store.persisted(LogPosition(1, 10)) == Persisted(HardState(1, 2), LogPosition(1, 10))
+    assert store.persisted_input(LogPosition(1, 10)) == Persisted(HardState(1, 2), LogPosition(1, 10))
     store.close()
     again = made.open_raft()
     assert again.hard_state == HardState(1, 2)
@@ -228,7 +228,7 @@ def test_the_tail_in_memory_is_bounded_by_entries_and_older_ones_are_read(made: 
     save(store, [Entry(index, 1, "command", str(index)) for index in range(1, last + 1)])
     reads: list[tuple[int, int]] = []
     log = store.load_log()
-    log._read = lambda first, last: reads.append((first, last)) or store.read_some(first, last)  # type: ignore[func-returns-value]
+    log._read = lambda first, last: reads.append((first, last)) or store.read_batch(first, last)  # type: ignore[func-returns-value]
     newest = log.slice(last - TAIL_ENTRIES + 1, max_entries=1 << 30, max_bytes=1 << 30)
     assert len(newest) == TAIL_ENTRIES
     assert not reads
@@ -257,12 +257,12 @@ def test_an_entry_larger_than_the_tail_is_read_from_the_disk(made: Place) -> Non
 def test_reading_back_takes_bounded_memory(made: Place) -> None:
     """A follower far behind, and large commands: what one batch cannot carry is not read for it."""
     store = made.open_raft()
-    command = "x" * (READ_BYTES // 4)
+    command = "x" * (READ_BATCH_BYTES // 4)
     save(store, [Entry(index, 1, "command", command) for index in range(1, 41)])
-    found = store.read_some(1, 40)
+    found = store.read_batch(1, 40)
     assert [entry.index for entry in found] == list(range(1, len(found) + 1))
-    assert READ_BYTES <= held_bytes(found) < READ_BYTES + len(command)
-    assert store.read_some(40, 40)[0].index == 40
+    assert READ_BATCH_BYTES <= held_bytes(found) < READ_BATCH_BYTES + len(command)
+    assert store.read_batch(40, 40)[0].index == 40
 
 
 def test_the_log_of_an_empty_file(made: Place) -> None:

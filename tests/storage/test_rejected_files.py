@@ -23,7 +23,7 @@ from glassraft.storage.identity import (
     Identity,
     WrongFile,
     read_identity,
-    translated_errors,
+    translate_storage_errors,
 )
 from glassraft.storage.raft_store import RaftStore
 from glassraft.util import fsync
@@ -185,7 +185,7 @@ def test_an_unknown_error_of_sqlite_is_not_called_damage(made: Place) -> None:
     with (
         pytest.raises(StorageError, match=r"SQLITE_ERROR.*nothing against the file") as refused,
         closing(sqlite3.connect(made.raft)) as connection,
-        translated_errors(made.raft),
+        translate_storage_errors(made.raft),
     ):
         connection.execute("SELECT term FROM hard_state STRICTLY SPEAKING")
     assert not isinstance(refused.value, DamagedFile | DiskFailed)
@@ -243,7 +243,7 @@ def test_a_node_half_made_can_be_made_again(
     place: Place, monkeypatch: pytest.MonkeyPatch, files_done: int
 ) -> None:
     """Killed while it made its files: none has its name before it is whole."""
-    stamp = sqlite_files.stamp_header
+    stamp = sqlite_files.write_header
     calls = itertools.count()
 
     def stamp_or_die(connection: sqlite3.Connection) -> None:
@@ -252,7 +252,7 @@ def test_a_node_half_made_can_be_made_again(
         stamp(connection)
 
     with monkeypatch.context() as patched:
-        patched.setattr(sqlite_files, "stamp_header", stamp_or_die)
+        patched.setattr(sqlite_files, "write_header", stamp_or_die)
         with pytest.raises(KeyboardInterrupt):
             place.create()
     assert (place.queue.exists(), place.raft.exists()) == (files_done == 1, False)

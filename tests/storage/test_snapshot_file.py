@@ -31,14 +31,14 @@ def filled(place: Place, count: int = 20) -> NodeFiles:
 
 
 def snapshot_of(place: Place, target: Path) -> SnapshotMeta:
-    made = snapshot_file.make(place.queue, target)
+    made = snapshot_file.create(place.queue, target)
     return SnapshotMeta(made.last, "s", made.size, made.sha256, VOTERS, 0)
 
 
 def test_a_snapshot_is_what_was_committed_while_the_writer_goes_on(made: Place, tmp_path: Path) -> None:
     files = filled(made)
     files.queue.apply(submissions(21, 25))  # not committed
-    snapshot = snapshot_file.make(made.queue, tmp_path / "s.db")
+    snapshot = snapshot_file.create(made.queue, tmp_path / "s.db")
     files.queue.apply(submissions(26, 30))
     assert snapshot.last == LogPosition(1, 20)
     assert snapshot.size == (tmp_path / "s.db").stat().st_size
@@ -49,16 +49,16 @@ def test_no_snapshot_is_made_that_would_fill_the_disk(
     made: Place, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     filled(made)
-    usage = shutil.disk_usage(tmp_path)._replace(free=snapshot_file.LEFT_FREE_BYTES + 4_096)
+    usage = shutil.disk_usage(tmp_path)._replace(free=snapshot_file.MIN_FREE_DISK_BYTES + 4_096)
     monkeypatch.setattr(shutil, "disk_usage", lambda _: usage)
     with pytest.raises(DiskFailed, match=r"needs [0-9,]+ free"):
-        snapshot_file.make(made.queue, tmp_path / "s.db")
+        snapshot_file.create(made.queue, tmp_path / "s.db")
     assert not (tmp_path / "s.db").exists()
 
 
 def test_a_snapshot_says_nothing_of_its_makers_log_or_vote(made: Place, tmp_path: Path) -> None:
     filled(made)
-    snapshot_file.make(made.queue, tmp_path / "s.db")
+    snapshot_file.create(made.queue, tmp_path / "s.db")
     with sqlite3.connect(tmp_path / "s.db") as connection:
         tables = {
             name for (name,) in connection.execute("SELECT name FROM sqlite_master WHERE type = 'table'")
@@ -72,9 +72,9 @@ def test_a_checked_snapshot_is_another_nodes_queue(made: Place, tmp_path: Path) 
     target = tmp_path / "s.db"
     snapshot = snapshot_of(made, target)
     other = but(node_id=2)
-    assert snapshot_file.check(target, snapshot, other) == IDENTITY.configuration_text()
+    assert snapshot_file.verify(target, snapshot, other) == IDENTITY.encode_initial_configuration()
     placed = tmp_path / "node-2.queue.20.db"
-    snapshot_file.put_in_place(target, placed)
+    snapshot_file.rename_durably(target, placed)
     queue = QueueStore(placed, other)
     try:
         assert queue.machine.digest == files.queue.machine.digest
@@ -93,7 +93,7 @@ def test_one_wrong_byte_is_found(made: Place, tmp_path: Path, at: float) -> None
     data[int(at * len(data))] ^= 1
     target.write_bytes(data)
     with pytest.raises(DamagedFile, match="SHA-256"):
-        snapshot_file.check(target, snapshot, IDENTITY)
+        snapshot_file.verify(target, snapshot, IDENTITY)
 
 
 def test_a_snapshot_that_lies_is_found(made: Place, tmp_path: Path) -> None:
@@ -106,22 +106,22 @@ def test_a_snapshot_that_lies_is_found(made: Place, tmp_path: Path) -> None:
         replace(snapshot, configuration=Configuration((1, 2))),
     ):
         with pytest.raises(DamagedFile):
-            snapshot_file.check(target, lie, IDENTITY)
+            snapshot_file.verify(target, lie, IDENTITY)
     with pytest.raises(DamagedFile):
-        snapshot_file.check(target, snapshot, but(cluster_id="another"))
+        snapshot_file.verify(target, snapshot, but(cluster_id="another"))
 
 
 def test_damage_that_its_maker_has_not_seen_is_found(made: Place, tmp_path: Path) -> None:
     filled(made, 200)
     target = tmp_path / "s.db"
-    snapshot_file.make(made.queue, target)
+    snapshot_file.create(made.queue, target)
     data = bytearray(target.read_bytes())
     for offset in range(4096 * 3, len(data), 4096):
         data[offset : offset + 64] = b"\xff" * 64
     target.write_bytes(data)
     bad = SnapshotMeta(LogPosition(1, 200), "s", len(data), hashlib.sha256(data).hexdigest(), VOTERS, 0)
     with pytest.raises(DamagedFile):
-        snapshot_file.check(target, bad, IDENTITY)
+        snapshot_file.verify(target, bad, IDENTITY)
 
 
 def test_chunks_come_together_to_the_same_file(made: Place, tmp_path: Path) -> None:
@@ -136,7 +136,7 @@ def test_chunks_come_together_to_the_same_file(made: Place, tmp_path: Path) -> N
 def test_no_room_for_a_snapshot_leaves_none(made: Place, tmp_path: Path) -> None:
     filled(made)
     with pytest.raises(DiskFailed):
-        snapshot_file.make(made.queue, tmp_path / "nowhere" / "s.db")
+        snapshot_file.create(made.queue, tmp_path / "nowhere" / "s.db")
 
 
 def test_a_queue_goes_on_from_a_snapshot_while_somebody_reads_the_old_file(
@@ -145,11 +145,11 @@ def test_a_queue_goes_on_from_a_snapshot_while_somebody_reads_the_old_file(
     files = filled(made)
     target = tmp_path / "node-1.queue.20.db"
     snapshot = snapshot_of(made, target)
-    snapshot_file.check(target, snapshot, IDENTITY)
+    snapshot_file.verify(target, snapshot, IDENTITY)
     files.queue.apply(submissions(21, 22))
-    removal = threading.Thread(target=files.queue.remove_left)
-    with files.queue.reading() as reader:
-        files.queue.go_on_from(target.name)
+    removal = threading.Thread(target=files.queue.remove_old_files)
+    with files.queue.open_reader() as reader:
+        files.queue.switch_to_file(target.name)
         removal.start()
         assert len(reader.list()["jobs"]) == 20, "who reads the old file reads on"
         assert made.queue.exists()
@@ -158,7 +158,7 @@ def test_a_queue_goes_on_from_a_snapshot_while_somebody_reads_the_old_file(
     assert not made.queue.exists()
     files.queue.apply(submissions(21, 23))
     files.queue.commit()
-    with files.queue.reading() as reader:
+    with files.queue.open_reader() as reader:
         assert len(reader.list()["jobs"]) == 23
 
 

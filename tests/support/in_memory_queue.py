@@ -6,7 +6,7 @@ import time
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from glassraft.client.workers import completed_as_wire
+from glassraft.client.workers import completion_to_wire
 from glassraft.errors import GlassraftError
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
@@ -49,11 +49,11 @@ class MachineQueue:
             raise Unreachable("no leader")
         with self.lock:
             passed_ms = time.time_ns() // 1_000_000 - self.began_ms
-            text = commands.envelope(op, arguments, self.began_ms + int(passed_ms * PACE))
+            text = commands.encode_command(op, arguments, self.began_ms + int(passed_ms * PACE))
             outcome = self.machine.apply(self.machine.applied_index + 1, 1, "command", text)
             self.machine.flush()
-        assert outcome.answer is not None
-        return outcome.answer.get("jobs")
+        assert outcome.response is not None
+        return outcome.response.get("jobs")
 
     def submit(self, task: str, *args: Any, **options: Any) -> str:
         arguments = commands.check_submit([{"task": task, "args": list(args), **options}])
@@ -89,7 +89,7 @@ class MachineQueue:
             self.most_taken = max(self.most_taken, len(taken))
             if taken:
                 with self.lock:
-                    return self.reader.details([ids.from_text(job) for job, _ in taken])
+                    return self.reader.get_claimed_jobs([ids.from_text(job) for job, _ in taken])
             if time.monotonic() >= deadline:
                 return []
             time.sleep(0.01)
@@ -104,7 +104,7 @@ class MachineQueue:
         return self.one("Fail", commands.check_fail([[job, token, error, traceback, retry]]))
 
     def complete_many(self, items: Iterable[Sequence[Any]]) -> Any:
-        wire = [list(completed_as_wire(item)) for item in items]
+        wire = [list(completion_to_wire(item)) for item in items]
         self.reported.append(len(wire))
         return self.command("Complete", commands.check_complete(wire))
 

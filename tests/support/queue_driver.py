@@ -58,22 +58,24 @@ class QueueDriver:
     def tick(self, ms: int = 0) -> Outcome:
         """Time goes by, and the machine learns of it."""
         self.pass_time(ms)
-        return self.command("Tick", commands.tick())
+        return self.command("Tick", commands.encode_tick())
 
     def new_leader(self, gap_ms: int) -> Outcome:
         """No leader for a while; then a new one begins its term."""
         self.pass_time(gap_ms)
-        return self.apply("noop", commands.opening(self.now_ms))
+        return self.apply("noop", commands.encode_noop(self.now_ms))
 
     def command(self, op: str, arguments: str, session: str = "", number: int = 0, low: int = 0) -> Outcome:
         session = commands.check_session(session, number, low)
-        return self.apply("command", commands.envelope(op, arguments, self.now_ms, session, number, low))
+        return self.apply(
+            "command", commands.encode_command(op, arguments, self.now_ms, session, number, low)
+        )
 
     def answer(self, op: str, arguments: str) -> list[Any]:
         outcome = self.command(op, arguments)
-        assert outcome.refusal is None
-        assert outcome.answer is not None
-        jobs: list[Any] = outcome.answer["jobs"]
+        assert outcome.rejection is None
+        assert outcome.response is not None
+        jobs: list[Any] = outcome.response["jobs"]
         return jobs
 
     def submit(self, task: str = "task", **options: Any) -> str:
@@ -125,8 +127,8 @@ class QueueDriver:
 
     def set_queue(self, queue: str = "default", **settings: Any) -> dict[str, Any]:
         outcome = self.command("SetQueue", commands.check_set_queue(queue, settings))
-        assert outcome.answer is not None
-        return outcome.answer
+        assert outcome.response is not None
+        return outcome.response
 
     def set_cluster(self, **settings: Any) -> dict[str, Any]:
         answer = self.told("SetCluster", check_set_cluster(settings))
@@ -149,13 +151,15 @@ class QueueDriver:
         meant = {"version": version, "due_ms": due_ms, **other}
         meant.setdefault("for_ms", meant["due_ms"])
         next_ms = meant["due_ms"] + 60_000 if next_ms is None else next_ms
-        return self.told("FireSchedule", schedule_options.fire(name, next_ms=next_ms, **meant))
+        return self.told(
+            "FireSchedule", schedule_options.encode_fire_schedule(name, next_ms=next_ms, **meant)
+        )
 
     def told(self, op: str, arguments: str) -> dict[str, Any]:
         """What a command that is not about items answers."""
         outcome = self.command(op, arguments)
-        assert outcome.answer is not None, outcome.refusal
-        return outcome.answer
+        assert outcome.response is not None, outcome.rejection
+        return outcome.response
 
     def purge(self, *jobs: str) -> list[Any]:
         return self.answer("Purge", commands.check_purge(jobs))
@@ -173,7 +177,7 @@ class QueueDriver:
 
     def resolve(self) -> None:
         """Ticks back to back while something is due, as a leader does."""
-        while self.machine.wants_tick(self.now_ms):
+        while self.machine.needs_tick(self.now_ms):
             self.tick()
 
 

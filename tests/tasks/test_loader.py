@@ -21,12 +21,12 @@ if __name__ == "__main__":
     import json, os, threading
     import email, queue as before
     from glassraft import JobQueue, Worker
-    from glassraft.tasks.loader import import_named
+    from glassraft.tasks.loader import import_task_module
     from glassraft.tasks.registry import TASKS
 
     os.chdir({folder!r})
     for named in {named!r}:
-        import_named(named)
+        import_task_module(named)
     import calendar, email.mime, queue
     assert queue is before and calendar.monthrange
     with JobQueue.embedded() as jobs:

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from glassraft.cli.task_arguments import read_arguments
+from glassraft.cli.task_arguments import parse_task_arguments
 from glassraft.cli.task_modules import load_tasks
 from glassraft.errors import BadArgument
 from glassraft.tasks import registry
@@ -189,8 +189,8 @@ def test_a_signature_is_worked_out_once_for_all_jobs_and_options(monkeypatch: py
     @registry.task(name="doubles")
     def doubles(number: int) -> None: ...
 
-    asked, signature_of = [], registry.signature_of
-    monkeypatch.setattr(registry, "signature_of", lambda function: asked.append(1) or signature_of(function))
+    asked, signature_of = [], registry.get_signature
+    monkeypatch.setattr(registry, "get_signature", lambda function: asked.append(1) or signature_of(function))
     for number in range(3):
         doubles.options(priority=number).spec(number)
     with pytest.raises(BadArgument, match="too many"):
@@ -214,7 +214,7 @@ def test_what_is_imported_for_type_checkers_alone_may_be_an_annotation(imported:
     total = imported(f"@task\ndef total(price: {price}, count: int): return price * count\n").total
     assert total.spec(3, count=4)["args"] == (3,)
     assert total.call.startswith("total(price: 'Decimal', count: ")
-    assert read_arguments(["3", "4"], total.function) == [3, 4]
+    assert parse_task_arguments(["3", "4"], total.function) == [3, 4]
     with pytest.raises(BadArgument, match="missing a required argument: 'count'; it is called total"):
         total.spec(3)
 

@@ -14,7 +14,7 @@ import pytest
 from glassraft import AsyncJobQueue, JobQueue, using
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.commands.job_options import MAX_TRACE
+from glassraft.jobqueue.commands.job_options import MAX_TRACE_CONTEXT_LENGTH
 from glassraft.tasks import tracing
 from glassraft.worker import Worker, fetcher
 from tests.support.queue_driver import QueueDriver
@@ -27,7 +27,7 @@ PARENT = "00-" + "a1" * 16 + "-" + "b2" * 8 + "-01"
 
 
 def forget_the_library() -> None:
-    tracing._is_installed.cache_clear()
+    tracing._is_opentelemetry_installed.cache_clear()
     for name in [name for name in sys.modules if name.split(".")[0] == "opentelemetry"]:
         del sys.modules[name]
 
@@ -173,7 +173,7 @@ def test_a_trace_that_was_given_stays(queue: JobQueue) -> None:
 
 
 def test_what_does_not_fit_stays_behind_and_never_keeps_a_job_from_its_queue(queue: JobQueue) -> None:
-    with span(baggage="x" * MAX_TRACE, tracestate="vendor=1"):
+    with span(baggage="x" * MAX_TRACE_CONTEXT_LENGTH, tracestate="vendor=1"):
         trace = queue.get(queue.submit("t"))["trace"]
     assert trace.keys() == {"traceparent", "tracestate"}
 
@@ -204,7 +204,8 @@ def test_a_job_keeps_its_trace_and_tells_whoever_takes_it(queue_driver: QueueDri
     queue_driver.submit()
     assert queue_driver.get(job)["trace"] == trace
     taken = [
-        queue_driver.reader.details([commands.ids.from_text(job)]) for job, _ in queue_driver.take(count=2)
+        queue_driver.reader.get_claimed_jobs([commands.ids.from_text(job)])
+        for job, _ in queue_driver.take(count=2)
     ]
     assert [each.get("trace") for [each] in taken] == [trace, None]
 
@@ -217,7 +218,9 @@ def test_who_meets_a_keys_holder_leaves_it_its_trace(queue_driver: QueueDriver) 
     assert (shown["args"], shown["trace"]) == ([2], {"traceparent": PARENT})
 
 
-@pytest.mark.parametrize("wrong", [7, "00-", [], {"traceparent": 1}, {1: "a"}, {"baggage": "x" * MAX_TRACE}])
+@pytest.mark.parametrize(
+    "wrong", [7, "00-", [], {"traceparent": 1}, {1: "a"}, {"baggage": "x" * MAX_TRACE_CONTEXT_LENGTH}]
+)
 def test_a_trace_is_an_object_of_texts_up_to_1_kib(wrong: object) -> None:
     with pytest.raises(BadArgument, match="trace"):
         commands.check_submit([{"task": "t", "trace": wrong}])

@@ -9,51 +9,51 @@ from glassraft.util import argparse_types
 
 
 def test_numbers_within_their_bounds_are_read() -> None:
-    assert [argparse_types.at_least(0)("0"), argparse_types.at_least(3)("12")] == [0, 12]
-    assert [argparse_types.above_0("0.5"), argparse_types.above_0("1e3")] == [0.5, 1000.0]
+    assert [argparse_types.int_at_least(0)("0"), argparse_types.int_at_least(3)("12")] == [0, 12]
+    assert [argparse_types.positive_float("0.5"), argparse_types.positive_float("1e3")] == [0.5, 1000.0]
 
 
 @pytest.mark.parametrize("text", ["2", "-5", "3.5", "nan", "many", ""])
 def test_other_numbers_are_no_whole_ones(text: str) -> None:
     with pytest.raises(ArgumentTypeError, match="from 3 on"):
-        argparse_types.at_least(3)(text)
+        argparse_types.int_at_least(3)(text)
 
 
 @pytest.mark.parametrize("text", ["0", "-1", "nan", "inf", "soon", ""])
 def test_other_numbers_are_not_above_0(text: str) -> None:
     with pytest.raises(ArgumentTypeError, match="above 0"):
-        argparse_types.above_0(text)
+        argparse_types.positive_float(text)
 
 
 @pytest.mark.parametrize(
     ("program", "given"),
     [
-        ("evaluation.anatomy", "--submissions 3"),
-        ("evaluation.catch_up", "--jobs -1"),
-        ("evaluation.costs", "--runs 0"),
-        ("evaluation.crowd", "--jobs 9"),
-        ("evaluation.cycle", "--runs 0"),
-        ("evaluation.cycle", "--jobs 600"),
-        ("evaluation.effects", "--jobs 0"),
-        ("evaluation.elections", "--trials 0"),
-        ("evaluation.endurance", "--rounds 0"),
-        ("evaluation.endurance", "--nodes 2"),
-        ("evaluation.footprint", "--jobs -1"),
-        ("evaluation.gaps", "--trials 0"),
-        ("evaluation.latency", "--runs 0"),
-        ("evaluation.outage", "--down nan"),
-        ("evaluation.outage", "--down -1"),
-        ("evaluation.real_elections", "--trials 0"),
-        ("evaluation.steady", "--minutes inf"),
-        ("evaluation.steady", "--minutes 0.05"),
-        ("evaluation.watching", "--runs 0"),
-        ("evaluation.watching", "--window-core -1"),
+        ("evaluation.benchmarks.latency_breakdown", "--submissions 3"),
+        ("evaluation.benchmarks.catch_up", "--jobs -1"),
+        ("evaluation.benchmarks.settings_overhead", "--runs 0"),
+        ("evaluation.benchmarks.backlog", "--jobs 9"),
+        ("evaluation.benchmarks.end_to_end", "--runs 0"),
+        ("evaluation.benchmarks.end_to_end", "--jobs 600"),
+        ("evaluation.benchmarks.exactly_once", "--jobs 0"),
+        ("evaluation.benchmarks.simulated_elections", "--trials 0"),
+        ("evaluation.benchmarks.kill_loop", "--rounds 0"),
+        ("evaluation.benchmarks.kill_loop", "--nodes 2"),
+        ("evaluation.benchmarks.footprint", "--jobs -1"),
+        ("evaluation.benchmarks.failover", "--trials 0"),
+        ("evaluation.benchmarks.latency", "--runs 0"),
+        ("evaluation.benchmarks.outage", "--down nan"),
+        ("evaluation.benchmarks.outage", "--down -1"),
+        ("evaluation.benchmarks.real_elections", "--trials 0"),
+        ("evaluation.benchmarks.soak", "--minutes inf"),
+        ("evaluation.benchmarks.soak", "--minutes 0.05"),
+        ("evaluation.benchmarks.gui_overhead", "--runs 0"),
+        ("evaluation.benchmarks.gui_overhead", "--window-core -1"),
         ("evaluation.__main__", "--nodes 2"),
         ("evaluation.__main__", "all --nodes 2"),
         ("evaluation.__main__", "all --steady nan"),
         ("evaluation.__main__", "faults --minutes nan"),
         ("evaluation.__main__", "peers --rounds 0"),
-        ("evaluation.power_loss.__main__", "--runs 0"),
+        ("evaluation.power_loss.cli", "--runs 0"),
         ("simulation.__main__", "--seeds 3 --jobs 0"),
         ("simulation.__main__", "--seeds 0"),
         ("simulation.__main__", "--failures 0"),

@@ -4,7 +4,7 @@ import os
 
 import pytest
 
-from glassraft.util.at_fork import begin_in_each_process
+from glassraft.util.at_fork import init_now_and_after_fork
 from tests.support.forks import in_a_fork
 
 
@@ -14,13 +14,13 @@ class Begun:
     def __init__(self) -> None:
         self.processes: list[int] = []
 
-    def begin(self) -> None:
+    def init_process_state(self) -> None:
         self.processes.append(os.getpid())
 
 
 @pytest.mark.skipif(not hasattr(os, "fork"), reason="nothing is forked off there")
 def test_it_has_begun_before_anything_else_happens_there() -> None:
     thing = Begun()
-    begin_in_each_process(thing)
+    init_now_and_after_fork(thing)
     assert thing.processes == [os.getpid()]
     assert in_a_fork(lambda: str(thing.processes[1:] == [os.getpid()])) == "True"

@@ -24,17 +24,17 @@ from tests.support.scripts import ROOT, run_script, start_script
     ],
 )
 def test_what_acts_on_a_terminal_is_spelled_out(text: str, shown: str) -> None:
-    assert console.in_line(text) == shown
-    assert console.in_line(shown) == shown
+    assert console.escape_line(text) == shown
+    assert console.escape_line(shown) == shown
 
 
 def test_lines_of_their_own_stay() -> None:
-    assert console.in_lines("a\r\n\tb\x1b\rc\n") == "a\n\tb\\x1b\\rc\n"
+    assert console.escape_multiline("a\r\n\tb\x1b\rc\n") == "a\n\tb\\x1b\\rc\n"
 
 
 def test_columns_are_those_of_a_terminal() -> None:
-    assert [console.width(text) for text in ("abc", "邮件", "e\u0301")] == [3, 4, 1]
-    assert [console.cut("邮件 is mail", columns) for columns in (12, 11, 6, 2)] == [
+    assert [console.display_width(text) for text in ("abc", "邮件", "e\u0301")] == [3, 4, 1]
+    assert [console.truncate_to_width("邮件 is mail", columns) for columns in (12, 11, 6, 2)] == [
         "邮件 is mail",
         "邮件 is ...",
         "邮...",
@@ -46,7 +46,7 @@ def test_characters_that_an_encoding_lacks_are_spelled_out(monkeypatch: pytest.M
     output = io.TextIOWrapper(io.BytesIO(), encoding="ascii")
     monkeypatch.setattr(sys, "stdout", output)
 
-    @console.program
+    @console.cli_entry_point
     def main(text: str) -> int:
         print(text)
         return 3
@@ -55,7 +55,7 @@ def test_characters_that_an_encoding_lacks_are_spelled_out(monkeypatch: pytest.M
     assert output.buffer.getvalue() == rb"\u0141\xf3d\u017a \ud83d" + os.linesep.encode()  # type: ignore[attr-defined]
 
 
-@console.program
+@console.cli_entry_point
 def interrupted() -> int:
     raise KeyboardInterrupt
 
@@ -91,7 +91,8 @@ def test_programs_that_end_without_a_word_at_ctrl_c_still_do() -> None:
         ["jobs.py", "--help"],
         [
             "-c",
-            "import sys; from glassraft.util import console; console.program(lambda: print('x' * 10**6) or 0)()",
+            "import sys; from glassraft.util import console; console.cli_entry_point(lambda: "
+            "print('x' * 10**6) or 0)()",
         ],
     ],
 )
@@ -145,9 +146,9 @@ def test_a_program_without_an_output_has_an_empty_one(tmp_path: Path) -> None:
     """Else what it starts would write into whatever was opened first."""
     text = f"""
 import os, subprocess, sys
-from glassraft.util.console import open_standard_files
+from glassraft.util.console import ensure_standard_streams
 os.close(1)
-open_standard_files()
+ensure_standard_streams()
 with open({str(tmp_path / "mine")!r}, "w") as file:
     subprocess.run(["echo", "theirs"], check=True)
     print(os.fstat(file.fileno()).st_size, file=sys.stderr)
@@ -160,8 +161,8 @@ os._exit(0)
 def test_nothing_fails_by_printing_what_nobody_reads(tmp_path: Path) -> None:
     text = """
 import os, stat, time
-from glassraft.util.hangup import go_on_unread
-go_on_unread()
+from glassraft.util.hangup import discard_output_on_broken_pipe
+discard_output_on_broken_pipe()
 print("first", flush=True)
 while stat.S_ISFIFO(os.fstat(1).st_mode):
     time.sleep(0.001)

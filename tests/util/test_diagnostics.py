@@ -28,15 +28,15 @@ def test_what_goes_on_is_told_once_and_after_a_while_again(
     now = [1_000.0]
     monkeypatch.setattr(diagnostics.time, "monotonic", lambda: now[0])
     complaint = RateLimitedWarning("it is over")
-    complaint.end()
+    complaint.clear()
     for why in ("one", "two", "one", "two"):  # two threads may meet two reasons
-        complaint.tell(why)
+        complaint.warn(why)
     assert capsys.readouterr().err == "one\ntwo\n"
-    now[0] += diagnostics.AGAIN_S
-    complaint.tell("one")
-    complaint.end()
-    complaint.end()
-    complaint.tell("one")
+    now[0] += diagnostics.WARNING_REPEAT_INTERVAL_S
+    complaint.warn("one")
+    complaint.clear()
+    complaint.clear()
+    complaint.warn("one")
     assert capsys.readouterr().err == "one\nit is over\none\n"
 
 

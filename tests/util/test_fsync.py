@@ -11,12 +11,12 @@ from glassraft.util import fsync
 def synced(monkeypatch: pytest.MonkeyPatch) -> set[Path]:
     """The folders whose names were made durable."""
     folders: set[Path] = set()
-    monkeypatch.setattr(fsync, "sync_folder", folders.add)
+    monkeypatch.setattr(fsync, "sync_directory", folders.add)
     return folders
 
 
 def test_each_new_folder_has_its_name_synced(tmp_path: Path, synced: set[Path]) -> None:
-    fsync.make_folder(tmp_path / "a" / "b")
+    fsync.make_directory_durably(tmp_path / "a" / "b")
     assert (tmp_path / "a" / "b").is_dir()
     assert synced == {tmp_path, tmp_path / "a"}
 
@@ -25,7 +25,7 @@ def test_a_folder_that_somebody_made_a_moment_ago_has_its_name_synced(
     tmp_path: Path, synced: set[Path]
 ) -> None:
     (tmp_path / "a").mkdir()
-    fsync.make_folder(tmp_path / "a")
+    fsync.make_directory_durably(tmp_path / "a")
     assert synced == {tmp_path}
 
 
@@ -35,6 +35,6 @@ def test_a_folder_above_that_may_not_be_read_is_no_obstacle(
     def refuse(folder: Path) -> None:
         raise PermissionError(13, "Permission denied", str(folder))
 
-    monkeypatch.setattr(fsync, "sync_folder", refuse)
-    fsync.make_folder(tmp_path / "a")
+    monkeypatch.setattr(fsync, "sync_directory", refuse)
+    fsync.make_directory_durably(tmp_path / "a")
     assert (tmp_path / "a").is_dir()

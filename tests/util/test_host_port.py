@@ -31,7 +31,7 @@ def test_an_address_of_ipv6_needs_no_brackets() -> None:
     ],
 )
 def test_one_address_is_written_in_several_ways(text: str, plain: str) -> None:
-    assert host_port.plain(text) == plain
+    assert host_port.normalise_address(text) == plain
 
 
 @pytest.mark.parametrize("text", ["", "n1", ":7401", "n1:", "n1:x", "7401"])
@@ -71,7 +71,7 @@ def test_a_link_local_address_is_bound_with_its_interface(monkeypatch: pytest.Mo
     place = ("fe80::1", 7401, 0, 2)
     found = (socket.AF_INET6, socket.SOCK_STREAM, 6, "", place)
     monkeypatch.setattr(socket, "getaddrinfo", lambda *_, **__: [found])
-    assert sockets.places("fe80::1%eth0", 7401) == [(socket.AF_INET6, place)]
+    assert sockets.resolve_bind_addresses("fe80::1%eth0", 7401) == [(socket.AF_INET6, place)]
 
 
 def test_a_name_that_is_looked_up_once_is_enough_to_serve(monkeypatch: pytest.MonkeyPatch) -> None:

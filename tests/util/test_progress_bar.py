@@ -46,7 +46,7 @@ def test_what_takes_longer_tells_its_rate_and_the_time_that_is_left(monkeypatch:
     out = io.StringIO()
     with Progress("submitted", 1_000, out) as progress:
         now = 20.0
-        progress.is_at(500)
+        progress.set_completed(500)
         assert out.getvalue().splitlines()[-1].endswith("] 500/1000, 25.0/s, 20 s left")
 
 
@@ -58,7 +58,7 @@ def test_a_bar_moves_where_people_look_and_nowhere_else(
         monkeypatch.setitem(sys.modules, "rich.console", None)
     for is_seen in (False, True):
         monkeypatch.setattr(sys.stderr, "isatty", lambda is_seen=is_seen: is_seen)
-        with Progress("done", 100, in_percent=True, only_seen=True) as progress:
-            progress.is_at(100, "7 jobs purged")
+        with Progress("done", 100, in_percent=True, tty_only=True) as progress:
+            progress.set_completed(100, "7 jobs purged")
         written = capsys.readouterr()
         assert (written.out, "7 jobs purged" in written.err, "100%" in written.err) == ("", is_seen, is_seen)

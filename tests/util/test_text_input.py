@@ -23,8 +23,8 @@ def test_a_file_is_read_however_it_was_saved(
     data = TEXT.replace("\n", ends).encode(encoding)
     file = tmp_path / "jobs.jsonl"
     file.write_bytes(gzip.compress(data) if is_packed else data)
-    assert list(text_input.lines(file)) == TEXT.splitlines(keepends=True)
-    assert text_input.text(file.open("rb")) == TEXT
+    assert list(text_input.read_lines(file)) == TEXT.splitlines(keepends=True)
+    assert text_input.read_text(file.open("rb")) == TEXT
 
 
 def test_a_file_that_was_read_is_closed(tmp_path: Path) -> None:
@@ -33,13 +33,13 @@ def test_a_file_that_was_read_is_closed(tmp_path: Path) -> None:
     gc.collect()  # Garbage of earlier tests must not warn below.
     with warnings.catch_warnings(record=True) as warned:
         warnings.simplefilter("always")
-        text_input.text(file)
+        text_input.read_text(file)
         gc.collect()
     assert not warned
 
 
 def test_an_empty_file_has_no_lines() -> None:
-    assert text_input.text(io.BytesIO()) == ""
+    assert text_input.read_text(io.BytesIO()) == ""
 
 
 def test_what_is_no_text_is_refused_with_its_line(tmp_path: Path) -> None:
@@ -48,17 +48,17 @@ def test_what_is_no_text_is_refused_with_its_line(tmp_path: Path) -> None:
     lines[4_321] = '{"a": "é"}\n'.encode("latin-1")
     file.write_bytes(b"".join(lines))
     with pytest.raises(BadArgument, match=r"old\.json:4322: is not UTF-8 text; save it as UTF-8"):
-        text_input.text(file)
+        text_input.read_text(file)
 
 
 def test_a_file_that_cannot_be_read_is_refused_with_the_cause(tmp_path: Path) -> None:
     with pytest.raises(BadArgument, match="none: cannot be read: No such file") as refused:
-        text_input.text(tmp_path / "none")
+        text_input.read_text(tmp_path / "none")
     assert isinstance(refused.value.__cause__, FileNotFoundError)
     packed = gzip.compress(TEXT.encode() * 100)
     for damaged in (packed[:-9], packed[:15] + b"\xff\xff" + packed[17:], packed[:-6] + b"123456"):
         with pytest.raises(BadArgument, match=r"jobs: its gzip data is damaged"):
-            text_input.text(io.BytesIO(damaged), "jobs")
+            text_input.read_text(io.BytesIO(damaged), "jobs")
 
 
 @pytest.mark.parametrize(
@@ -72,13 +72,19 @@ def test_a_file_that_cannot_be_read_is_refused_with_the_cause(tmp_path: Path) ->
     ],
 )
 def test_values_stand_in_lines_or_in_a_list(text: str) -> None:
-    assert [value for _, value in text_input.values(text, "f")] == [{"a": 1}, [2], 3]
+    assert [value for _, value in text_input.iter_json_values(text, "f")] == [{"a": 1}, [2], 3]
 
 
 def test_each_value_has_its_line() -> None:
-    assert [line for line, _ in text_input.values('\n{"a": 1}\n\n{\n"b": 1}\n{}', "f")] == [2, 4, 6]
-    assert [line for line, _ in text_input.values('[\n{"a":\n1},\n\n{"b": 1}, {}]', "f")] == [2, 5, 5]
-    assert list(text_input.values(" \n", "f")) == list(text_input.values("[ ]", "f")) == []
+    assert [line for line, _ in text_input.iter_json_values('\n{"a": 1}\n\n{\n"b": 1}\n{}', "f")] == [2, 4, 6]
+    assert [line for line, _ in text_input.iter_json_values('[\n{"a":\n1},\n\n{"b": 1}, {}]', "f")] == [
+        2,
+        5,
+        5,
+    ]
+    assert (
+        list(text_input.iter_json_values(" \n", "f")) == list(text_input.iter_json_values("[ ]", "f")) == []
+    )
 
 
 @pytest.mark.parametrize(
@@ -107,7 +113,7 @@ def test_each_value_has_its_line() -> None:
 )
 def test_what_is_no_json_is_refused_with_place_and_cause(text: str, message: str) -> None:
     with pytest.raises(BadArgument, match=message):
-        text_input.parse(text, "f")
+        text_input.parse_json(text, "f")
 
 
 @pytest.mark.parametrize(
@@ -123,4 +129,4 @@ def test_what_is_no_json_is_refused_with_place_and_cause(text: str, message: str
 )
 def test_what_is_no_list_of_values_is_refused(text: str, message: str) -> None:
     with pytest.raises(BadArgument, match=message):
-        list(text_input.values(text, "f"))
+        list(text_input.iter_json_values(text, "f"))

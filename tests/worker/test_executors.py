@@ -15,9 +15,9 @@ import pytest
 from glassraft import JobQueue
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.commands import commands
-from glassraft.util.dask_cluster import NoDask
+from glassraft.util.dask_cluster import DaskUnavailable
 from glassraft.worker import Worker, fetcher
-from glassraft.worker.leases import TimeLimits
+from glassraft.worker.leases import TimeoutMonitor
 from tests.support import sample_tasks
 from tests.support.in_memory_queue import MachineQueue
 from tests.support.scripts import run_script
@@ -103,7 +103,7 @@ def test_an_async_job_that_runs_too_long_is_ended(
 def test_an_async_job_that_does_not_listen_is_ended_and_its_neighbours_are_given_back(
     queue: MachineQueue, start: Start, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(TimeLimits, "FORCE_AFTER_S", 0.5)
+    monkeypatch.setattr(TimeoutMonitor, "FORCE_ABORT_DELAY_S", 0.5)
     neighbour = queue.submit("sleeps_on", str(tmp_path / "neighbour"))
     start("processes")
     queue.until(neighbour, lambda shown: (tmp_path / "neighbour").exists())
@@ -240,7 +240,7 @@ def test_what_ends_together_is_reported_together(queue: MachineQueue, start: Sta
 
 def test_a_worker_that_is_quiet_takes_no_more_until_it_is_resumed(monkeypatch: pytest.MonkeyPatch) -> None:
     """The leader tells it with its next Take; what it knows of workers, `workers.list` shows."""
-    monkeypatch.setattr(fetcher, "QUIET_POLL_S", 0.1)
+    monkeypatch.setattr(fetcher, "QUIET_POLL_INTERVAL_S", 0.1)
     monkeypatch.setattr(fetcher, "TAKE_WAIT_S", 0.2)
     with (
         JobQueue.embedded() as queue,
@@ -264,7 +264,7 @@ def test_an_executor_is_one_of_those_that_are_known(queue: MachineQueue) -> None
 
 def test_without_dask_it_says_what_to_install(queue: MachineQueue, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setitem(sys.modules, "distributed", None)
-    with pytest.raises(NoDask, match="pip install"):
+    with pytest.raises(DaskUnavailable, match="pip install"):
         Worker(queue, KNOWN, executor="dask://localhost:1")
 
 

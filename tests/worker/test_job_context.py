@@ -31,9 +31,9 @@ TAKEN: dict[str, Any] = {
 def calls(monkeypatch: pytest.MonkeyPatch) -> Any:
     """Runs a function as the task of a job; returns what came of it."""
 
-    def call(function: Any, hooks: Hooks = invocation.NO_HOOKS, **more: Any) -> invocation.Done:
+    def call(function: Any, hooks: Hooks = invocation.NO_HOOKS, **more: Any) -> invocation.AttemptOutcome:
         monkeypatch.setitem(registry._tasks, "t", registry.Task("t", function))
-        return invocation.call({**TAKEN, "task": "t"}, hooks=hooks, **more)
+        return invocation.run_task({**TAKEN, "task": "t"}, hooks=hooks, **more)
 
     return call
 
@@ -98,10 +98,10 @@ class Told:
     def __init__(self) -> None:
         self.progress: list[Progress] = []
 
-    def is_told_to_stop(self) -> bool:
+    def is_stop_requested(self) -> bool:
         return True
 
-    def tell(self, progress: Progress) -> None:
+    def report_progress(self, progress: Progress) -> None:
         self.progress.append(progress)
 
 
@@ -191,7 +191,7 @@ def test_async_tasks_of_one_loop_know_each_its_own_job(monkeypatch: pytest.Monke
 
     async def run() -> list[str]:
         jobs = [{**TAKEN, "task": "t", "id": each} for each in ("a", "b", "c")]
-        return [done.result for done in await asyncio.gather(*map(invocation.call_async, jobs))]
+        return [done.result for done in await asyncio.gather(*map(invocation.run_task_async, jobs))]
 
     monkeypatch.setitem(registry._tasks, "t", registry.Task("t", task))
     assert asyncio.run(run()) == ['"a"', '"b"', '"c"']

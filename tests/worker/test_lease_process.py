@@ -74,7 +74,7 @@ def test_a_task_that_keeps_the_interpreter_keeps_its_lease_on_a_cluster(make_clu
 def start_keeper() -> subprocess.Popen[bytes]:
     """The process that keeps a worker's leases."""
     return subprocess.Popen(
-        [sys.executable, "-I", "-c", lease_process._PROGRAM, str(ROOT), "w1", "30", str(os.getpid())],
+        [sys.executable, "-I", "-c", lease_process._STARTUP_CODE, str(ROOT), "w1", "30", str(os.getpid())],
         stdin=subprocess.PIPE,
         stderr=subprocess.PIPE,
     )

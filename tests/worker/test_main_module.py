@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from glassraft import JobQueue
-from glassraft.worker.signals import stopped_by_signals
+from glassraft.worker.signals import stop_on_signals
 from tests.conftest import MakeCluster
 from tests.support.live_cluster import eventually
 from tests.support.scripts import ROOT, run_script, start_script
@@ -234,7 +234,7 @@ def test_a_worker_leaves_what_no_file_holds_to_others(tmp_path: Path) -> None:
 @pytest.mark.skipif(sys.platform == "win32", reason="nothing can be forked off")
 def test_what_a_task_forks_off_ends_by_a_signal() -> None:
     """A multiprocessing.Pool waits for that."""
-    with stopped_by_signals(lambda: None):
+    with stop_on_signals(lambda: None):
         for _ in range(20):  # also right after it began
             process = multiprocessing.get_context("fork").Process(target=time.sleep, args=(60,))
             process.start()

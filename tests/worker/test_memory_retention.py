@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from glassraft import JobLogFilter
-from glassraft.client.workers import Taken
+from glassraft.client.workers import ClaimedJobs
 from glassraft.tasks import current
 from glassraft.worker import Worker
 from tests.support import sample_tasks
@@ -30,8 +30,8 @@ class EndlessQueue:
     def __init__(self) -> None:
         self.completed = 0
 
-    def take(self, worker: str, queues: Any, count: int, **_: Any) -> Taken:
-        return Taken(job_of(self.completed + n) for n in range(count))
+    def take(self, worker: str, queues: Any, count: int, **_: Any) -> ClaimedJobs:
+        return ClaimedJobs(job_of(self.completed + n) for n in range(count))
 
     def extend(self, worker: str, items: Any, **_: Any) -> list[Mapping[str, Any]]:
         return [{"ok": True} for _ in items]
@@ -71,7 +71,7 @@ def test_log_records_tell_their_job() -> None:
     record = logging.makeLogRecord({"msg": "hello"})
     assert JobLogFilter().filter(record)
     assert vars(record)["job"] == "-"
-    with current.running(job_of(7)):
+    with current.job_context(job_of(7)):
         JobLogFilter().filter(record)
     told = vars(record)
     assert (told["job"], told["task"], told["attempt"]) == ("c7", "double", 2)

@@ -6,8 +6,8 @@ import threading
 import pytest
 
 from glassraft import JobQueue, Worker, using
-from glassraft.jobqueue.commands.job_options import HIGHEST
-from glassraft.tasks.current import awaited_first, running
+from glassraft.jobqueue.commands.job_options import MAX_PRIORITY
+from glassraft.tasks.current import job_context, record_awaited_jobs
 from glassraft.testing import drain
 from glassraft.worker import attempts, fetcher
 from tests.conftest import MakeCluster
@@ -51,20 +51,20 @@ def test_many_tasks_that_wait_for_one_job_after_another_all_end() -> None:
 
 
 def test_what_is_waited_for_again_and_again_is_brought_forward_once() -> None:
-    with JobQueue.embedded() as queue, running(TAKEN):
+    with JobQueue.embedded() as queue, job_context(TAKEN):
         job = queue.submit(tasks.plus, 1)
         for _ in range(3):
             assert not job.wait(0.01)
         shown = job.refresh()
-        assert shown["priority"] == HIGHEST
+        assert shown["priority"] == MAX_PRIORITY
         assert [row["event"] for row in shown["history"]] == ["submitted", "updated"]
 
 
 def test_where_all_wait_and_nothing_is_left_to_lend_it_is_said(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(attempts, "LENT_AT_LEAST", 1)
-    monkeypatch.setattr(fetcher, "STUCK_S", 0.2)
+    monkeypatch.setattr(attempts, "MIN_LENDABLE_SLOTS", 1)
+    monkeypatch.setattr(fetcher, "DEADLOCK_WARNING_DELAY_S", 0.2)
     with JobQueue.embedded() as queue:
         said = threading.Event()
         monkeypatch.setattr(
@@ -80,10 +80,10 @@ def test_an_async_task_that_waits_in_its_event_loop_is_told_of(caplog: pytest.Lo
     """So it may wait for ever: what it waits for may need that loop."""
 
     async def waits() -> None:
-        awaited_first(["b"])
+        record_awaited_jobs(["b"])
 
-    with running(TAKEN):
-        awaited_first(["c"])
+    with job_context(TAKEN):
+        record_awaited_jobs(["c"])
         assert caplog.text == ""
         asyncio.run(waits())
     assert "a100 t waits for another job in its event loop" in caplog.text

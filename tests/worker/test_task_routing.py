@@ -12,7 +12,7 @@ import pytest
 
 from glassraft import JobQueue, NotFinished, Task, task
 from glassraft.cli.commands import inspect_jobs
-from glassraft.worker.main_module import changed_file
+from glassraft.worker.main_module import find_modified_task_file
 from glassraft.worker.worker import Worker
 from tests.support.live_cluster import eventually
 from tests.support.workers import at_work
@@ -94,9 +94,9 @@ def test_a_job_that_no_worker_knows_is_handed_out_once_and_runs_as_soon_as_one_d
 def test_who_waits_for_a_job_is_told_once_why_it_does(
     queue: JobQueue, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    monkeypatch.setattr(inspect_jobs, "WHY_AFTER_S", 0.05)
+    monkeypatch.setattr(inspect_jobs, "EXPLAIN_WAIT_AFTER_S", 0.05)
     job = queue.submit("rare", delay=3_600)
-    assert inspect_jobs.finished_of(queue, [job], 0.2) == {}
+    assert inspect_jobs.wait_for_jobs(queue, [job], 0.2) == {}
     told = capsys.readouterr().err.splitlines()
     assert len(told) == 1
     assert told[0].startswith(f"job {job} waits. It may start in 59 min")
@@ -106,7 +106,7 @@ def test_who_waits_for_a_job_is_told_once_why_it_does(
 
     monkeypatch.setattr(queue, "wait", interrupted)
     with pytest.raises(KeyboardInterrupt):
-        inspect_jobs.finished_of(queue, [job], None)
+        inspect_jobs.wait_for_jobs(queue, [job], None)
     assert capsys.readouterr().err.startswith(f"job {job} goes on: ")
 
 
@@ -122,8 +122,8 @@ def test_a_task_that_is_new_in_a_file_is_no_riddle(tmp_path: Path, monkeypatch: 
 
     dust.__module__ = "chores"
     known = [Task("dust", dust)]
-    assert changed_file(known, since=time.time()) == ""
-    assert changed_file(known, since=999) == "chores.py"
+    assert find_modified_task_file(known, since=time.time()) == ""
+    assert find_modified_task_file(known, since=999) == "chores.py"
 
 
 @pytest.mark.thorough

@@ -20,11 +20,11 @@ from glassraft.jobqueue.commands import cluster_settings, commands
 from glassraft.tasks import registry
 from glassraft.tasks.current import NoJob, current_job
 from glassraft.worker import LEASE_S, Worker, fetcher
-from glassraft.worker.attempts import Attempt, Ending
-from glassraft.worker.executors.base import InProcessHandle, Setup
-from glassraft.worker.executors.process_slot import Slot
+from glassraft.worker.attempts import AbortReason, Attempt
+from glassraft.worker.executors.base import InProcessHandle, ProcessSetup
+from glassraft.worker.executors.process_slot import ProcessSlot
 from glassraft.worker.reporter import Report
-from glassraft.worker.signals import SIGNALS, stopped_by_signals
+from glassraft.worker.signals import STOP_SIGNALS, stop_on_signals
 from tests.support import in_memory_queue, sample_tasks
 from tests.support.in_memory_queue import MachineQueue, Unreachable
 from tests.support.live_cluster import eventually
@@ -139,9 +139,9 @@ def test_a_job_that_runs_too_long_is_ended(queue: MachineQueue, start: Start) ->
 def test_the_time_that_a_process_takes_to_start_is_not_its_job_s() -> None:
     """Modules may take longer to import than a job may run: it would be dead, and never have begun."""
     attempt = Attempt({"id": "c16j00", "token": 5, "timeout_ms": 1_000}, 10.0, 30.0)
-    assert attempt.overdue_at == math.inf
-    attempt.begin(InProcessHandle(), 15.0)
-    assert attempt.overdue_at == 16.0
+    assert attempt.timeout_at == math.inf
+    attempt.start(InProcessHandle(), 15.0)
+    assert attempt.timeout_at == 16.0
 
 
 def test_a_process_outlives_a_job_that_was_ended_before_it_began(
@@ -149,11 +149,11 @@ def test_a_process_outlives_a_job_that_was_ended_before_it_began(
 ) -> None:
     job = {"id": "c16j00", "token": 5, "timeout_ms": None}
     attempt = Attempt(job, 10.0, 30.0)
-    attempt.end(Ending.LEASE_LOST, 11.0)
+    attempt.abort(AbortReason.LEASE_LOST, 11.0)
     worker = Worker(queue, KNOWN, slots=1, name="w1")
     monkeypatch.setattr(worker, "ended", lambda *_: None)
-    monkeypatch.setattr(Slot, "close", lambda _: pytest.fail("nobody ended it"))
-    worker._runner._run(Slot(Setup(())), attempt)  # type: ignore[attr-defined]
+    monkeypatch.setattr(ProcessSlot, "close", lambda _: pytest.fail("nobody ended it"))
+    worker._runner._run_in_slot(ProcessSlot(ProcessSetup(())), attempt)  # type: ignore[attr-defined]
 
 
 def nobody_writes(pipe: int) -> bool:
@@ -213,8 +213,8 @@ def test_an_attempt_that_outlasts_its_limit_was_said_to_be_started() -> None:
     """Else it would not count, where nothing can end it before its lease runs out."""
     job = {"id": "c16j00", "token": 5, "timeout_ms": 1_000}
     attempt = Attempt(job, 10.0, 30.0)
-    attempt.begin(InProcessHandle(), 12.0)
-    assert (attempt.extend_at, attempt.overdue_at) == (12.5, 13.0)
+    attempt.start(InProcessHandle(), 12.0)
+    assert (attempt.renew_at, attempt.timeout_at) == (12.5, 13.0)
 
 
 def test_a_job_whose_lease_is_lost_is_ended(queue: MachineQueue, start: Start, tmp_path: Path) -> None:
@@ -279,7 +279,7 @@ def test_a_job_fails_at_once_that_hands_on_to_what_comes_after_a_job_that_is_gon
     queue: MachineQueue, start: Start
 ) -> None:
     """Its lease is not lost: it would be run again and again, each time until its lease ran out."""
-    gone = ids.to_text(ids.number(9_999, 0))
+    gone = ids.to_text(ids.make_id(9_999, 0))
     job = queue.submit("hands_on_to_nobody", gone, max_attempts=1)
     start()
     shown = queue.finished(job, timeout_s=LEASE_S / 2)
@@ -324,8 +324,8 @@ def test_an_unknown_task_is_given_back_for_longer_each_time(
     for releases in (0, 1, 2, 8, 9, 900):
         job = {"id": "c16j00", "token": 5, "task": "unheard of", "timeout_ms": None}
         job |= {"queue": "q", "releases": releases}
-        ignorant._accept(Attempt(job, 0.0, 1.0))
-    assert [report.what[0] for report in reports] == [1, 2, 4, 256, 300, 300]
+        ignorant._start_attempt(Attempt(job, 0.0, 1.0))
+    assert [report.arguments[0] for report in reports] == [1, 2, 4, 256, 300, 300]
 
 
 def test_a_job_that_still_runs_after_a_second_is_said_to_be_started(
@@ -346,15 +346,15 @@ def test_a_job_that_still_runs_after_a_second_is_said_to_be_started(
 
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no SIGTERM to raise")
 def test_the_first_signal_lets_jobs_finish_and_the_second_ends_them(queue: MachineQueue) -> None:
-    before = [signal.getsignal(number) for number in SIGNALS]
+    before = [signal.getsignal(number) for number in STOP_SIGNALS]
     told = Worker(queue, KNOWN, slots=1, name="w1")
-    with stopped_by_signals(told.on_signal):
+    with stop_on_signals(told.on_signal):
         signal.raise_signal(signal.SIGTERM)
         assert told._stopping.wait(10)
         assert not told._stopping_now.is_set()
         signal.raise_signal(signal.SIGINT)
         assert told._stopping_now.wait(10)
-    assert [signal.getsignal(number) for number in SIGNALS] == before
+    assert [signal.getsignal(number) for number in STOP_SIGNALS] == before
 
 
 @pytest.fixture
@@ -369,7 +369,7 @@ def hangup() -> Iterator[signal.Signals]:
 def test_a_closed_terminal_lets_jobs_finish(queue: MachineQueue, hangup: signal.Signals) -> None:
     """Its shell sends a signal, and the system another."""
     told: SimpleQueue[str] = SimpleQueue()
-    with stopped_by_signals(lambda: told.put("stop")):
+    with stop_on_signals(lambda: told.put("stop")):
         assert callable(signal.getsignal(hangup))
         signal.raise_signal(hangup)
         assert told.get(timeout=10) == "stop"
@@ -383,7 +383,7 @@ def test_a_closed_terminal_lets_jobs_finish(queue: MachineQueue, hangup: signal.
 @pytest.mark.skipif(sys.platform == "win32", reason="Windows has no SIGHUP")
 def test_a_worker_under_nohup_goes_on_without_its_terminal(hangup: signal.Signals) -> None:
     signal.signal(hangup, signal.SIG_IGN)
-    with stopped_by_signals(lambda: None):
+    with stop_on_signals(lambda: None):
         assert signal.getsignal(hangup) is signal.SIG_IGN
 
 

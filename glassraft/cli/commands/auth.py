@@ -3,24 +3,33 @@
 import argparse
 from pathlib import Path
 
-from glassraft.auth.provisioning import EVERYBODY, change_secret, make_certificates, make_secrets
+from glassraft.auth.provisioning import (
+    DEFAULT_ACCOUNTS,
+    change_secret,
+    create_secrets_file,
+    make_certificates,
+)
 from glassraft.cli import options as args
-from glassraft.cli.options import Commands
+from glassraft.cli.options import CommandRegistry
 from glassraft.config import load
 from glassraft.errors import BadArgument
 from glassraft.rpc.authorization import RIGHTS
 from glassraft.util.diagnostics import log_info
 
 
-def add_commands(commands: Commands) -> None:
-    made = commands.add("secrets", _secrets, "make a file of secrets, or give somebody in it another one")
-    made.add_argument("file", type=Path, metavar="FILE", help='as config.json names it under "secrets"')
-    made.add_argument("name", nargs="?", help="who gets a new secret; he keeps his old ones, too")
-    made.add_argument("--may", metavar="RIGHT,...", help=f"what he may do: {', '.join(RIGHTS)}")
-    made.add_argument("--only-new", action="store_true", help="take his old secrets away, and make none")
-    made = commands.add("certs", _certs, "make certificates for the nodes, by an authority of one's own")
-    made.add_argument("folder", type=Path, metavar="FOLDER", help='as config.json names it under "tls"')
-    made.add_argument(
+def add_commands(commands: CommandRegistry) -> None:
+    parser = commands.add(
+        "secrets", _run_secrets, "make a file of secrets, or give somebody in it another one"
+    )
+    parser.add_argument("file", type=Path, metavar="FILE", help='as config.json names it under "secrets"')
+    parser.add_argument("name", nargs="?", help="who gets a new secret; he keeps his old ones, too")
+    parser.add_argument("--may", metavar="RIGHT,...", help=f"what he may do: {', '.join(RIGHTS)}")
+    parser.add_argument("--only-new", action="store_true", help="take his old secrets away, and make none")
+    parser = commands.add(
+        "certs", _run_certs, "make certificates for the nodes, by an authority of one's own"
+    )
+    parser.add_argument("folder", type=Path, metavar="FOLDER", help='as config.json names it under "tls"')
+    parser.add_argument(
         "--node",
         action="append",
         default=[],
@@ -29,43 +38,43 @@ def add_commands(commands: Commands) -> None:
     )
 
 
-def _secrets(options: argparse.Namespace) -> int:
+def _run_secrets(options: argparse.Namespace) -> int:
     path: Path = options.file
     if options.name is None:
         if options.may or options.only_new:
             raise BadArgument("say whose secret is meant: secrets FILE NAME")
-        make_secrets(path)
+        create_secrets_file(path)
         log_info(
-            f"{path} has a secret for each of {', '.join(EVERYBODY)}. The nodes ask for it once config.json says"
+            f"{path} has a secret for each of {', '.join(DEFAULT_ACCOUNTS)}. The nodes ask for it once config.json says"
         )
         log_info(f'  "secrets": "{path}"')
         return 0
-    may = options.may.split(",") if options.may else ()
-    change_secret(path, options.name, may, only_new=options.only_new)
+    rights = options.may.split(",") if options.may else ()
+    change_secret(path, options.name, rights, only_new=options.only_new)
     log_info(f"{path}: {options.name} has {'only his newest secret' if options.only_new else 'a new secret'}")
     return 0
 
 
-def _certs(options: argparse.Namespace) -> None:
-    path = args.config_of(options)
+def _run_certs(options: argparse.Namespace) -> None:
+    path = args.selected_config_path(options)
     if path is None:
         raise BadArgument(
             "certificates are made by config.json, which has the nodes' addresses: --config FILE"
         )
     config = load(path)
-    hosts = dict(map(_node, options.node)) or {node.id: node.host for node in config.nodes}
-    folder: Path = options.folder
+    hosts = dict(map(_parse_node_option, options.node)) or {node.id: node.host for node in config.nodes}
+    directory: Path = options.folder
     log_info(
-        f"{folder} has {', '.join(make_certificates(folder, config.cluster, hosts))}. The nodes speak TLS once"
+        f"{directory} has {', '.join(make_certificates(directory, config.cluster, hosts))}. The nodes speak TLS once"
     )
     log_info(
-        f'config.json says "tls": "{folder}". Each needs authority.pem and its own two files; keep authority.key'
+        f'config.json says "tls": "{directory}". Each needs authority.pem and its own two files; keep authority.key'
     )
 
 
-def _node(text: str) -> tuple[int, str]:
-    id, found, host = text.partition("=")
+def _parse_node_option(text: str) -> tuple[int, str]:
+    id, separator, host = text.partition("=")
     has_port = host.count(":") == 1 or "]" in host
-    if not found or not id.isdecimal() or not host or " " in host or "/" in host or has_port:
+    if not separator or not id.isdecimal() or not host or " " in host or "/" in host or has_port:
         raise BadArgument(f"a node is ID=HOST such as 6=10.0.0.9, without a port, not {text!r}")
     return int(id), host

@@ -7,55 +7,59 @@ from pathlib import Path
 from typing import Any, Final
 
 from glassraft.cli import options as args
-from glassraft.cli.format.cluster import size
-from glassraft.cli.format.jobs import table
-from glassraft.cli.format.output import show
-from glassraft.cli.options import Commands
+from glassraft.cli.format.cluster import format_size
+from glassraft.cli.format.jobs import format_table
+from glassraft.cli.format.output import print_result
+from glassraft.cli.options import CommandRegistry
 from glassraft.jobqueue import backup_file
 from glassraft.jobqueue.backup_file import Backup
 from glassraft.jobqueue.queries.reader import QueueReader
 from glassraft.util.progress_bar import Progress
 
-SCHEDULES: Final = "SELECT count(*) FROM schedules"
+COUNT_SCHEDULES_SQL: Final = "SELECT count(*) FROM schedules"
 
 
-def add_commands(commands: Commands) -> None:
-    made = commands.add("backup", _backup, "write the whole queue to a file while its nodes go on")
-    made.add_argument("file", type=Path, metavar="FILE", help="appears whole or not at all")
-    made.add_argument("--check", action="store_true", help="see whether a backup is sound, and what is in it")
+def add_commands(commands: CommandRegistry) -> None:
+    parser = commands.add("backup", _run_backup, "write the whole queue to a file while its nodes go on")
+    parser.add_argument("file", type=Path, metavar="FILE", help="appears whole or not at all")
+    parser.add_argument(
+        "--check", action="store_true", help="see whether a backup is sound, and what is in it"
+    )
 
 
-def _backup(options: argparse.Namespace) -> None:
+def _run_backup(options: argparse.Namespace) -> None:
     if options.check:
         backup = backup_file.read(options.file)
         backup.check()
     else:
-        with args.queue_of(options) as queue, Progress("read", 100, in_percent=True, only_seen=True) as bar:
-            backup = queue.backup(options.file, lambda come, size: bar.is_at(100 * come // size))
-    show(options, _about(backup), _shown)
+        with args.open_queue(options) as queue, Progress("read", 100, in_percent=True, tty_only=True) as bar:
+            backup = queue.backup(
+                options.file, lambda received, size: bar.set_completed(100 * received // size)
+            )
+    print_result(options, _summarise_backup(backup), _format_backup_summary)
 
 
-def _about(backup: Backup) -> dict[str, Any]:
+def _summarise_backup(backup: Backup) -> dict[str, Any]:
     """Return a backup's metadata and its counts of queues, schedules and jobs."""
-    with backup_file.opened(backup.path) as connection:
-        applied = backup_file.applied(connection, backup.path)
+    with backup_file.open_database(backup.path) as connection:
+        applied = backup_file.read_applied_state(connection, backup.path)
         stats = QueueReader(connection).stats()
-        (schedules,) = connection.execute(SCHEDULES).fetchone()
+        (schedules,) = connection.execute(COUNT_SCHEDULES_SQL).fetchone()
     queue = {"queues": len(stats["queues"]), "schedules": schedules, "jobs": stats["states"]}
     return {**asdict(backup), "path": str(backup.path), **asdict(applied), **queue}
 
 
-def _shown(about: dict[str, Any]) -> str:
-    made = time.strftime("%Y-%m-%d %H:%M:%S %z", time.localtime(about["made_ms"] / 1_000))
-    jobs = ", ".join(f"{count:,} {state}" for state, count in about["jobs"].items() if count)
+def _format_backup_summary(summary: dict[str, Any]) -> str:
+    created = time.strftime("%Y-%m-%d %H:%M:%S %z", time.localtime(summary["made_ms"] / 1_000))
+    jobs = ", ".join(f"{count:,} {state}" for state, count in summary["jobs"].items() if count)
     rows = [
-        ["made", f"{made}, by {about['release']}"],
-        ["size", size(about["size"])],
-        ["cluster", about["cluster_id"]],
-        ["up to entry", f"{about['index']} of term {about['term']}"],
-        ["machine version", str(about["machine_version"])],
-        ["queues", f"{about['queues']:,}, and {about['schedules']:,} schedules"],
+        ["made", f"{created}, by {summary['release']}"],
+        ["size", format_size(summary["size"])],
+        ["cluster", summary["cluster_id"]],
+        ["up to entry", f"{summary['index']} of term {summary['term']}"],
+        ["machine version", str(summary["machine_version"])],
+        ["queues", f"{summary['queues']:,}, and {summary['schedules']:,} schedules"],
         ["jobs", jobs or "none"],
-        ["SHA-256", about["sha256"]],
+        ["SHA-256", summary["sha256"]],
     ]
-    return table(["BACKUP", str(about["path"])], rows)
+    return format_table(["BACKUP", str(summary["path"])], rows)

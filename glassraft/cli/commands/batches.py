@@ -4,44 +4,46 @@ import argparse
 
 from glassraft.cli import options as args
 from glassraft.cli.format import batches
-from glassraft.cli.format.output import show
-from glassraft.cli.options import Commands
+from glassraft.cli.format.output import print_result
+from glassraft.cli.options import CommandRegistry
 
 
-def add_commands(commands: Commands) -> None:
-    group = commands.group("batches", _list, "named sets of jobs: list, show, open or close them")
-    args.add_stale(group.add("list", _list, "list the newest batches, with their counts"))
-    made = group.add("show", _show, "show one batch, by its name or id")
-    made.add_argument("name", metavar="NAME")
-    args.add_stale(made)
-    made = group.add("open", _open, "open a batch, or go on with the open one of this name; prints its id")
-    made.add_argument("name", metavar="NAME", nargs="?", default="")
-    made = group.add(
-        "close", _close, "close a batch: what comes after it can begin once its jobs are finished"
+def add_commands(commands: CommandRegistry) -> None:
+    group = commands.add_group("batches", _run_list, "named sets of jobs: list, show, open or close them")
+    args.add_stale_option(group.add("list", _run_list, "list the newest batches, with their counts"))
+    parser = group.add("show", _run_show, "show one batch, by its name or id")
+    parser.add_argument("name", metavar="NAME")
+    args.add_stale_option(parser)
+    parser = group.add(
+        "open", _run_open, "open a batch, or go on with the open one of this name; prints its id"
     )
-    made.add_argument("name", metavar="NAME")
+    parser.add_argument("name", metavar="NAME", nargs="?", default="")
+    parser = group.add(
+        "close", _run_close, "close a batch: what comes after it can begin once its jobs are finished"
+    )
+    parser.add_argument("name", metavar="NAME")
 
 
-def _list(options: argparse.Namespace) -> None:
-    with args.queue_of(options) as queue:
-        listed = queue.list_batches(stale=args.is_stale(options))["batches"][:50]
-    show(options, listed, batches.batches)
+def _run_list(options: argparse.Namespace) -> None:
+    with args.open_queue(options) as queue:
+        listed = queue.list_batches(stale=args.allows_stale_reads(options))["batches"][:50]
+    print_result(options, listed, batches.format_batch_list)
 
 
-def _show(options: argparse.Namespace) -> None:
-    with args.queue_of(options) as queue:
+def _run_show(options: argparse.Namespace) -> None:
+    with args.open_queue(options) as queue:
         batch = queue.get_batch(options.name, stale=options.stale)
-    show(options, batch, batches.batch)
+    print_result(options, batch, batches.format_batch_details)
 
 
-def _open(options: argparse.Namespace) -> None:
-    with args.queue_of(options) as queue:
+def _run_open(options: argparse.Namespace) -> None:
+    with args.open_queue(options) as queue:
         batch = queue.batch(options.name)
-    show(options, {"batch": batch.id, "name": batch.name}, lambda _: batch.id)
+    print_result(options, {"batch": batch.id, "name": batch.name}, lambda _: batch.id)
 
 
-def _close(options: argparse.Namespace) -> None:
-    with args.queue_of(options) as queue:
+def _run_close(options: argparse.Namespace) -> None:
+    with args.open_queue(options) as queue:
         queue.close_batch(options.name)
         batch = queue.get_batch(options.name)
-    show(options, batch, batches.batch)
+    print_result(options, batch, batches.format_batch_details)

@@ -9,64 +9,66 @@ from typing import Any, Final
 
 from glassraft.cli import options as args
 from glassraft.cli.format import batches
-from glassraft.cli.format.output import show
-from glassraft.cli.options import Commands, seconds
-from glassraft.client.batches import Bulk, polled
+from glassraft.cli.format.output import print_result
+from glassraft.cli.options import CommandRegistry, parse_duration
+from glassraft.client.batches import Bulk, poll_with_backoff
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.states import STATES
 from glassraft.util.progress_bar import Progress
 
-_FILTERS: Final = ("state", "queue", "task", "tag", "batch", "partition")
+_FILTER_OPTIONS: Final = ("state", "queue", "task", "tag", "batch", "partition")
 
 
-def add_commands(commands: Commands) -> None:
-    made = commands.add("bulk", _bulk, "show how far cancel, retry or purge of many jobs has come")
-    made.add_argument("id", metavar="ID")
-    made.add_argument("--wait", action="store_true", help="wait until it is done")
+def add_commands(commands: CommandRegistry) -> None:
+    parser = commands.add("bulk", _run_bulk, "show how far cancel, retry or purge of many jobs has come")
+    parser.add_argument("id", metavar="ID")
+    parser.add_argument("--wait", action="store_true", help="wait until it is done")
 
 
-def add_ids_or_filter(made: argparse.ArgumentParser) -> None:
+def add_job_selection_arguments(parser: argparse.ArgumentParser) -> None:
     """Add the arguments that select jobs, either by ID or by filter."""
-    made.add_argument("ids", nargs="*", metavar="ID")
-    filters = made.add_argument_group("all jobs that have in common, instead of ids")
+    parser.add_argument("ids", nargs="*", metavar="ID")
+    filters = parser.add_argument_group("all jobs that have in common, instead of ids")
     filters.add_argument("--state", choices=STATES)
-    for name in _FILTERS[1:]:
+    for name in _FILTER_OPTIONS[1:]:
         filters.add_argument(f"--{name}")
-    filters.add_argument("--older-than", type=seconds, metavar="S", help="submitted longer ago: 10m, 2h, 7d")
+    filters.add_argument(
+        "--older-than", type=parse_duration, metavar="S", help="submitted longer ago: 10m, 2h, 7d"
+    )
     filters.add_argument("--detach", action="store_true", help="print the operation's id, and do not wait")
 
 
-def wanted_by(options: argparse.Namespace) -> dict[str, Any]:
+def parse_job_filter(options: argparse.Namespace) -> dict[str, Any]:
     """Return the job filter, which is empty if IDs were given. Raise `BadArgument` for neither or both."""
-    wanted = args.given(options, _FILTERS)
+    filters = args.specified_options(options, _FILTER_OPTIONS)
     if options.older_than is not None:
-        wanted["before"] = time.time() - options.older_than
-    if bool(options.ids) == bool(wanted):
+        filters["before"] = time.time() - options.older_than
+    if bool(options.ids) == bool(filters):
         raise BadArgument("give the jobs' ids, or what they have in common such as --state or --queue")
-    return wanted
+    return filters
 
 
-def follow(options: argparse.Namespace, begin: Callable[[], Bulk]) -> int:
+def start_and_follow(options: argparse.Namespace, start: Callable[[], Bulk]) -> int:
     """Start a bulk operation and show its progress unless --detach is given. Ctrl-C does not stop the operation."""
-    bulk = begin()
+    bulk = start()
     if options.detach:
-        show(options, {"bulk": bulk}, lambda _: bulk)
+        print_result(options, {"bulk": bulk}, lambda _: bulk)
         return 0
-    return _wait(options, bulk)
+    return _wait_with_progress(options, bulk)
 
 
-def _wait(options: argparse.Namespace, bulk: Bulk) -> int:
-    with _told_when_interrupted(bulk), Progress("done", 100, in_percent=True, only_seen=True) as bar:
-        for found in polled(bulk.refresh, None):
-            bar.is_at(found["done"] // 10, batches.bulk(found))
-            if found["is_done"]:
+def _wait_with_progress(options: argparse.Namespace, bulk: Bulk) -> int:
+    with _print_hint_on_interrupt(bulk), Progress("done", 100, in_percent=True, tty_only=True) as bar:
+        for status in poll_with_backoff(bulk.refresh, None):
+            bar.set_completed(status["done"] // 10, batches.format_bulk_progress(status))
+            if status["is_done"]:
                 break
-    show(options, found, batches.bulk)
+    print_result(options, status, batches.format_bulk_progress)
     return 0
 
 
 @contextmanager
-def _told_when_interrupted(bulk: Bulk) -> Iterator[None]:
+def _print_hint_on_interrupt(bulk: Bulk) -> Iterator[None]:
     try:
         yield
     except KeyboardInterrupt:
@@ -74,9 +76,9 @@ def _told_when_interrupted(bulk: Bulk) -> Iterator[None]:
         raise
 
 
-def _bulk(options: argparse.Namespace) -> int:
-    with args.queue_of(options) as queue:
+def _run_bulk(options: argparse.Namespace) -> int:
+    with args.open_queue(options) as queue:
         if options.wait:
-            return _wait(options, queue.bulk(options.id))
-        show(options, queue.get_bulk(options.id), batches.bulk)
+            return _wait_with_progress(options, queue.bulk(options.id))
+        print_result(options, queue.get_bulk(options.id), batches.format_bulk_progress)
     return 0

@@ -4,67 +4,73 @@ import argparse
 from typing import Any, Final
 
 from glassraft.cli import options as args
-from glassraft.cli.commands.launch import MEMBERSHIP, not_run
+from glassraft.cli.commands.launch import MEMBERSHIP_COMMANDS, reject_undispatched_command
 from glassraft.cli.format import cluster
-from glassraft.cli.format.output import show
-from glassraft.cli.options import Commands, whole_number
-from glassraft.client.cluster_settings import TIMES
+from glassraft.cli.format.output import print_result
+from glassraft.cli.options import CommandRegistry, parse_integer
+from glassraft.client.cluster_settings import DURATION_SETTINGS
 from glassraft.errors import BadArgument
 
-DEFAULT: Final = "default"
+RESET_TO_DEFAULT: Final = "default"
 
 
-def add_commands(commands: Commands) -> None:
+def add_commands(commands: CommandRegistry) -> None:
     """Register `cluster`. Its `run` and membership subcommands are dispatched by launch.py."""
-    cluster = commands.group(
-        "cluster", _show, "show how the nodes are and what the cluster allows; change that"
+    group = commands.add_group(
+        "cluster", _run_show, "show how the nodes are and what the cluster allows; change that"
     )
-    args.add_stale(cluster.add("show", _show, "show how the nodes are, and what the cluster allows"))
-    cluster.add("run", not_run, "start a cluster on this machine, with the window (cluster run --help)")
-    for name, what in MEMBERSHIP.items():
-        cluster.add(name, not_run, what)
-    cluster.add("pause", _pause, "let no job start, and schedules pass over their times")
-    cluster.add("resume", _resume, "let jobs start again, in a restored cluster for the first time")
-    made = cluster.add("set", _set, "change what the cluster allows")
-    made.add_argument(
+    args.add_stale_option(group.add("show", _run_show, "show how the nodes are, and what the cluster allows"))
+    group.add(
+        "run",
+        reject_undispatched_command,
+        "start a cluster on this machine, with the window (cluster run --help)",
+    )
+    for name, summary in MEMBERSHIP_COMMANDS.items():
+        group.add(name, reject_undispatched_command, summary)
+    group.add("pause", _run_pause, "let no job start, and schedules pass over their times")
+    group.add("resume", _run_resume, "let jobs start again, in a restored cluster for the first time")
+    parser = group.add("set", _run_set, "change what the cluster allows")
+    parser.add_argument(
         "settings",
         nargs="+",
         metavar="NAME=VALUE",
-        help=f"such as max_unfinished=5000, unknown_task_for=12h, max_bytes=20GiB, or ={DEFAULT}",
+        help=f"such as max_unfinished=5000, unknown_task_for=12h, max_bytes=20GiB, or ={RESET_TO_DEFAULT}",
     )
 
 
-def _show(options: argparse.Namespace) -> None:
-    with args.queue_of(options) as queue:
-        found = queue.get_cluster(stale=args.is_stale(options))
-    show(options, found, cluster.cluster)
+def _run_show(options: argparse.Namespace) -> None:
+    with args.open_queue(options) as queue:
+        status = queue.get_cluster(stale=args.allows_stale_reads(options))
+    print_result(options, status, cluster.format_cluster_status)
 
 
-def _set(options: argparse.Namespace) -> None:
-    wanted = dict(_setting(text) for text in options.settings)
-    with args.queue_of(options) as queue:
-        settings = queue.set_cluster(**wanted)
-    show(options, settings, cluster.settings)
+def _run_set(options: argparse.Namespace) -> None:
+    changes = dict(_parse_setting(text) for text in options.settings)
+    with args.open_queue(options) as queue:
+        settings = queue.set_cluster(**changes)
+    print_result(options, settings, cluster.format_settings)
 
 
-def _pause(options: argparse.Namespace) -> None:
+def _run_pause(options: argparse.Namespace) -> None:
     _set_paused(options, 1)
 
 
-def _resume(options: argparse.Namespace) -> None:
+def _run_resume(options: argparse.Namespace) -> None:
     _set_paused(options, 0)
 
 
 def _set_paused(options: argparse.Namespace, paused: int) -> None:
-    with args.queue_of(options) as queue:
-        found = queue.set_cluster(paused=paused)
-    show(options, {"paused": found["paused"]}, lambda _: "paused" if paused else "resumed")
+    with args.open_queue(options) as queue:
+        settings = queue.set_cluster(paused=paused)
+    print_result(options, {"paused": settings["paused"]}, lambda _: "paused" if paused else "resumed")
 
 
-def _setting(text: str) -> tuple[str, Any]:
-    name, found, value = text.partition("=")
-    if not found:
+def _parse_setting(text: str) -> tuple[str, Any]:
+    name, separator, value = text.partition("=")
+    if not separator:
         raise BadArgument(f"a setting is NAME=VALUE such as max_unfinished=5000, not {text!r}")
-    if value == DEFAULT:
+    if value == RESET_TO_DEFAULT:
         return name, None
-    return name, value if name in TIMES else whole_number(name, value, is_size=name in cluster.SIZES)
+    return name, value if name in DURATION_SETTINGS else parse_integer(
+        name, value, is_size=name in cluster.SIZE_SETTINGS
+    )

@@ -11,11 +11,11 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Final
 
-from glassraft.cli.options import Commands
+from glassraft.cli.options import CommandRegistry
 
 
 @dataclass(frozen=True, slots=True)
-class Level:
+class CommandCompletions:
     """The subcommands, options and option values that can follow the command at `path`."""
 
     path: tuple[str, ...]
@@ -25,23 +25,25 @@ class Level:
     values: dict[str, Sequence[str]]
 
 
-def add_commands(commands: Commands) -> None:
-    about = 'print a script that completes this command: eval "$(glassraft completion bash)"'
-    made = commands.add("completion", _completion, about)
-    made.add_argument("shell", choices=tuple(SCRIPTS))
+def add_commands(commands: CommandRegistry) -> None:
+    summary = 'print a script that completes this command: eval "$(glassraft completion bash)"'
+    parser = commands.add("completion", _run_completion, summary)
+    parser.add_argument("shell", choices=tuple(SCRIPT_GENERATORS))
 
 
-def _completion(options: argparse.Namespace) -> None:
-    print(script(options.shell, Path(sys.argv[0]).name, options.parser()))
+def _run_completion(options: argparse.Namespace) -> None:
+    print(generate_script(options.shell, Path(sys.argv[0]).name, options.parser()))
 
 
-def script(shell: str, program: str, parser: argparse.ArgumentParser) -> str:
-    return SCRIPTS[shell](program, list(levels(parser)))
+def generate_script(shell: str, program: str, parser: argparse.ArgumentParser) -> str:
+    return SCRIPT_GENERATORS[shell](program, list(collect_completions(parser)))
 
 
-def levels(parser: argparse.ArgumentParser, path: tuple[str, ...] = ()) -> Iterator[Level]:
+def collect_completions(
+    parser: argparse.ArgumentParser, path: tuple[str, ...] = ()
+) -> Iterator[CommandCompletions]:
     """Yield the completions for `parser` and then, recursively, for each of its subcommands."""
-    level = Level(path, {}, {}, {})
+    level = CommandCompletions(path, {}, {}, {})
     nested: dict[str, argparse.ArgumentParser] = {}
     for action in parser._actions:
         if isinstance(action, argparse._SubParsersAction):
@@ -56,23 +58,23 @@ def levels(parser: argparse.ArgumentParser, path: tuple[str, ...] = ()) -> Itera
             level.commands.update(dict.fromkeys(map(str, action.choices), ""))
     yield level
     for name, inner in nested.items():
-        yield from levels(inner, (*path, name))
+        yield from collect_completions(inner, (*path, name))
 
 
-def _bash(program: str, all_levels: Sequence[Level]) -> str:
-    function = _function(program)
+def _generate_bash_script(program: str, all_levels: Sequence[CommandCompletions]) -> str:
+    function = _shell_function_name(program)
     return f"""{function}() {{
     local word path= previous="${{COMP_WORDS[COMP_CWORD-1]}}" current="${{COMP_WORDS[COMP_CWORD]}}" words=
     COMPREPLY=()
     for word in "${{COMP_WORDS[@]:1:COMP_CWORD-1}}"; do
-        case "$path $word" in {"|".join(_paths(all_levels))}) path="$path $word";; esac
+        case "$path $word" in {"|".join(_command_path_patterns(all_levels))}) path="$path $word";; esac
     done
     case "$path:$previous" in
-{_cases(all_levels, values=True)}
+{_format_case_branches(all_levels, values=True)}
     esac
     if [ -z "$words" ]; then
         case "$path" in
-{_cases(all_levels, values=False)}
+{_format_case_branches(all_levels, values=False)}
         esac
     fi
     COMPREPLY=($(compgen -W "$words" -- "$current"))
@@ -80,20 +82,20 @@ def _bash(program: str, all_levels: Sequence[Level]) -> str:
 complete -o default -F {function} {program}"""
 
 
-def _zsh(program: str, all_levels: Sequence[Level]) -> str:
-    function = _function(program)
+def _generate_zsh_script(program: str, all_levels: Sequence[CommandCompletions]) -> str:
+    function = _shell_function_name(program)
     return f"""#compdef {program}
 {function}() {{
     local word path_here= previous="${{words[CURRENT-1]}}" offered=
     for word in "${{(@)words[2,CURRENT-1]}}"; do
-        case "$path_here $word" in {"|".join(_paths(all_levels))}) path_here="$path_here $word";; esac
+        case "$path_here $word" in {"|".join(_command_path_patterns(all_levels))}) path_here="$path_here $word";; esac
     done
     case "$path_here:$previous" in
-{_cases(all_levels, values=True, variable="offered")}
+{_format_case_branches(all_levels, values=True, variable="offered")}
     esac
     if [ -z "$offered" ]; then
         case "$path_here" in
-{_cases(all_levels, values=False, variable="offered")}
+{_format_case_branches(all_levels, values=False, variable="offered")}
         esac
     fi
     compadd -- ${{=offered}} || _files
@@ -101,39 +103,49 @@ def _zsh(program: str, all_levels: Sequence[Level]) -> str:
 compdef {function} {program}"""
 
 
-def _fish(program: str, all_levels: Sequence[Level]) -> str:
+def _generate_fish_script(program: str, all_levels: Sequence[CommandCompletions]) -> str:
     lines = []
     for level in all_levels:
         inside = " ".join(level.path)
-        wanted = "; and ".join(f"__fish_seen_subcommand_from {command}" for command in level.path)
-        others = f"not __fish_seen_subcommand_from {' '.join(level.commands)}" if level.commands else ""
-        start = f"complete -c {program} -n '{'; and '.join(filter(None, (wanted, others))) or 'true'}'"
+        inside_condition = "; and ".join(f"__fish_seen_subcommand_from {command}" for command in level.path)
+        no_subcommand_condition = (
+            f"not __fish_seen_subcommand_from {' '.join(level.commands)}" if level.commands else ""
+        )
+        start = (
+            f"complete -c {program} -n "
+            f"'{'; and '.join(filter(None, (inside_condition, no_subcommand_condition))) or 'true'}'"
+        )
         lines.append(f"# {program} {inside}".rstrip())
-        lines += [f"{start} -f -a {name} -d '{_quoted(about)}'" for name, about in level.commands.items()]
-        for option, about in level.options.items():
+        lines += [
+            f"{start} -f -a {name} -d '{_escape_for_fish(summary)}'"
+            for name, summary in level.commands.items()
+        ]
+        for option, summary in level.options.items():
             flag = f"-l {option[2:]}" if option.startswith("--") else f"-s {option[1:]}"
             values = f" -x -a '{' '.join(level.values[option])}'" if option in level.values else ""
-            lines.append(f"{start} {flag}{values} -d '{_quoted(about)}'")
+            lines.append(f"{start} {flag}{values} -d '{_escape_for_fish(summary)}'")
     return "\n".join(lines)
 
 
-SCRIPTS: Final[dict[str, Callable[[str, Sequence[Level]], str]]] = {
-    "bash": _bash,
-    "zsh": _zsh,
-    "fish": _fish,
+SCRIPT_GENERATORS: Final[dict[str, Callable[[str, Sequence[CommandCompletions]], str]]] = {
+    "bash": _generate_bash_script,
+    "zsh": _generate_zsh_script,
+    "fish": _generate_fish_script,
 }
 
 
-def _function(program: str) -> str:
+def _shell_function_name(program: str) -> str:
     return "_" + re.sub(r"\W", "_", program)
 
 
-def _paths(all_levels: Sequence[Level]) -> list[str]:
+def _command_path_patterns(all_levels: Sequence[CommandCompletions]) -> list[str]:
     """Return each command's path as a quoted shell `case` pattern."""
     return [f'" {" ".join(level.path)}"' for level in all_levels if level.path]
 
 
-def _cases(all_levels: Sequence[Level], values: bool, variable: str = "words") -> str:
+def _format_case_branches(
+    all_levels: Sequence[CommandCompletions], values: bool, variable: str = "words"
+) -> str:
     """Return the shell `case` branches for each command path or, with `values`, for each option with choices."""
     cases = []
     for level in all_levels:
@@ -146,5 +158,5 @@ def _cases(all_levels: Sequence[Level], values: bool, variable: str = "words") -
     return "\n".join(cases)
 
 
-def _quoted(text: str) -> str:
+def _escape_for_fish(text: str) -> str:
     return text.replace("\\", "\\\\").replace("'", "\\'")

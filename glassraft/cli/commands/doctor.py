@@ -13,44 +13,45 @@ from typing import Any, Final, NamedTuple, TypeVar
 
 from glassraft import __version__
 from glassraft.auth.accounts import AccountsFile
-from glassraft.auth.credentials import own_access
+from glassraft.auth.credentials import load_user_credentials
 from glassraft.cli import exit_codes
 from glassraft.cli import options as args
-from glassraft.cli.format.output import show
-from glassraft.cli.options import Commands
+from glassraft.cli.format.output import print_result
+from glassraft.cli.options import CommandRegistry
 from glassraft.client.client import JobQueue
 from glassraft.config import Config, NodeAddress, load
 from glassraft.errors import BadArgument, GlassraftError
 from glassraft.rpc.client import Connection, ConnectionFailed
-from glassraft.rpc.client_credentials import Access
+from glassraft.rpc.client_credentials import ClientCredentials
 from glassraft.rpc.faults import Fault
-from glassraft.rpc.tls import AUTHORITY, CertificateRefused, TlsFailed, TlsSocket, authority_ends
+from glassraft.rpc.tls import CA_FILE_NAME, CertificateRejected, TlsFailed, TlsSocket, read_ca_expiry
 from glassraft.util import host_port
-from glassraft.util.build_id import build
-from glassraft.util.console import command_line
+from glassraft.util.build_id import compute_build_id
+from glassraft.util.console import quote_command
 
-ANSWER_S: Final = 3.0
-CERTIFICATE_DAYS: Final = 30
+RPC_TIMEOUT_S: Final = 3.0
+CERTIFICATE_WARNING_DAYS: Final = 30
 """Days before a certificate expires from which `doctor` warns."""
 
-SOON_S: Final = 60.0
+LONG_WAIT_S: Final = 60.0
 """Seconds that a job may be ready before `doctor` checks whether any worker can run it."""
 
-ELECTION_S: Final = 1.5
+ELECTION_WAIT_S: Final = 1.5
 """Seconds to allow for a new leader to be elected and to contact all nodes."""
 
-TO_BE_HEARD: Final = (
+NO_CONTACT_REMEDY: Final = (
     "see in its journal and the leader's who refuses whom: secrets, authority.pem and addresses must be the same "
     "on all machines; where neither says anything, the network between them may be cut"
 )
 
-TO_LEAD_ELSEWHERE: Final = (
+UNREACHABLE_LEADER_REMEDY: Final = (
     "stop it, and another node leads; before it starts again, let all machines find it at its address and reach "
     "its port"
 )
-TO_PROLONG: Final = (
-    f"beside its key: openssl x509 -in {AUTHORITY} -signkey authority.key -days 3650 -out new.pem; then give new.pem "
-    f"to all machines as {AUTHORITY}, and restart nodes, workers and clients one by one"
+EXPIRING_CA_REMEDY: Final = (
+    f"beside its key: openssl x509 -in {CA_FILE_NAME} -signkey authority.key -days 3650 -out new.pem; "
+    "then give new.pem "
+    f"to all machines as {CA_FILE_NAME}, and restart nodes, workers and clients one by one"
 )
 
 T = TypeVar("T")
@@ -64,56 +65,57 @@ class Finding(NamedTuple):
     to_do: str = ""
 
 
-def add_commands(commands: Commands) -> None:
-    commands.add("doctor", _doctor, "look at everything about a cluster, and say what to do")
+def add_commands(commands: CommandRegistry) -> None:
+    commands.add("doctor", _run_doctor, "look at everything about a cluster, and say what to do")
 
 
-def _doctor(options: argparse.Namespace) -> int:
-    path = args.config_of(options)
+def _run_doctor(options: argparse.Namespace) -> int:
+    path = args.selected_config_path(options)
     if path is None:
         raise BadArgument("the doctor wants the cluster's config.json: doctor --config FILE")
-    found = list(examine(options, load(path)))
-    show(options, [finding._asdict() for finding in found], lambda _: _text(found))
-    return exit_codes.JOB_FAILED if any(finding.to_do for finding in found) else 0
+    findings = list(run_checks(options, load(path)))
+    print_result(options, [finding._asdict() for finding in findings], lambda _: _format_findings(findings))
+    return exit_codes.JOB_FAILED if any(finding.to_do for finding in findings) else 0
 
 
-def _text(found: list[Finding]) -> str:
-    width = max(len(finding.about) for finding in found)
+def _format_findings(findings: list[Finding]) -> str:
+    width = max(len(finding.about) for finding in findings)
     lines = []
-    for about, is_so, to_do in found:
-        lines.append(f"{'!!' if to_do else 'ok'}  {about:{width}}  {is_so}")
-        if to_do:
-            lines.append(f"{'':{width + 6}}{to_do}")
+    for subject, status, remedy in findings:
+        lines.append(f"{'!!' if remedy else 'ok'}  {subject:{width}}  {status}")
+        if remedy:
+            lines.append(f"{'':{width + 6}}{remedy}")
     return "\n".join(lines)
 
 
-def examine(options: argparse.Namespace, config: Config) -> Iterator[Finding]:
+def run_checks(options: argparse.Namespace, config: Config) -> Iterator[Finding]:
     """Yield the findings of all checks, from config.json to the waiting jobs."""
-    yield from of_config(config)
-    yield from of_secrets(config)
-    yield from of_authority(config)
-    yield from of_this_machine(config)
-    found, states = of_nodes(config, own_access(config))
-    yield from found
-    yield from of_members(config, states)
-    with args.queue_of(options) as queue:
+    yield from check_config(config)
+    yield from check_secrets(config)
+    yield from check_certificate_authority(config)
+    yield from check_local_disk(config)
+    findings, states = check_nodes(config, load_user_credentials(config))
+    yield from findings
+    yield from check_membership(config, states)
+    with args.open_queue(options) as queue:
         try:
-            cluster = _after_elections(
-                queue.get_cluster, lambda seen: not any(of_hearing(config, states, seen["nodes"]))
+            cluster = _retry_after_election(
+                queue.get_cluster,
+                lambda status: not any(check_leader_contact(config, states, status["nodes"])),
             )
-            yield from of_hearing(config, states, cluster["nodes"])
-            for trouble in cluster["troubles"]:
-                yield Finding("cluster", "its leader warns", trouble)
+            yield from check_leader_contact(config, states, cluster["nodes"])
+            for warning in cluster["troubles"]:
+                yield Finding("cluster", "its leader warns", warning)
             stats = queue.stats()
-            yield from of_queues(stats, queue.workers.list())
-            for name in _waiting(stats):
-                yield from of_tasks(queue, name)
+            yield from check_unserved_queues(stats, queue.workers.list())
+            for name in _find_long_waiting_queues(stats):
+                yield from check_unknown_tasks(queue, name)
         except GlassraftError as error:
             yield Finding("cluster", "no leader answers", str(error))
-            yield from of_unreached_leader(config, states)
+            yield from check_leader_reachable(config, states)
 
 
-def of_config(config: Config) -> Iterator[Finding]:
+def check_config(config: Config) -> Iterator[Finding]:
     """Report probable mistakes in config.json."""
     if not config.warnings:
         yield Finding("config.json", f"{config.path} has {len(config.nodes)} nodes")
@@ -121,7 +123,7 @@ def of_config(config: Config) -> Iterator[Finding]:
         yield Finding("config.json", "can be used", warning)
 
 
-def of_secrets(config: Config) -> Iterator[Finding]:
+def check_secrets(config: Config) -> Iterator[Finding]:
     """Report an unreadable secrets file, old secrets that are still accepted, and optional authentication."""
     if config.secrets is None:
         return
@@ -131,8 +133,8 @@ def of_secrets(config: Config) -> Iterator[Finding]:
         yield Finding("secrets", "cannot be read here", str(error))
         return
     old = [name for name, account in accounts.by_name.items() if len(account.secrets) > 1]
-    to_do = f"once nobody needs them: secrets {config.secrets} {old[0]} --only-new" if old else ""
-    yield Finding("secrets", f"older ones are taken of {', '.join(old)}" if old else "each has one", to_do)
+    remedy = f"once nobody needs them: secrets {config.secrets} {old[0]} --only-new" if old else ""
+    yield Finding("secrets", f"older ones are taken of {', '.join(old)}" if old else "each has one", remedy)
     if config.access == "offered":
         yield Finding(
             "secrets",
@@ -141,60 +143,70 @@ def of_secrets(config: Config) -> Iterator[Finding]:
         )
 
 
-def of_authority(config: Config) -> Iterator[Finding]:
+def check_certificate_authority(config: Config) -> Iterator[Finding]:
     """Report how long the certificate authority remains valid."""
     if config.tls is None:
         return
     with contextlib.suppress(OSError):  # the node checks that follow report an unreadable file
-        days = (authority_ends(config.tls / AUTHORITY) - time.time()) / 86_400
-        how_long = (
+        days = (read_ca_expiry(config.tls / CA_FILE_NAME) - time.time()) / 86_400
+        validity = (
             f"is valid for {days:,.0f} days" if days > 0 else "has ended, and no node is believed any more"
         )
-        yield Finding("TLS", f"its authority {how_long}", TO_PROLONG if days < CERTIFICATE_DAYS else "")
+        yield Finding(
+            "TLS", f"its authority {validity}", EXPIRING_CA_REMEDY if days < CERTIFICATE_WARNING_DAYS else ""
+        )
 
 
-def of_this_machine(config: Config) -> Iterator[Finding]:
+def check_local_disk(config: Config) -> Iterator[Finding]:
     """Report the free disk space, if a node stores its data on this host."""
     if not any(config.folders.data.glob("node-*.raft.db")):
         return
     disk = shutil.disk_usage(config.folders.data)
-    wanted = max(config.disk.min_free_bytes, disk.total * config.disk.min_free_percent // 100)
+    required_bytes = max(config.disk.min_free_bytes, disk.total * config.disk.min_free_percent // 100)
     free = f"{disk.free / 1e9:,.1f} GB are free for {config.folders.data}"
-    to_do = f"make room: nodes keep {wanted / 1e9:,.1f} GB free" if disk.free < wanted else ""
-    yield Finding("this machine", free, to_do)
+    remedy = (
+        f"make room: nodes keep {required_bytes / 1e9:,.1f} GB free" if disk.free < required_bytes else ""
+    )
+    yield Finding("this machine", free, remedy)
 
 
-def of_nodes(config: Config, access: Access) -> tuple[list[Finding], dict[int, Mapping[str, Any]]]:
+def check_nodes(
+    config: Config, access: ClientCredentials
+) -> tuple[list[Finding], dict[int, Mapping[str, Any]]]:
     """Check every node and return the findings and State responses. A moved member is checked at its new address."""
-    looked = {node.id: of_node(config, node, access) for node in config.nodes}
-    for node in _moved(config, {id: state for id, (_, state) in looked.items() if state is not None}):
-        found, state = of_node(config, node, access)
-        looked[node.id] = (
+    results = {node.id: check_node(config, node, access) for node in config.nodes}
+    for node in _find_moved_nodes(
+        config, {id: state for id, (_, state) in results.items() if state is not None}
+    ):
+        findings, state = check_node(config, node, access)
+        results[node.id] = (
             [
                 Finding(
                     node.name,
                     f"is a member at {node}, and config.json says {config.node(node.id)}",
                     f"if that is another machine, correct config.json, and start no {node.name} on the old one",
                 ),
-                *found,
+                *findings,
             ],
             state,
         )
-    states = {id: state for id, (_, state) in looked.items() if state is not None}
-    gone = _removed(config, states) - states.keys()  # `check_membership` reports these
-    return [finding for id, (found, _) in looked.items() if id not in gone for finding in found], states
+    states = {id: state for id, (_, state) in results.items() if state is not None}
+    removed = _find_removed_nodes(config, states) - states.keys()  # `check_membership` reports these
+    return [
+        finding for id, (findings, _) in results.items() if id not in removed for finding in findings
+    ], states
 
 
-def _removed(config: Config, states: Mapping[int, Mapping[str, Any]]) -> set[int]:
+def _find_removed_nodes(config: Config, states: Mapping[int, Mapping[str, Any]]) -> set[int]:
     """Return the nodes in config.json that are not members, if the most up-to-date node knows a leader."""
-    if not _are_of_one_cluster(states) or not _newest(states)["leader_id"]:
+    if not _have_same_cluster_id(states) or not _most_recent_state(states)["leader_id"]:
         return set()
-    return set(config.members()) - _members(states)
+    return set(config.members()) - _member_ids(states)
 
 
-def _moved(config: Config, states: Mapping[int, Mapping[str, Any]]) -> Iterator[NodeAddress]:
+def _find_moved_nodes(config: Config, states: Mapping[int, Mapping[str, Any]]) -> Iterator[NodeAddress]:
     """Yield the members whose registered address differs from config.json, unless both addresses reach the node."""
-    addresses = _newest(states)["addresses"] if _are_of_one_cluster(states) else {}
+    addresses = _most_recent_state(states)["addresses"] if _have_same_cluster_id(states) else {}
     for node in config.nodes:
         address = addresses.get(str(node.id), str(node))
         own = states[node.id]["addresses"].get(str(node.id)) if node.id in states else None
@@ -202,83 +214,88 @@ def _moved(config: Config, states: Mapping[int, Mapping[str, Any]]) -> Iterator[
             yield NodeAddress(node.id, *host_port.from_text(address))
 
 
-def of_node(
-    config: Config, node: NodeAddress, access: Access
+def check_node(
+    config: Config, node: NodeAddress, access: ClientCredentials
 ) -> tuple[list[Finding], Mapping[str, Any] | None]:
     """Check a node's reachability, ID, version and certificate. Return the findings and its State response."""
     try:
         with contextlib.closing(Connection(node.host, node.port, access=access)) as connection:
-            about = connection.call("Ping", timeout_s=ANSWER_S)
-            state: Mapping[str, Any] = _after_elections(
-                lambda: connection.call("State", timeout_s=ANSWER_S), lambda seen: seen["leader_id"] != 0
+            ping = connection.call("Ping", timeout_s=RPC_TIMEOUT_S)
+            state: Mapping[str, Any] = _retry_after_election(
+                lambda: connection.call("State", timeout_s=RPC_TIMEOUT_S),
+                lambda status: status["leader_id"] != 0,
             )
     except ConnectionFailed as error:
         if error.timed_out:
             return [Finding(node.name, f"{node} is silent", "is it paused, or is a firewall between?")], None
-        to_do = _how_to_renew(config, node) if error.is_of_tls else _how_to_start(config, node)
-        return [Finding(node.name, str(error), to_do)], None
+        remedy = (
+            _format_certificate_remedy(config, node)
+            if error.is_tls_failure
+            else _format_start_remedy(config, node)
+        )
+        return [Finding(node.name, str(error), remedy)], None
     except Fault as fault:
         return [Finding(node.name, f"{node} refuses", fault.message)], None
-    found = [Finding(node.name, f"{state['role']} in term {state['term']}, version {about['version']}")]
-    if about["id"] != node.id:
-        found = [
-            Finding(node.name, f"n{about['id']} answers at {node}", "correct the addresses in config.json")
+    findings = [Finding(node.name, f"{state['role']} in term {state['term']}, version {ping['version']}")]
+    if ping["id"] != node.id:
+        findings = [
+            Finding(node.name, f"n{ping['id']} answers at {node}", "correct the addresses in config.json")
         ]
-    elif about["version"] == __version__ and about.get("build") != build():
-        found.append(
+    elif ping["version"] == __version__ and ping.get("build") != compute_build_id():
+        findings.append(
             Finding(node.name, f"is another build of {__version__} than this program", "update what is older")
         )
-    elif about["version"] != __version__:
-        newer = "nodes first, then this program" if about["version"] < __version__ else "this program"
-        found.append(
-            Finding(node.name, f"runs {about['version']}, and here is {__version__}", f"update {newer}")
+    elif ping["version"] != __version__:
+        newer = "nodes first, then this program" if ping["version"] < __version__ else "this program"
+        findings.append(
+            Finding(node.name, f"runs {ping['version']}, and here is {__version__}", f"update {newer}")
         )
-    return [*found, *of_certificate(config, node, access)], state
+    return [*findings, *check_certificate(config, node, access)], state
 
 
-def _after_elections(ask: Callable[[], T], is_well: Callable[[T], bool]) -> T:
+def _retry_after_election(query: Callable[[], T], is_healthy: Callable[[T], bool]) -> T:
     """Return `query()`. If the result is unhealthy, wait for a possible election and query once more."""
-    answer = ask()
-    if is_well(answer):
-        return answer
-    time.sleep(ELECTION_S)
-    return ask()
+    response = query()
+    if is_healthy(response):
+        return response
+    time.sleep(ELECTION_WAIT_S)
+    return query()
 
 
-def _how_to_start(config: Config, node: NodeAddress) -> str:
-    command = command_line("python", "node.py", "--id", node.id, "--config", config.path.name)
+def _format_start_remedy(config: Config, node: NodeAddress) -> str:
+    command = quote_command("python", "node.py", "--id", node.id, "--config", config.path.name)
     return f"start it on its machine: {command}"
 
 
-def _how_to_renew(config: Config, node: NodeAddress) -> str:
-    command = command_line("certs", config.tls, "--node", f"{node.id}={node.host}", "--config", config.path)
+def _format_certificate_remedy(config: Config, node: NodeAddress) -> str:
+    command = quote_command("certs", config.tls, "--node", f"{node.id}={node.host}", "--config", config.path)
     return f"make another certificate, and restart the node with it: {command}"
 
 
-def of_certificate(config: Config, node: NodeAddress, access: Access) -> Iterator[Finding]:
+def check_certificate(config: Config, node: NodeAddress, access: ClientCredentials) -> Iterator[Finding]:
     """Report how long a node's certificate remains valid, or that the node does not use TLS yet."""
     if config.tls is None:
         return
     try:
-        with access.strict().connect(node.host, node.port, ANSWER_S) as opened:
-            ends = opened.valid_until() if isinstance(opened, TlsSocket) else 0.0
-    except CertificateRefused as error:
-        yield Finding(node.name, str(error), _how_to_renew(config, node))
+        with access.without_plaintext_fallback().connect(node.host, node.port, RPC_TIMEOUT_S) as opened:
+            expires_at = opened.peer_certificate_expiry() if isinstance(opened, TlsSocket) else 0.0
+    except CertificateRejected as error:
+        yield Finding(node.name, str(error), _format_certificate_remedy(config, node))
     except TlsFailed:
         yield Finding(node.name, "speaks no TLS yet", 'restart it with a config.json that has "tls"')
     except OSError:
         return  # the node has just stopped
     else:
-        days = (ends - time.time()) / 86_400
-        to_do = _how_to_renew(config, node) if days < CERTIFICATE_DAYS else ""
-        yield Finding(node.name, f"its certificate is valid for {days:,.0f} days", to_do)
+        days = (expires_at - time.time()) / 86_400
+        remedy = _format_certificate_remedy(config, node) if days < CERTIFICATE_WARNING_DAYS else ""
+        yield Finding(node.name, f"its certificate is valid for {days:,.0f} days", remedy)
 
 
-def of_members(config: Config, states: Mapping[int, Mapping[str, Any]]) -> Iterator[Finding]:
+def check_membership(config: Config, states: Mapping[int, Mapping[str, Any]]) -> Iterator[Finding]:
     """Check that all nodes belong to one cluster and know a leader, and that config.json lists the members."""
     if not states:
         return
-    if not _are_of_one_cluster(states):
+    if not _have_same_cluster_id(states):
         for id, state in states.items():
             yield Finding(
                 f"n{id}",
@@ -286,8 +303,8 @@ def of_members(config: Config, states: Mapping[int, Mapping[str, Any]]) -> Itera
                 "correct the addresses: not all are of one cluster",
             )
         return
-    newest = _newest(states)
-    members, listed = _members(states), set(config.members())
+    newest = _most_recent_state(states)
+    members, listed = _member_ids(states), set(config.members())
     for id in sorted(listed - members):
         yield Finding(
             f"n{id}", "is listed in config.json, and no member", "take it out there, or let it --join"
@@ -299,64 +316,66 @@ def of_members(config: Config, states: Mapping[int, Mapping[str, Any]]) -> Itera
         )
     for id in sorted(members & states.keys()):
         if not states[id]["leader_id"]:
-            yield Finding(f"n{id}", "knows no leader", TO_BE_HEARD)
+            yield Finding(f"n{id}", "knows no leader", NO_CONTACT_REMEDY)
 
 
-def _are_of_one_cluster(states: Mapping[int, Mapping[str, Any]]) -> bool:
+def _have_same_cluster_id(states: Mapping[int, Mapping[str, Any]]) -> bool:
     return len({state["cluster"] for state in states.values()}) == 1
 
 
-def _newest(states: Mapping[int, Mapping[str, Any]]) -> Mapping[str, Any]:
+def _most_recent_state(states: Mapping[int, Mapping[str, Any]]) -> Mapping[str, Any]:
     return max(states.values(), key=lambda state: (state["term"], state["commit_index"]))
 
 
-def _members(states: Mapping[int, Mapping[str, Any]]) -> set[int]:
-    newest = _newest(states)
+def _member_ids(states: Mapping[int, Mapping[str, Any]]) -> set[int]:
+    newest = _most_recent_state(states)
     return {*newest["members"], *newest["learners"]}
 
 
-def of_hearing(
+def check_leader_contact(
     config: Config, states: Mapping[int, Mapping[str, Any]], nodes: Mapping[str, Mapping[str, Any]]
 ) -> Iterator[Finding]:
     """Report the members that have no contact with the leader, except those that other checks have reported."""
-    told = {id for id in config.members() if id not in states or not states[id]["leader_id"]}
-    for id, seen in nodes.items():
-        if not seen["machine"] and int(id) not in told:
-            yield Finding(f"n{id}", "is not heard by the leader", TO_BE_HEARD)
+    already_reported = {id for id in config.members() if id not in states or not states[id]["leader_id"]}
+    for id, status in nodes.items():
+        if not status["machine"] and int(id) not in already_reported:
+            yield Finding(f"n{id}", "is not heard by the leader", NO_CONTACT_REMEDY)
 
 
-def of_unreached_leader(config: Config, states: Mapping[int, Mapping[str, Any]]) -> Iterator[Finding]:
+def check_leader_reachable(config: Config, states: Mapping[int, Mapping[str, Any]]) -> Iterator[Finding]:
     """Report a leader that clients cannot reach. Its heartbeats still arrive, so no other node is elected."""
-    leader = _newest(states)["leader_id"] if len(states) >= config.majority else 0
+    leader = _most_recent_state(states)["leader_id"] if len(states) >= config.majority else 0
     if leader and leader not in states:
-        yield Finding(f"n{leader}", "leads, and cannot be called", TO_LEAD_ELSEWHERE)
+        yield Finding(f"n{leader}", "leads, and cannot be called", UNREACHABLE_LEADER_REMEDY)
 
 
-def of_queues(stats: Mapping[str, Any], workers: Sequence[Mapping[str, Any]]) -> Iterator[Finding]:
+def check_unserved_queues(
+    stats: Mapping[str, Any], workers: Sequence[Mapping[str, Any]]
+) -> Iterator[Finding]:
     """Report the queues that have long-waiting jobs and no active worker."""
     served = {queue for worker in workers if not worker["quiet"] for queue in worker["queues"]}
-    idle = {queue: s for queue, s in _waiting(stats).items() if queue not in served}
+    idle = {queue: s for queue, s in _find_long_waiting_queues(stats).items() if queue not in served}
     for queue, seconds in idle.items():
         ready = stats["queues"][queue]["ready"]
         yield Finding(
             f"queue {queue}",
             f"{ready:,} jobs are ready, the oldest for {seconds:,.0f} s, and no worker takes of it",
-            f"start one: {command_line('worker', '--queues', queue)} --tasks ...",
+            f"start one: {quote_command('worker', '--queues', queue)} --tasks ...",
         )
     if not idle:
         yield Finding("workers", f"{len(workers)} heard of, and no queue waits for one")
 
 
-def _waiting(stats: Mapping[str, Any]) -> Mapping[str, float]:
+def _find_long_waiting_queues(stats: Mapping[str, Any]) -> Mapping[str, float]:
     """Return the age in seconds of the oldest ready job, for each queue in which it exceeds `LONG_WAIT_S`."""
-    return {queue: ms / 1_000 for queue, ms in stats["oldest_ready_ms"].items() if ms > SOON_S * 1_000}
+    return {queue: ms / 1_000 for queue, ms in stats["oldest_ready_ms"].items() if ms > LONG_WAIT_S * 1_000}
 
 
-def of_tasks(queue: JobQueue, name: str) -> Iterator[Finding]:
+def check_unknown_tasks(queue: JobQueue, name: str) -> Iterator[Finding]:
     """Report the tasks that no worker of a queue knows, among the 100 newest long-waiting jobs."""
-    page = queue.list(queue=name, state="ready", before=time.time() - SOON_S)
+    page = queue.list(queue=name, state="ready", before=time.time() - LONG_WAIT_S)
     for task, job in {job["task"]: job["id"] for job in page["jobs"]}.items():
         with contextlib.suppress(Fault):  # the job was removed, or the node runs an older version
-            answer = queue.why(job)
-            if answer.reason is not None and answer.reason.values == task:
-                yield Finding(f"queue {name}", f"its jobs of task {task} wait", answer.conclusion)
+            response = queue.why(job)
+            if response.reason is not None and response.reason.values == task:
+                yield Finding(f"queue {name}", f"its jobs of task {task} wait", response.conclusion)

@@ -12,163 +12,171 @@ from glassraft.cli import exit_codes
 from glassraft.cli import options as args
 from glassraft.cli.format import jobs as display
 from glassraft.cli.format import output
-from glassraft.cli.format.output import show, width
-from glassraft.cli.options import Commands, seconds
+from glassraft.cli.format.output import print_result, terminal_width
+from glassraft.cli.options import CommandRegistry, parse_duration
 from glassraft.client.client import JobQueue, NotFinished
-from glassraft.client.waiting import finished_since, value_of, why_waiting
+from glassraft.client.waiting import describe_wait_reason, recheck_after_timeout, unwrap_result
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.states import STATES, SUCCEEDED
 from glassraft.rpc.faults import Fault
 from glassraft.util import console
-from glassraft.util.argparse_types import at_least
+from glassraft.util.argparse_types import int_at_least
 
-PAGE: Final = 1_000
+MAX_PAGE_SIZE: Final = 1_000
 """Maximum number of jobs that a node returns per page."""
-WHY_AFTER_S: Final = 3.0
+EXPLAIN_WAIT_AFTER_S: Final = 3.0
 """Seconds that a command waits for a job before it explains why the job has not finished."""
 
 
-def add_commands(commands: Commands) -> None:
-    made = commands.add("list", _list, "list jobs, the newest first")
-    add_filters(made)
-    made.add_argument("--limit", type=at_least(1), default=20, metavar="N", help="how many at most (20)")
-    args.add_stale(made)
-    made = commands.add("show", _show, "show all about a job, with its history")
-    made.add_argument("id", metavar="ID")
-    args.add_stale(made)
-    made = commands.add("why", _why, "say why a job waits, or that it does not")
-    made.add_argument("id", metavar="ID")
-    args.add_stale(commands.add("stats", _stats, "count jobs by queue and state"))
-    made = commands.add("wait", _wait, "wait until jobs have finished")
-    args.add_ids(made)
-    args.add_within(made)
-    made = commands.add("result", _result, "wait for a job and print its result")
-    made.add_argument("id", metavar="ID")
-    args.add_within(made)
+def add_commands(commands: CommandRegistry) -> None:
+    parser = commands.add("list", _run_list, "list jobs, the newest first")
+    add_filter_options(parser)
+    parser.add_argument(
+        "--limit", type=int_at_least(1), default=20, metavar="N", help="how many at most (20)"
+    )
+    args.add_stale_option(parser)
+    parser = commands.add("show", _run_show, "show all about a job, with its history")
+    parser.add_argument("id", metavar="ID")
+    args.add_stale_option(parser)
+    parser = commands.add("why", _run_why, "say why a job waits, or that it does not")
+    parser.add_argument("id", metavar="ID")
+    args.add_stale_option(commands.add("stats", _run_stats, "count jobs by queue and state"))
+    parser = commands.add("wait", _run_wait, "wait until jobs have finished")
+    args.add_ids_argument(parser)
+    args.add_within_option(parser)
+    parser = commands.add("result", _run_result, "wait for a job and print its result")
+    parser.add_argument("id", metavar="ID")
+    args.add_within_option(parser)
 
 
-def add_filters(made: argparse.ArgumentParser) -> None:
-    made.add_argument("--state", choices=STATES)
-    made.add_argument("--queue")
-    made.add_argument("--task")
-    made.add_argument("--tag")
-    made.add_argument("--batch", help="its name")
-    made.add_argument("--partition", metavar="NAME")
-    made.add_argument(
+def add_filter_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("--state", choices=STATES)
+    parser.add_argument("--queue")
+    parser.add_argument("--task")
+    parser.add_argument("--tag")
+    parser.add_argument("--batch", help="its name")
+    parser.add_argument("--partition", metavar="NAME")
+    parser.add_argument(
         "--newer-than",
         "--newer",
-        type=seconds,
+        type=parse_duration,
         metavar="S",
         help="submitted no longer ago: 90, 10m, 2h, 7d",
     )
-    made.add_argument("--older-than", "--older", type=seconds, metavar="S", help="submitted longer ago")
-    made.add_argument("--after", metavar="ID", help="go on below this job")
+    parser.add_argument(
+        "--older-than", "--older", type=parse_duration, metavar="S", help="submitted longer ago"
+    )
+    parser.add_argument("--after", metavar="ID", help="go on below this job")
 
 
-def _list(options: argparse.Namespace) -> None:
-    with args.queue_of(options) as queue:
-        jobs = list(wanted_jobs(queue, options, min(options.limit + 1, PAGE), options.limit + 1))
+def _run_list(options: argparse.Namespace) -> None:
+    with args.open_queue(options) as queue:
+        jobs = list(
+            iter_matching_jobs(queue, options, min(options.limit + 1, MAX_PAGE_SIZE), options.limit + 1)
+        )
     page = {"jobs": jobs[: options.limit], "next": ""}
     if len(jobs) > options.limit:
         page["next"] = jobs[options.limit - 1]["id"]
-    show(options, page, lambda page: display.jobs(page, width()))
+    print_result(options, page, lambda page: display.format_job_list(page, terminal_width()))
 
 
-def wanted_jobs(
-    queue: JobQueue, options: argparse.Namespace, page: int, limit: int | None, *, whole: bool = False
+def iter_matching_jobs(
+    queue: JobQueue, options: argparse.Namespace, page_size: int, limit: int | None, *, full: bool = False
 ) -> Iterator[Mapping[str, Any]]:
     """Yield up to `limit` jobs that match the filter options, newest first. With `full`, include all fields."""
-    wanted = args.given(options, ("state", "queue", "task", "tag", "batch", "partition"))
+    filters = args.specified_options(options, ("state", "queue", "task", "tag", "batch", "partition"))
     for name, age_s in (("since", options.newer_than), ("before", options.older_than)):
         if age_s is not None:
-            wanted[name] = max(0.0, time.time() - age_s)
-    ask = partial(_whole_page, queue) if whole else queue.list
+            filters[name] = max(0.0, time.time() - age_s)
+    fetch_page = partial(_fetch_full_page, queue) if full else queue.list
     after, count = options.after or "", 0
     while True:
-        found = ask(**wanted, stale=options.stale, limit=page, after=after)
-        for job in found["jobs"]:
+        response = fetch_page(**filters, stale=options.stale, limit=page_size, after=after)
+        for job in response["jobs"]:
             yield job
             count += 1
             if count == limit:
                 return
-        after = found["next"]
+        after = response["next"]
         if not after:
             return
 
 
-def _whole_page(queue: JobQueue, *, stale: bool, **wanted: Any) -> Mapping[str, Any]:
+def _fetch_full_page(queue: JobQueue, *, stale: bool, **filters: Any) -> Mapping[str, Any]:
     """Fetch a page of jobs with all of their fields."""
     try:
-        return queue.list(stale=stale, whole=True, **wanted)
+        return queue.list(stale=stale, whole=True, **filters)
     except Fault as fault:
         if fault.name != "bad_argument" or '"whole"' not in fault.message:
             raise
-    found = queue.list(stale=stale, **wanted)  # nodes of release ef30842 return details only per job
-    return {**found, "jobs": [queue.get(job["id"], stale=stale) for job in found["jobs"]]}
+    response = queue.list(stale=stale, **filters)  # nodes of release ef30842 return details only per job
+    return {**response, "jobs": [queue.get(job["id"], stale=stale) for job in response["jobs"]]}
 
 
-def _show(options: argparse.Namespace) -> None:
-    with args.queue_of(options) as queue:
+def _run_show(options: argparse.Namespace) -> None:
+    with args.open_queue(options) as queue:
         job = queue.get(options.id, stale=options.stale)
-    show(options, job, display.job)
+    print_result(options, job, display.format_job_details)
 
 
-def _why(options: argparse.Namespace) -> None:
-    with args.queue_of(options) as queue:
-        answer = queue.why(options.id)
-    show(options, asdict(answer), lambda _: str(answer))
+def _run_why(options: argparse.Namespace) -> None:
+    with args.open_queue(options) as queue:
+        explanation = queue.why(options.id)
+    print_result(options, asdict(explanation), lambda _: str(explanation))
 
 
-def _stats(options: argparse.Namespace) -> None:
-    with args.queue_of(options) as queue:
+def _run_stats(options: argparse.Namespace) -> None:
+    with args.open_queue(options) as queue:
         stats = queue.stats(stale=options.stale)
-    show(options, stats, display.stats)
+    print_result(options, stats, display.format_stats)
 
 
-def _wait(options: argparse.Namespace) -> int:
-    with args.queue_of(options) as queue:
-        finished = finished_of(queue, options.ids, options.within)
+def _run_wait(options: argparse.Namespace) -> int:
+    with args.open_queue(options) as queue:
+        finished = wait_for_jobs(queue, options.ids, options.within)
     outcomes = list(finished.values())
     if outcomes or options.json:
-        show(options, outcomes, display.outcomes)
-    asked = {ids.from_text(job) for job in options.ids}  # an ID may be given twice, as c16j00 and C16J00
-    if len(finished) < len(asked):
-        missing = len(asked) - len(finished)
-        raise NotFinished(f"{missing} of {len(asked)} jobs have not finished; they go on")
+        print_result(options, outcomes, display.format_outcomes)
+    requested = {ids.from_text(job) for job in options.ids}  # an ID may be given twice, as c16j00 and C16J00
+    if len(finished) < len(requested):
+        missing = len(requested) - len(finished)
+        raise NotFinished(f"{missing} of {len(requested)} jobs have not finished; they go on")
     return 0 if all(each["state"] == SUCCEEDED for each in outcomes) else exit_codes.JOB_FAILED
 
 
-def finished_of(queue: JobQueue, jobs: Sequence[str], within_s: float | None) -> dict[str, dict[str, Any]]:
+def wait_for_jobs(queue: JobQueue, jobs: Sequence[str], within_s: float | None) -> dict[str, dict[str, Any]]:
     """Wait for jobs like `JobQueue.wait`, and explain once why the first is unfinished if the wait is long.
 
     On Ctrl-C, print a reminder that the jobs continue.
     """
-    first_s = WHY_AFTER_S if within_s is None else min(within_s, WHY_AFTER_S)
+    first_s = EXPLAIN_WAIT_AFTER_S if within_s is None else min(within_s, EXPLAIN_WAIT_AFTER_S)
     try:
         finished = queue.wait(jobs, first_s)
-        left = [job for job in jobs if ids.to_text(ids.from_text(job)) not in finished]
-        if left and first_s != within_s:
-            if why := why_waiting(queue, left[0]):
-                print(console.in_line(f"job {left[0]} waits. {why}"), file=sys.stderr, flush=True)
-            finished |= queue.wait(left, None if within_s is None else within_s - first_s)
+        unfinished = [job for job in jobs if ids.to_text(ids.from_text(job)) not in finished]
+        if unfinished and first_s != within_s:
+            if reason := describe_wait_reason(queue, unfinished[0]):
+                print(
+                    console.escape_line(f"job {unfinished[0]} waits. {reason}"), file=sys.stderr, flush=True
+                )
+            finished |= queue.wait(unfinished, None if within_s is None else within_s - first_s)
         return finished
     except KeyboardInterrupt:
-        goes_on = f"job {jobs[0]} goes on" if len(jobs) == 1 else f"the {len(jobs)} jobs go on"
-        print(f"{goes_on}: `wait` waits again, `cancel` ends what is not wanted", file=sys.stderr)
+        notice = f"job {jobs[0]} goes on" if len(jobs) == 1 else f"the {len(jobs)} jobs go on"
+        print(f"{notice}: `wait` waits again, `cancel` ends what is not wanted", file=sys.stderr)
         raise
 
 
-def _result(options: argparse.Namespace) -> int:
-    with args.queue_of(options) as queue:
-        return answer_with_result(queue, options.id, options)
+def _run_result(options: argparse.Namespace) -> int:
+    with args.open_queue(options) as queue:
+        return wait_and_print_result(queue, options.id, options)
 
 
-def answer_with_result(queue: JobQueue, job: str, options: argparse.Namespace) -> int:
+def wait_and_print_result(queue: JobQueue, job: str, options: argparse.Namespace) -> int:
     """Wait for a job and print its result. Raise `JobFailed`, or `NotFinished` if --within expires."""
-    finished = finished_of(queue, [job], options.within)
-    outcome = next(iter(finished.values()), None) or finished_since(queue, job, options.within)
+    finished = wait_for_jobs(queue, [job], options.within)
+    outcome = next(iter(finished.values()), None) or recheck_after_timeout(queue, job, options.within)
     if options.json:
-        show(options, outcome, str)
+        print_result(options, outcome, str)
         return 0 if outcome["state"] == SUCCEEDED else exit_codes.JOB_FAILED
-    output.write_exactly(display.value(value_of(outcome)))
+    output.print_verbatim(display.format_value(unwrap_result(outcome)))
     return 0

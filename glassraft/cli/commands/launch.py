@@ -11,12 +11,12 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final, NoReturn
 
-from glassraft.cli.options import Commands, everywhere
-from glassraft.client.addresses import CLUSTER_VARIABLE, cluster_named
+from glassraft.cli.options import CommandRegistry, build_global_parser
+from glassraft.client.addresses import CLUSTER_ENV_VAR, parse_cluster_location
 from glassraft.errors import BadArgument
-from glassraft.util.paths import IS_INSTALLED, PROGRAMS
+from glassraft.util.paths import IS_INSTALLED, SCRIPTS_DIR
 
-MEMBERSHIP: Final = {
+MEMBERSHIP_COMMANDS: Final = {
     "members": "show who belongs to the cluster",
     "lead": "hand the lead over, so that the leader's machine may be stopped",
     "add": "make a server that runs a member, once it has caught up",
@@ -24,51 +24,57 @@ MEMBERSHIP: Final = {
 }
 """Help strings of the `cluster` subcommands that are forwarded to cluster.py under the same names."""
 
-PROGRAM_OF: Final[dict[tuple[str, ...], str]] = {
+SCRIPTS_BY_COMMAND: Final[dict[tuple[str, ...], str]] = {
     ("node",): "node.py",
     ("window",): "visualizer.py",
-    **{("cluster", name): "cluster.py" for name in ("run", *MEMBERSHIP)},
+    **{("cluster", name): "cluster.py" for name in ("run", *MEMBERSHIP_COMMANDS)},
 }
 
 
-def add_commands(commands: Commands) -> None:
+def add_commands(commands: CommandRegistry) -> None:
     """Register the commands for --help only. `dispatch_to_script` handles them before the main parser runs."""
-    commands.add("node", not_run, "start a node of a cluster here (node --help)")
+    commands.add("node", reject_undispatched_command, "start a node of a cluster here (node --help)")
     commands.add(
-        "window", not_run, "open the window on a cluster, a recorded run or a playground (window --help)"
+        "window",
+        reject_undispatched_command,
+        "open the window on a cluster, a recorded run or a playground (window --help)",
     )
 
 
-def not_run(options: argparse.Namespace) -> NoReturn:
+def reject_undispatched_command(options: argparse.Namespace) -> NoReturn:
     """Reject a script command that `dispatch_to_script` missed because an abbreviated option preceded it."""
     raise BadArgument(f"options belong behind the command: {options.command.prog} --config FILE")
 
 
-def run_program(arguments: Sequence[str]) -> None:
+def dispatch_to_script(arguments: Sequence[str]) -> None:
     """Run the script that the arguments select, which then exits. Return if they select no script."""
     try:
-        options, given = everywhere(allow_abbrev=False, exit_on_error=False).parse_known_args(arguments)
+        options, remaining = build_global_parser(allow_abbrev=False, exit_on_error=False).parse_known_args(
+            arguments
+        )
     except argparse.ArgumentError:
         return  # the main parser reports the error
-    for words, program in PROGRAM_OF.items():
-        if tuple(given[: len(words)]) == words:
-            rest = given[1:] if words[-1] in MEMBERSHIP else given[len(words) :]
-            sys.argv[1:] = [*_config_for(words, options), *rest]
-            sys.path.insert(0, str(PROGRAMS))
-            runpy.run_path(str(PROGRAMS / program), run_name="__main__")
+    for command_path, script in SCRIPTS_BY_COMMAND.items():
+        if tuple(remaining[: len(command_path)]) == command_path:
+            script_arguments = (
+                remaining[1:] if command_path[-1] in MEMBERSHIP_COMMANDS else remaining[len(command_path) :]
+            )
+            sys.argv[1:] = [*_build_config_arguments(command_path, options), *script_arguments]
+            sys.path.insert(0, str(SCRIPTS_DIR))
+            runpy.run_path(str(SCRIPTS_DIR / script), run_name="__main__")
 
 
-def _config_for(words: Sequence[str], options: argparse.Namespace) -> list[str]:
+def _build_config_arguments(command_path: Sequence[str], options: argparse.Namespace) -> list[str]:
     """Return the --config arguments for a script. Raise `BadArgument` for options that it does not accept."""
-    command = " ".join(words)
+    command = " ".join(command_path)
     if options.json or options.patience is not None:
         raise BadArgument(f"{command} takes no {'--json' if options.json else '--patience'}")
-    named = options.cluster
-    if named is None and words[-1] in MEMBERSHIP:
-        named = os.environ.get(CLUSTER_VARIABLE) or None
-    if named is None:
+    cluster = options.cluster
+    if cluster is None and command_path[-1] in MEMBERSHIP_COMMANDS:
+        cluster = os.environ.get(CLUSTER_ENV_VAR) or None
+    if cluster is None:
         # Scripts in a checkout read the config.json next to them; installed ones use the working directory.
         return ["--config", "config.json"] if IS_INSTALLED else []
-    if words[-1] not in MEMBERSHIP and not isinstance(cluster_named(named), Path):
+    if command_path[-1] not in MEMBERSHIP_COMMANDS and not isinstance(parse_cluster_location(cluster), Path):
         raise BadArgument(f"{command} wants the cluster's config.json: {command} --config FILE")
-    return ["--config", named]
+    return ["--config", cluster]

@@ -8,70 +8,74 @@ from glassraft.cli import exit_codes
 from glassraft.cli import options as args
 from glassraft.cli.commands import bulk
 from glassraft.cli.format import jobs
-from glassraft.cli.format.output import show
-from glassraft.cli.options import Commands, instant, seconds
-from glassraft.jobqueue.fields import typed_name
+from glassraft.cli.format.output import print_result
+from glassraft.cli.options import CommandRegistry, parse_duration, parse_future_time
+from glassraft.jobqueue.fields import normalise_name
 from glassraft.util import text_input
 
 
-def add_commands(commands: Commands) -> None:
-    bulk.add_ids_or_filter(
-        commands.add("cancel", _cancel, "cancel jobs; what runs is told to stop, and has 30 s for it")
+def add_commands(commands: CommandRegistry) -> None:
+    bulk.add_job_selection_arguments(
+        commands.add("cancel", _run_cancel, "cancel jobs; what runs is told to stop, and has 30 s for it")
     )
-    made = commands.add("retry", _retry, "run dead or cancelled jobs again")
-    bulk.add_ids_or_filter(made)
-    made.add_argument("--attempts", type=int, default=0, metavar="N", help="how many each gets (as at first)")
-    made.add_argument("--alone", action="store_true", help="not the jobs that were cancelled because of it")
-    bulk.add_ids_or_filter(
-        commands.add("purge", _purge, "remove finished jobs, with their results and histories")
+    parser = commands.add("retry", _run_retry, "run dead or cancelled jobs again")
+    bulk.add_job_selection_arguments(parser)
+    parser.add_argument(
+        "--attempts", type=int, default=0, metavar="N", help="how many each gets (as at first)"
     )
-    made = commands.add("update", _update, "change a job that does not run yet")
-    made.add_argument("id", metavar="ID")
-    made.add_argument("--args", metavar="JSON", help="its arguments, as a JSON list")
-    made.add_argument("--kwargs", metavar="JSON", help="its arguments by name, as a JSON object")
-    made.add_argument("--priority", type=int)
-    start = made.add_mutually_exclusive_group()
-    start.add_argument("--delay", type=seconds, metavar="S", help="how long from now before it may run")
-    start.add_argument("--at", type=instant, metavar="TIME", help="when it may run")
-    made.add_argument("--queue", type=typed_name)
+    parser.add_argument("--alone", action="store_true", help="not the jobs that were cancelled because of it")
+    bulk.add_job_selection_arguments(
+        commands.add("purge", _run_purge, "remove finished jobs, with their results and histories")
+    )
+    parser = commands.add("update", _run_update, "change a job that does not run yet")
+    parser.add_argument("id", metavar="ID")
+    parser.add_argument("--args", metavar="JSON", help="its arguments, as a JSON list")
+    parser.add_argument("--kwargs", metavar="JSON", help="its arguments by name, as a JSON object")
+    parser.add_argument("--priority", type=int)
+    start = parser.add_mutually_exclusive_group()
+    start.add_argument(
+        "--delay", type=parse_duration, metavar="S", help="how long from now before it may run"
+    )
+    start.add_argument("--at", type=parse_future_time, metavar="TIME", help="when it may run")
+    parser.add_argument("--queue", type=normalise_name)
 
 
-def _cancel(options: argparse.Namespace) -> int:
-    wanted = bulk.wanted_by(options)
-    with args.queue_of(options) as queue:
-        if wanted:
-            return bulk.follow(options, lambda: queue.cancel_where(**wanted))
-        return _answer(options, queue.cancel_many(options.ids))
+def _run_cancel(options: argparse.Namespace) -> int:
+    filters = bulk.parse_job_filter(options)
+    with args.open_queue(options) as queue:
+        if filters:
+            return bulk.start_and_follow(options, lambda: queue.cancel_where(**filters))
+        return _print_action_results(options, queue.cancel_many(options.ids))
 
 
-def _retry(options: argparse.Namespace) -> int:
-    wanted = bulk.wanted_by(options)
+def _run_retry(options: argparse.Namespace) -> int:
+    filters = bulk.parse_job_filter(options)
     attempts, dependents = options.attempts, not options.alone
-    with args.queue_of(options) as queue:
-        if wanted:
-            return bulk.follow(
-                options, lambda: queue.retry_where(attempts=attempts, dependents=dependents, **wanted)
+    with args.open_queue(options) as queue:
+        if filters:
+            return bulk.start_and_follow(
+                options, lambda: queue.retry_where(attempts=attempts, dependents=dependents, **filters)
             )
-        return _answer(options, queue.retry_many(options.ids, attempts, dependents=dependents))
+        return _print_action_results(options, queue.retry_many(options.ids, attempts, dependents=dependents))
 
 
-def _purge(options: argparse.Namespace) -> int:
-    wanted = bulk.wanted_by(options)
-    with args.queue_of(options) as queue:
-        if wanted:
-            return bulk.follow(options, lambda: queue.purge_where(**wanted))
-        return _answer(options, queue.purge_many(options.ids))
+def _run_purge(options: argparse.Namespace) -> int:
+    filters = bulk.parse_job_filter(options)
+    with args.open_queue(options) as queue:
+        if filters:
+            return bulk.start_and_follow(options, lambda: queue.purge_where(**filters))
+        return _print_action_results(options, queue.purge_many(options.ids))
 
 
-def _answer(options: argparse.Namespace, answers: Sequence[Mapping[str, Any]]) -> int:
-    show(options, answers, jobs.done_by_hand)
-    return 0 if all(answer["ok"] for answer in answers) else exit_codes.REFUSED
+def _print_action_results(options: argparse.Namespace, responses: Sequence[Mapping[str, Any]]) -> int:
+    print_result(options, responses, jobs.format_action_results)
+    return 0 if all(response["ok"] for response in responses) else exit_codes.REJECTED
 
 
-def _update(options: argparse.Namespace) -> None:
-    wanted = args.given(options, ("priority", "delay", "at", "queue"))
-    for name, text in args.given(options, ("args", "kwargs")).items():
-        wanted[name] = text_input.parse(text, f"--{name}")
-    with args.queue_of(options) as queue:
-        state = queue.update(options.id, **wanted)
-    show(options, {"job": options.id, "state": state}, lambda _: f"{options.id}  {state}")
+def _run_update(options: argparse.Namespace) -> None:
+    changes = args.specified_options(options, ("priority", "delay", "at", "queue"))
+    for name, text in args.specified_options(options, ("args", "kwargs")).items():
+        changes[name] = text_input.parse_json(text, f"--{name}")
+    with args.open_queue(options) as queue:
+        state = queue.update(options.id, **changes)
+    print_result(options, {"job": options.id, "state": state}, lambda _: f"{options.id}  {state}")

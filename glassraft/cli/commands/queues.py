@@ -7,115 +7,119 @@ from typing import Any, Final
 
 from glassraft.cli import options as args
 from glassraft.cli.format import queues
-from glassraft.cli.format.output import show
-from glassraft.cli.options import Commands
+from glassraft.cli.format.output import print_result
+from glassraft.cli.options import CommandRegistry
 from glassraft.client.client import JobQueue
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.times import seconds
+from glassraft.jobqueue.times import parse_duration
 from glassraft.rpc.faults import Fault
 
 NO_LIMIT: Final = "none"
 
 
-def add_commands(commands: Commands) -> None:
-    queues = commands.group(
-        "queues", _list, "list queues with their settings; show, pause, resume, limit or drop one"
+def add_commands(commands: CommandRegistry) -> None:
+    group = commands.add_group(
+        "queues", _run_list, "list queues with their settings; show, pause, resume, limit or drop one"
     )
-    args.add_stale(queues.add("list", _list, "list queues with their settings, and what waits in them"))
-    made = queues.add("show", _show, "show a queue with its limits and the partitions that have work")
-    made.add_argument("name", metavar="QUEUE")
-    made.add_argument(
+    args.add_stale_option(
+        group.add("list", _run_list, "list queues with their settings, and what waits in them")
+    )
+    parser = group.add("show", _run_show, "show a queue with its limits and the partitions that have work")
+    parser.add_argument("name", metavar="QUEUE")
+    parser.add_argument(
         "--start", default="", metavar="PARTITION", help="where there are many: from this one on"
     )
-    args.add_stale(made)
-    made = queues.add("pause", partial(_set, paused=True), "hand out no more jobs of a queue")
-    made.add_argument("name", metavar="QUEUE")
-    made = queues.add("resume", partial(_set, paused=False), "hand out a queue's jobs again")
-    made.add_argument("name", metavar="QUEUE")
-    _add_limits(queues.add("limit", _limit, "limit how many jobs of a queue or its partitions run, or start"))
-    made = queues.add("drop", _drop, "remove a queue that has no jobs, with its settings and counts")
-    made.add_argument("name", metavar="QUEUE")
+    args.add_stale_option(parser)
+    parser = group.add("pause", partial(_update_settings, paused=True), "hand out no more jobs of a queue")
+    parser.add_argument("name", metavar="QUEUE")
+    parser = group.add("resume", partial(_update_settings, paused=False), "hand out a queue's jobs again")
+    parser.add_argument("name", metavar="QUEUE")
+    _add_limit_options(
+        group.add("limit", _run_limit, "limit how many jobs of a queue or its partitions run, or start")
+    )
+    parser = group.add("drop", _run_drop, "remove a queue that has no jobs, with its settings and counts")
+    parser.add_argument("name", metavar="QUEUE")
 
 
-def _add_limits(made: argparse.ArgumentParser) -> None:
-    made.add_argument("name", metavar="QUEUE")
-    made.add_argument("--max-running", metavar="N", help=f"how many run at a time, or {NO_LIMIT}")
-    made.add_argument("--rate", metavar="N/S", help=f"so many starts in so many seconds, or {NO_LIMIT}")
-    made.add_argument("--fair", choices=("on", "off"), help="whether takes go round the partitions")
-    made.add_argument("--partition-max-running", metavar="N", help="for each partition")
-    made.add_argument("--partition-rate", metavar="N/S", help="for each partition")
-    made.add_argument(
+def _add_limit_options(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument("name", metavar="QUEUE")
+    parser.add_argument("--max-running", metavar="N", help=f"how many run at a time, or {NO_LIMIT}")
+    parser.add_argument("--rate", metavar="N/S", help=f"so many starts in so many seconds, or {NO_LIMIT}")
+    parser.add_argument("--fair", choices=("on", "off"), help="whether takes go round the partitions")
+    parser.add_argument("--partition-max-running", metavar="N", help="for each partition")
+    parser.add_argument("--partition-rate", metavar="N/S", help="for each partition")
+    parser.add_argument(
         "--partition", metavar="NAME", help='--max-running and --rate are for this one; "" is of jobs without'
     )
-    made.add_argument("--default", action="store_true", help="this partition is no exception any longer")
+    parser.add_argument("--default", action="store_true", help="this partition is no exception any longer")
 
 
-def _list(options: argparse.Namespace) -> None:
-    with args.queue_of(options) as queue:
-        stats = queue.stats(stale=args.is_stale(options))
+def _run_list(options: argparse.Namespace) -> None:
+    with args.open_queue(options) as queue:
+        stats = queue.stats(stale=args.allows_stale_reads(options))
     listed = [
         {"queue": name, **stats["queues"].get(name, {}), "settings": stats["settings"].get(name, {})}
         for name in sorted({*stats["queues"], *stats["settings"]})
     ]
-    show(options, listed, queues.queues)
+    print_result(options, listed, queues.format_queue_list)
 
 
-def _limit(options: argparse.Namespace) -> int:
-    of_one = _limits(options.max_running, options.rate)
+def _run_limit(options: argparse.Namespace) -> int:
+    limits = _parse_limits(options.max_running, options.rate)
     if options.default and options.partition is None:
         raise BadArgument("--default is about one partition: say which with --partition NAME")
-    if options.default and of_one:
+    if options.default and limits:
         raise BadArgument("--default takes the partition's own limits away: give no others with it")
-    wanted: dict[str, Any] = of_one
-    if options.partition is not None and (of_one or options.default):
-        wanted = {"partitions": {options.partition: of_one or None}}
-    of_each = _limits(options.partition_max_running, options.partition_rate)
-    if options.partition is not None and (of_each or options.fair):
+    changes: dict[str, Any] = limits
+    if options.partition is not None and (limits or options.default):
+        changes = {"partitions": {options.partition: limits or None}}
+    per_partition = _parse_limits(options.partition_max_running, options.partition_rate)
+    if options.partition is not None and (per_partition or options.fair):
         raise BadArgument(
             "--partition is about one partition, whose limits are --max-running and --rate: what holds for each, "
             "and --fair, go without it"
         )
-    wanted |= {f"partition_{name}": limit for name, limit in of_each.items()}
+    changes |= {f"partition_{name}": limit for name, limit in per_partition.items()}
     if options.fair is not None:
-        wanted["fair"] = options.fair == "on"
-    if not wanted:
+        changes["fair"] = options.fair == "on"
+    if not changes:
         raise BadArgument("say what to limit: --max-running N, --rate N/S, --partition-max-running N, ...")
-    return _set(options, **wanted)
+    return _update_settings(options, **changes)
 
 
-def _limits(max_running: str | None, rate: str | None) -> dict[str, Any]:
+def _parse_limits(max_running: str | None, rate: str | None) -> dict[str, Any]:
     """Parse the concurrency limit and the rate limit, omitting any that was not given."""
-    wanted: dict[str, Any] = {}
+    changes: dict[str, Any] = {}
     if max_running is not None:
-        wanted["max_running"] = None if max_running == NO_LIMIT else _number(max_running)
+        changes["max_running"] = None if max_running == NO_LIMIT else _parse_max_running(max_running)
     if rate is not None:
-        wanted["rate"] = None if rate == NO_LIMIT else _rate(rate)
-    return wanted
+        changes["rate"] = None if rate == NO_LIMIT else _parse_rate(rate)
+    return changes
 
 
-def _show(options: argparse.Namespace) -> None:
-    with args.queue_of(options) as queue:
-        found = queue.get_queue(options.name, options.start, stale=options.stale)
-    show(options, found, queues.one)
+def _run_show(options: argparse.Namespace) -> None:
+    with args.open_queue(options) as queue:
+        details = queue.get_queue(options.name, options.start, stale=options.stale)
+    print_result(options, details, queues.format_queue_details)
 
 
-def _drop(options: argparse.Namespace) -> None:
-    with args.queue_of(options) as queue:
+def _run_drop(options: argparse.Namespace) -> None:
+    with args.open_queue(options) as queue:
         queue.drop_queue(options.name)
-    show(options, {"dropped": options.name}, lambda _: f"dropped {options.name}")
+    print_result(options, {"dropped": options.name}, lambda _: f"dropped {options.name}")
 
 
-def _set(options: argparse.Namespace, **wanted: Any) -> int:
-    with args.queue_of(options) as queue:
-        is_new = not _is_there(queue, options.name)
-        settings = queue.set_queue(options.name, **wanted)
-    show(options, settings, queues.settings)
+def _update_settings(options: argparse.Namespace, **changes: Any) -> int:
+    with args.open_queue(options) as queue:
+        is_new = not _queue_exists(queue, options.name)
+        settings = queue.set_queue(options.name, **changes)
+    print_result(options, settings, queues.format_queue_settings)
     if is_new:  # after a typo, the user would otherwise believe that the intended queue is paused
         print(f"queue {options.name!r} is new: there was none of this name", file=sys.stderr)
     return 0
 
 
-def _is_there(queue: JobQueue, name: str) -> bool:
+def _queue_exists(queue: JobQueue, name: str) -> bool:
     try:
         queue.get_queue(name)
     except Fault as fault:
@@ -125,16 +129,16 @@ def _is_there(queue: JobQueue, name: str) -> bool:
     return True
 
 
-def _number(text: str) -> int:
+def _parse_max_running(text: str) -> int:
     if not text.isdecimal():
         raise BadArgument(f"so many jobs at a time is a whole number, or {NO_LIMIT}, not {text!r}")
     return int(text)
 
 
-def _rate(text: str) -> tuple[int, float]:
+def _parse_rate(text: str) -> tuple[int, float]:
     starts, _, per_s = text.partition("/")
     try:
-        return int(starts), seconds(per_s)
+        return int(starts), parse_duration(per_s)
     except (ValueError, BadArgument):
         raise BadArgument(
             f"--rate takes starts/seconds such as 100/60, or {NO_LIMIT}, not {text!r}"

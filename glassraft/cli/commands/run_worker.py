@@ -10,16 +10,16 @@ from typing import Final
 
 from glassraft.cli import options as args
 from glassraft.cli.format import jobs
-from glassraft.cli.format.output import show
-from glassraft.cli.options import Commands, seconds, size
-from glassraft.cli.task_modules import TASKS_VARIABLE, add_task_modules, load_tasks
+from glassraft.cli.format.output import print_result
+from glassraft.cli.options import CommandRegistry, parse_duration, parse_size
+from glassraft.cli.task_modules import TASKS_VARIABLE, add_tasks_option, load_tasks
 from glassraft.config import WorkerSettings, load
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.fields import typed_name
+from glassraft.jobqueue.fields import normalise_name
 from glassraft.tasks.current import JobLogFilter
 from glassraft.tasks.registry import TASKS
 from glassraft.util import console, dask_cluster
-from glassraft.util.hangup import go_on_unread
+from glassraft.util.hangup import discard_output_on_broken_pipe
 from glassraft.worker import GRACE_S, Worker, stop_with_parent
 from glassraft.worker.worker import PROCESSES, THREADS
 
@@ -28,63 +28,63 @@ SUPERVISED_GRACE_S: Final = 2.0
 LOG_LEVELS: Final = ("debug", "info", "warning", "error")
 
 
-def add_commands(commands: Commands) -> None:
-    made = commands.add("tasks", _tasks, "list the tasks that this program can run")
-    add_task_modules(made)
-    made = commands.add("worker", _worker, "run jobs here until stopped")
-    add_task_modules(made)
-    made.add_argument(
+def add_commands(commands: CommandRegistry) -> None:
+    parser = commands.add("tasks", _run_tasks, "list the tasks that this program can run")
+    add_tasks_option(parser)
+    parser = commands.add("worker", _run_worker, "run jobs here until stopped")
+    add_tasks_option(parser)
+    parser.add_argument(
         "--slots", type=int, metavar="N", help="jobs at a time; 0: one a processor (config.json's, or 2)"
     )
-    made.add_argument(
+    parser.add_argument(
         "--executor",
         default=PROCESSES,
         metavar="KIND",
         help=f"where jobs run: {PROCESSES} (default), {THREADS}, or {dask_cluster.SCHEME}HOST:PORT",
     )
-    made.add_argument(
+    parser.add_argument(
         "--queues",
         action="append",
         metavar="A,B",
         help="served in this order, again for more; A=3,B=1: in one drawn by weight each time; "
         "'\"a,b\"' is one (default, and those of its tasks)",
     )
-    made.add_argument(
+    parser.add_argument(
         "--max-jobs-per-process",
         type=int,
         default=0,
         metavar="N",
         help="then another takes its place (no limit)",
     )
-    made.add_argument(
+    parser.add_argument(
         "--max-memory",
-        type=size,
+        type=parse_size,
         default=0,
         metavar="SIZE",
         help="such as 500MiB: a process that holds more after a job is replaced (no limit)",
     )
-    made.add_argument("--name", default="", help="unique; made of host and process if not given")
-    made.add_argument(
-        "--grace", type=seconds, metavar="S", help=f"for jobs to finish at a stop ({GRACE_S:g} s)"
+    parser.add_argument("--name", default="", help="unique; made of host and process if not given")
+    parser.add_argument(
+        "--grace", type=parse_duration, metavar="S", help=f"for jobs to finish at a stop ({GRACE_S:g} s)"
     )
-    made.add_argument(
+    parser.add_argument(
         "--log-level",
         choices=LOG_LEVELS,
         default="info",
         help="what is told, also of what tasks log; warning: only what goes wrong (info)",
     )
-    made.add_argument("--supervised", action="store_true", help="stop when standard input ends")
+    parser.add_argument("--supervised", action="store_true", help="stop when standard input ends")
 
 
-def _tasks(options: argparse.Namespace) -> None:
+def _run_tasks(options: argparse.Namespace) -> None:
     load_tasks(options)
-    known = [{"task": each.name, "call": each.call, "about": each.summary} for each in TASKS.values()]
-    show(options, known, jobs.tasks)
+    task_list = [{"task": each.name, "call": each.call, "about": each.summary} for each in TASKS.values()]
+    print_result(options, task_list, jobs.format_tasks)
 
 
-def _worker(options: argparse.Namespace) -> None:
+def _run_worker(options: argparse.Namespace) -> None:
     load_tasks(options)
-    config = args.config_of(options)
+    config = args.selected_config_path(options)
     slots = options.slots
     if slots is None:
         slots = load(config).worker.slots if config else WorkerSettings().slots
@@ -92,10 +92,10 @@ def _worker(options: argparse.Namespace) -> None:
         raise BadArgument(f"this program knows no tasks: name a module with --tasks or {TASKS_VARIABLE}")
     log = partial(log_to_stdout, options.log_level)
     log()
-    with args.queue_of(options) as queue:
+    with args.open_queue(options) as queue:
         worker = Worker(
             queue,
-            queues=None if options.queues is None else served_queues(options.queues),
+            queues=None if options.queues is None else parse_queues_option(options.queues),
             slots=slots,
             name=options.name,
             executor=options.executor,
@@ -105,18 +105,20 @@ def _worker(options: argparse.Namespace) -> None:
         )
         if options.supervised:
             stop_with_parent(worker.stop_now)
-        at_a_time = "1 job" if worker.slots == 1 else f"{worker.slots} jobs"
-        print(f"worker {worker.name} runs {at_a_time} at a time from {', '.join(worker.queues)}", flush=True)
-        worker.run(_grace_s(options))
+        concurrency = "1 job" if worker.slots == 1 else f"{worker.slots} jobs"
+        print(
+            f"worker {worker.name} runs {concurrency} at a time from {', '.join(worker.queues)}", flush=True
+        )
+        worker.run(_grace_period_s(options))
 
 
-def served_queues(texts: Sequence[str]) -> Sequence[str] | Mapping[str, int]:
+def parse_queues_option(values: Sequence[str]) -> Sequence[str] | Mapping[str, int]:
     """Parse the --queues values into names (A,B) or weights (A=3,B=1).
 
     A name that contains a comma must be in double quotes. Only `=` followed by an integer is a weight, so eu=west
     is a name.
     """
-    parts = [typed_name(part) for row in csv.reader(texts, skipinitialspace=True) for part in row]
+    parts = [normalise_name(part) for row in csv.reader(values, skipinitialspace=True) for part in row]
     weights = [part.rpartition("=") for part in parts]
     weighted = {name.strip(): int(weight) for name, _, weight in weights if weight.isdecimal() and name}
     if not weighted:
@@ -133,24 +135,24 @@ def log_to_stdout(level: str = "info") -> None:
     for name, logger in logging.root.manager.loggerDict.items():
         if name.startswith("glassraft") and isinstance(logger, logging.Logger):
             logger.disabled = False  # a task module that uses `logging.config` may have disabled it
-    go_on_unread()
+    discard_output_on_broken_pipe()
     handler = logging.StreamHandler(sys.stdout)
     handler.addFilter(JobLogFilter())
-    handler.setFormatter(_Lines(datefmt="%H:%M:%S"))
+    handler.setFormatter(_JobLogFormatter(datefmt="%H:%M:%S"))
     logging.basicConfig(level=level.upper(), handlers=[handler])
 
 
-class _Lines(logging.Formatter):
+class _JobLogFormatter(logging.Formatter):
     """A log formatter that prints the time, the current job if there is one, and the message."""
 
     def formatMessage(self, record: logging.LogRecord) -> str:
         """Format a record using the job attributes set by `JobLogFilter`. The base class appends tracebacks."""
         job = getattr(record, "job", "-")
-        where = "" if job == "-" else f"{job} {vars(record)['task']} (try {vars(record)['tried']}): "
-        return f"{self.formatTime(record, self.datefmt)} {where}{console.in_lines(record.message)}"
+        prefix = "" if job == "-" else f"{job} {vars(record)['task']} (try {vars(record)['tried']}): "
+        return f"{self.formatTime(record, self.datefmt)} {prefix}{console.escape_multiline(record.message)}"
 
 
-def _grace_s(options: argparse.Namespace) -> float:
+def _grace_period_s(options: argparse.Namespace) -> float:
     if options.grace is not None:
         return float(options.grace)
     return SUPERVISED_GRACE_S if options.supervised else GRACE_S

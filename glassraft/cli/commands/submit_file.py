@@ -16,101 +16,106 @@ from typing import Any
 from glassraft.cli import exit_codes
 from glassraft.cli import options as args
 from glassraft.cli.format import jobs
-from glassraft.cli.format.output import show
-from glassraft.cli.job_file import Line, read_jobs
-from glassraft.cli.submit_journal import ENDING, Journal
-from glassraft.cli.task_call import tell_of_unknown
+from glassraft.cli.format.output import print_result
+from glassraft.cli.job_file import JobLine, parse_jobs
+from glassraft.cli.submit_journal import JOURNAL_SUFFIX, SubmitJournal
+from glassraft.cli.task_call import warn_about_unknown_tasks
 from glassraft.cli.task_modules import load_tasks
 from glassraft.client.client import JobQueue
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.fields import Limits
 from glassraft.jobqueue.states import SUCCEEDED
-from glassraft.tasks.job_specs import has_positions, split
+from glassraft.tasks.job_specs import has_positional_dependencies, split_into_commands
 from glassraft.util import text_input
 from glassraft.util.progress_bar import Progress
 
 
-def submit_from(options: argparse.Namespace, wanted: Mapping[str, Any]) -> int:
+def submit_from_file(options: argparse.Namespace, defaults: Mapping[str, Any]) -> int:
     """Submit the file's jobs, applying `defaults` to the options that a job does not set."""
     if options.skip is not None and options.skip < 0:
         raise BadArgument(f"--skip must be 0 or more, not {options.skip}")
     load_tasks(options)
-    name, text, journal_path = _read(options.source)
-    lines = read_jobs(text, name, wanted, options.skip or 0, is_checked=not options.unchecked)
+    name, text, journal_path = _read_source(options.source)
+    lines = parse_jobs(text, name, defaults, options.skip or 0, is_checked=not options.unchecked)
     if not lines:
         print(f"{name} has no jobs", file=sys.stderr)
-    tell_of_unknown({line.job["task"] for line in lines})
-    with args.queue_of(options) as queue:
+    warn_about_unknown_tasks({line.job["task"] for line in lines})
+    with args.open_queue(options) as queue:
         limits = Limits(max_payload_bytes=queue.get_cluster()["settings"]["payload_bytes"])
-        jobs = [line.text(name, limits) for line in lines]
-        with closing(Journal(journal_path, queue.cluster_id())) as journal:
-            ids = _submit(queue, journal, jobs, lines, options.skip)
+        jobs = [line.to_json(name, limits) for line in lines]
+        with closing(SubmitJournal(journal_path, queue.cluster_id())) as journal:
+            ids = _submit_with_journal(queue, journal, jobs, lines, options.skip)
         if options.wait:
-            return _wait(queue, ids, options)
+            return _wait_for_jobs(queue, ids, options)
     if ids or options.json:
-        show(options, ids, "\n".join)
+        print_result(options, ids, "\n".join)
     return 0
 
 
-def _read(source: str) -> tuple[str, str, Path]:
+def _read_source(source: str) -> tuple[str, str, Path]:
     """Return the source's display name, contents and journal path. A regular file's journal is next to it."""
     path = Path(source)
     if source == "-":
         source = "standard input"
         with open(0, "rb", closefd=False) as file:
-            text = text_input.text(file, source)
+            text = text_input.read_text(file, source)
     else:
-        text = text_input.text(path)
+        text = text_input.read_text(path)
         if path.is_file():
-            return source, text, path.with_name(path.name + ENDING)
-    return source, text, Path(f"input-{hashlib.sha256(text.encode()).hexdigest()[:12]}{ENDING}")
+            return source, text, path.with_name(path.name + JOURNAL_SUFFIX)
+    return source, text, Path(f"input-{hashlib.sha256(text.encode()).hexdigest()[:12]}{JOURNAL_SUFFIX}")
 
 
-def _submit(
-    queue: JobQueue, journal: Journal, jobs: Sequence[str], lines: Sequence[Line], skip: int | None
+def _submit_with_journal(
+    queue: JobQueue, journal: SubmitJournal, jobs: Sequence[str], lines: Sequence[JobLine], skip: int | None
 ) -> list[str]:
     """Submit the jobs that the journal has not recorded, one command at a time, and return all job IDs."""
     try:
-        journal.go_on(queue, jobs, skip)
-        first = journal.submitted
+        journal.resume(queue, jobs, skip)
+        first = journal.submitted_count
         if first > (skip or 0):
             print(f"going on after the first {first} jobs, which are in", file=sys.stderr)
-        links = [len(line.job.get("after", ())) for line in lines[first:]]
+        dependency_counts = [len(line.job.get("after", ())) for line in lines[first:]]
         ids = journal.ids
-        with Progress("submitted", len(jobs), only_seen=True) as progress:
-            for command in split(jobs[first:], links):
-                texts = map(_placed, lines[first : first + len(command)], command, repeat(ids))
-                ids += journal.submit(queue, command, list(texts))
+        with Progress("submitted", len(jobs), tty_only=True) as progress:
+            for command in split_into_commands(jobs[first:], dependency_counts):
+                payloads = map(
+                    _resolve_dependencies, lines[first : first + len(command)], command, repeat(ids)
+                )
+                ids += journal.submit(queue, command, list(payloads))
                 first += len(command)
-                progress.is_at(first)
+                progress.set_completed(first)
     except BaseException:
-        if journal.submitted or journal.under_way:
-            by_itself = "; the same command goes on by itself" if journal.lasts else ""
-            print(f"{journal.told()}{by_itself}", file=sys.stderr)
+        if journal.submitted_count or journal.in_flight:
+            resume_hint = "; the same command goes on by itself" if journal.is_persistent else ""
+            print(f"{journal.describe_progress()}{resume_hint}", file=sys.stderr)
         raise
-    if journal.held:
-        print(f"{journal.held} of the jobs were there already: they have the keys", file=sys.stderr)
-    journal.forget()
+    if journal.duplicate_key_count:
+        print(
+            f"{journal.duplicate_key_count} of the jobs were there already: they have the keys",
+            file=sys.stderr,
+        )
+    journal.clear()
     return ids
 
 
-def _placed(line: Line, text: str, ids: Sequence[str]) -> str:
+def _resolve_dependencies(line: JobLine, text: str, ids: Sequence[str]) -> str:
     """Return a job's JSON with its `after` positions resolved, given the `ids` of the jobs already submitted."""
-    if not ids or not has_positions(line.job):
+    if not ids or not has_positional_dependencies(line.job):
         return text
-    after = [_place(each, ids) if isinstance(each, int) else each for each in line.job["after"]]
+    after = [_resolve_position(each, ids) if isinstance(each, int) else each for each in line.job["after"]]
     return canonical({**line.job, "after": after})
 
 
-def _place(position: int, ids: Sequence[str]) -> str | int:
+def _resolve_position(position: int, ids: Sequence[str]) -> str | int:
     return ids[position] if position < len(ids) else position - len(ids)
 
 
-def _wait(queue: JobQueue, ids: list[str], options: argparse.Namespace) -> int:
+def _wait_for_jobs(queue: JobQueue, ids: list[str], options: argparse.Namespace) -> int:
     finished = queue.wait(ids, options.within)
     outcomes = [finished[id] for id in dict.fromkeys(ids) if id in finished]
-    show(options, outcomes, jobs.outcomes)
+    print_result(options, outcomes, jobs.format_outcomes)
     if len(outcomes) < len(set(ids)):
         print(f"{len(set(ids)) - len(outcomes)} jobs have not finished; they go on", file=sys.stderr)
         return exit_codes.NOT_FINISHED

@@ -9,63 +9,65 @@ from itertools import count
 from typing import Any, Final
 
 from glassraft.cli import options as args
-from glassraft.cli.commands.inspect_jobs import add_filters, wanted_jobs
-from glassraft.cli.commands.workers import workers_of
+from glassraft.cli.commands.inspect_jobs import add_filter_options, iter_matching_jobs
+from glassraft.cli.commands.workers import fetch_workers
 from glassraft.cli.format import jobs, output
-from glassraft.cli.options import Commands, seconds
+from glassraft.cli.options import CommandRegistry, parse_duration
 from glassraft.client.client import JobQueue
 from glassraft.errors import BadArgument, NoQuorum
-from glassraft.util.argparse_types import at_least
+from glassraft.util.argparse_types import int_at_least
 
-EVERY_S: Final = 1.0
-PAGE: Final = 1_000
+DEFAULT_WATCH_INTERVAL_S: Final = 1.0
+EXPORT_PAGE_SIZE: Final = 1_000
 
-_CLEAR: Final = "\x1b[H\x1b[J"
-
-
-def add_commands(commands: Commands) -> None:
-    made = commands.add("watch", _watch, "show queues, rates and workers until stopped with Ctrl-C")
-    made.add_argument("--every", type=seconds, default=EVERY_S, metavar="S", help="how often (1 s)")
-    made.add_argument("--times", type=int, default=0, metavar="N", help="how often in all (without end)")
-    made = commands.add("export", _export, "print jobs as JSON lines, the newest first")
-    add_filters(made)
-    made.add_argument("--limit", type=at_least(1), metavar="N", help="how many at most (all)")
-    made.add_argument("--full", action="store_true", help="with arguments, result and history")
-    args.add_stale(made)
+_CLEAR_SCREEN: Final = "\x1b[H\x1b[J"
 
 
-def _watch(options: argparse.Namespace) -> None:
+def add_commands(commands: CommandRegistry) -> None:
+    parser = commands.add("watch", _run_watch, "show queues, rates and workers until stopped with Ctrl-C")
+    parser.add_argument(
+        "--every", type=parse_duration, default=DEFAULT_WATCH_INTERVAL_S, metavar="S", help="how often (1 s)"
+    )
+    parser.add_argument("--times", type=int, default=0, metavar="N", help="how often in all (without end)")
+    parser = commands.add("export", _run_export, "print jobs as JSON lines, the newest first")
+    add_filter_options(parser)
+    parser.add_argument("--limit", type=int_at_least(1), metavar="N", help="how many at most (all)")
+    parser.add_argument("--full", action="store_true", help="with arguments, result and history")
+    args.add_stale_option(parser)
+
+
+def _run_watch(options: argparse.Namespace) -> None:
     if options.every <= 0:
         raise BadArgument("--every must be more than 0 seconds")
-    with args.queue_of(options) as queue:
-        before: Mapping[str, Any] | None = None
-        for turn in range(options.times) if options.times else count():
-            if turn:
+    with args.open_queue(options) as queue:
+        previous: Mapping[str, Any] | None = None
+        for iteration in range(options.times) if options.times else count():
+            if iteration:
                 time.sleep(options.every)
-            before = _look(queue, before, options)
+            previous = _refresh_screen(queue, previous, options)
 
 
-def _look(
-    queue: JobQueue, before: Mapping[str, Any] | None, options: argparse.Namespace
+def _refresh_screen(
+    queue: JobQueue, previous: Mapping[str, Any] | None, options: argparse.Namespace
 ) -> Mapping[str, Any] | None:
     """Poll and print the statistics, and return them. Without a quorum, print the error and return `previous`."""
     try:
-        stats, workers = queue.stats(), workers_of(queue)
+        stats, workers = queue.stats(), fetch_workers(queue)
     except NoQuorum as error:
         print(f"{error}; still looking", file=sys.stderr, flush=True)
-        return before
+        return previous
     if options.json:
         print(json.dumps({**stats, "workers": workers}), flush=True)
     else:
-        text = jobs.watched(stats, before, workers) + "\n"
-        if output.is_seen():
-            print(_CLEAR, end="")
-            text = output.fitted(text)
-        output.write(text)
+        text = jobs.format_watch_screen(stats, previous, workers) + "\n"
+        if output.is_terminal():
+            print(_CLEAR_SCREEN, end="")
+            text = output.crop_to_terminal(text)
+        output.print_text(text)
     return stats
 
 
-def _export(options: argparse.Namespace) -> None:
-    with args.queue_of(options) as queue:
-        for job in wanted_jobs(queue, options, PAGE, options.limit, whole=options.full):
+def _run_export(options: argparse.Namespace) -> None:
+    with args.open_queue(options) as queue:
+        for job in iter_matching_jobs(queue, options, EXPORT_PAGE_SIZE, options.limit, full=options.full):
             print(json.dumps(job))

@@ -6,53 +6,53 @@ from typing import Any, Final
 from glassraft.cli.format import jobs
 from glassraft.jobqueue.states import STATES
 
-_DID: Final = {"Cancel": "cancelled or told to stop", "Retry": "retried", "Purge": "purged"}
+_OPERATION_LABELS: Final = {"Cancel": "cancelled or told to stop", "Retry": "retried", "Purge": "purged"}
 
 
-def bulk(found: Mapping[str, Any]) -> str:
+def format_bulk_progress(status: Mapping[str, Any]) -> str:
     """Format the progress or final result of a bulk operation."""
-    did = f"{found['changed']:,} jobs {_DID[found['op']]}"
-    refused = f"; {found['refused']:,} could not be" if found["refused"] else ""
-    return did + ("" if found["is_done"] else " so far") + refused
+    summary = f"{status['changed']:,} jobs {_OPERATION_LABELS[status['op']]}"
+    rejected = f"; {status['refused']:,} could not be" if status["refused"] else ""
+    return summary + ("" if status["is_done"] else " so far") + rejected
 
 
-def batches(listed: Sequence[Mapping[str, Any]]) -> str:
+def format_batch_list(listed: Sequence[Mapping[str, Any]]) -> str:
     if not listed:
         return "no batches"
     rows = [
         [
             each["name"],
             each["id"],
-            _phase(each),
+            _format_batch_state(each),
             str(each["jobs"]),
-            _counts(each),
-            jobs.moment(each["opened_ms"]),
+            _format_job_counts(each),
+            jobs.format_timestamp(each["opened_ms"]),
         ]
         for each in listed
     ]
-    return jobs.table(["NAME", "ID", "IS", "JOBS", "OF THEM", "OPENED"], rows)
+    return jobs.format_table(["NAME", "ID", "IS", "JOBS", "OF THEM", "OPENED"], rows)
 
 
-def batch(found: Mapping[str, Any]) -> str:
+def format_batch_details(status: Mapping[str, Any]) -> str:
     times = [
-        f"  {name:<10} {jobs.moment(found[f'{name}_ms'])}"
+        f"  {name:<10} {jobs.format_timestamp(status[f'{name}_ms'])}"
         for name in ("opened", "closed", "finished")
-        if f"{name}_ms" in found
+        if f"{name}_ms" in status
     ]
     return "\n".join(
         [
-            f"{found['name']}  {found['id']}  {_phase(found)}",
-            f"  jobs       {found['jobs']}  {_counts(found)}",
+            f"{status['name']}  {status['id']}  {_format_batch_state(status)}",
+            f"  jobs       {status['jobs']}  {_format_job_counts(status)}",
             *times,
         ]
     )
 
 
-def _phase(found: Mapping[str, Any]) -> str:
-    if found["is_open"]:
+def _format_batch_state(status: Mapping[str, Any]) -> str:
+    if status["is_open"]:
         return "open"
-    return "finished" if found["is_finished"] else "closed"
+    return "finished" if status["is_finished"] else "closed"
 
 
-def _counts(found: Mapping[str, Any]) -> str:
-    return ", ".join(f"{found['counts'][state]} {state}" for state in STATES if found["counts"][state])
+def _format_job_counts(status: Mapping[str, Any]) -> str:
+    return ", ".join(f"{status['counts'][state]} {state}" for state in STATES if status["counts"][state])

@@ -3,54 +3,60 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, Final
 
-from glassraft.cli.format.jobs import table
-from glassraft.client.cluster_settings import TIMES
-from glassraft.jobqueue.commands.cluster_settings import MEANING
+from glassraft.cli.format.jobs import format_table
+from glassraft.client.cluster_settings import DURATION_SETTINGS
+from glassraft.jobqueue.commands.cluster_settings import SETTING_DESCRIPTIONS
 
-SIZES: Final = ("payload_bytes", "max_bytes")
-
-
-def settings(found: Mapping[str, float]) -> str:
-    meaning = {name.removesuffix("_ms"): text for name, text in MEANING.items()}
-    rows = [[name, setting(name, value), meaning.get(name, "")] for name, value in found.items()]
-    return table(["SETTING", "VALUE", ""], rows)
+SIZE_SETTINGS: Final = ("payload_bytes", "max_bytes")
 
 
-def cluster(found: Mapping[str, Any]) -> str:
+def format_settings(values: Mapping[str, float]) -> str:
+    meaning = {name.removesuffix("_ms"): text for name, text in SETTING_DESCRIPTIONS.items()}
+    rows = [
+        [name, format_setting_value(name, value), meaning.get(name, "")] for name, value in values.items()
+    ]
+    return format_table(["SETTING", "VALUE", ""], rows)
+
+
+def format_cluster_status(status: Mapping[str, Any]) -> str:
     """Format the cluster's health warnings, each node's status as the leader sees it, and the settings."""
-    parts = [f"warning: {text}" for text in found["troubles"]]
-    if found["nodes"]:
-        rows = [[f"n{node}", *_node(seen)] for node, seen in found["nodes"].items()]
-        parts.append(table(["NODE", "CLOCK", "ROOM", "CAN APPLY"], rows))
-    return "\n".join([*parts, f"machine version {found['machine_version']}", "", settings(found["settings"])])
+    parts = [f"warning: {text}" for text in status["troubles"]]
+    if status["nodes"]:
+        rows = [
+            [f"n{node}", *_format_node_cells(node_status)] for node, node_status in status["nodes"].items()
+        ]
+        parts.append(format_table(["NODE", "CLOCK", "ROOM", "CAN APPLY"], rows))
+    return "\n".join(
+        [*parts, f"machine version {status['machine_version']}", "", format_settings(status["settings"])]
+    )
 
 
-def _node(seen: Mapping[str, Any]) -> Sequence[str]:
-    ahead_ms = seen["clock_ahead_ms"]
-    if not seen["machine"]:
+def _format_node_cells(node_status: Mapping[str, Any]) -> Sequence[str]:
+    ahead_ms = node_status["clock_ahead_ms"]
+    if not node_status["machine"]:
         return ("not heard", "", "")
     clock = "not heard" if ahead_ms is None else f"{ahead_ms / 1_000:+.3f} s"
-    return clock, "none" if seen["shortage"] else "enough", f"version {seen['machine']}"
+    return clock, "none" if node_status["shortage"] else "enough", f"version {node_status['machine']}"
 
 
-def size(count: float) -> str:
+def format_size(count: float) -> str:
     """Format a byte count approximately, such as "512 B", "256 KiB" or "8 GiB"."""
-    for unit, one in (("TiB", 1024**4), ("GiB", 1024**3), ("MiB", 1024**2), ("KiB", 1024)):
-        if count >= one:
-            return f"{count / one:.4g} {unit}"
+    for unit, unit_bytes in (("TiB", 1024**4), ("GiB", 1024**3), ("MiB", 1024**2), ("KiB", 1024)):
+        if count >= unit_bytes:
+            return f"{count / unit_bytes:.4g} {unit}"
     return f"{count:.0f} B"
 
 
-def exactly(seconds: float) -> str:
+def format_exact_duration(seconds: float) -> str:
     """Format a duration in the largest unit that divides it exactly, such as "90 min", "12 h" or "2.5 s"."""
-    for unit, size in (("d", 86_400), ("h", 3_600), ("min", 60)):
-        if seconds >= size and seconds % size == 0:
-            return f"{seconds / size:.0f} {unit}"
+    for unit, unit_s in (("d", 86_400), ("h", 3_600), ("min", 60)):
+        if seconds >= unit_s and seconds % unit_s == 0:
+            return f"{seconds / unit_s:.0f} {unit}"
     return f"{seconds:g} s"
 
 
-def setting(name: str, value: float) -> str:
+def format_setting_value(name: str, value: float) -> str:
     """Format a setting's value with its unit."""
-    if name in TIMES:
-        return exactly(value)
-    return size(value) if name in SIZES else f"{value:,}"
+    if name in DURATION_SETTINGS:
+        return format_exact_duration(value)
+    return format_size(value) if name in SIZE_SETTINGS else f"{value:,}"

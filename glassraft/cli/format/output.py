@@ -14,17 +14,17 @@ from typing import Any, Final
 from glassraft.util import console
 
 
-def show(options: argparse.Namespace, value: Any, as_text: Callable[[Any], str]) -> None:
+def print_result(options: argparse.Namespace, value: Any, as_text: Callable[[Any], str]) -> None:
     """Print `value` as JSON if --json was given, and otherwise as formatted by `as_text`."""
     if options.json:
         print(json.dumps(value, indent=2))
     else:
-        write(as_text(value))
+        print_text(as_text(value))
 
 
-def width() -> int | None:
+def terminal_width() -> int | None:
     """Return the terminal's width in columns, or None if standard output is not a terminal."""
-    return shutil.get_terminal_size().columns if is_seen() else None
+    return shutil.get_terminal_size().columns if is_terminal() else None
 
 
 STYLES: Final = {
@@ -38,29 +38,29 @@ STYLES: Final = {
 """Styles for table headers and job states, by pattern. `rich` handles NO_COLOR and monochrome terminals."""
 
 
-def is_seen() -> bool:
+def is_terminal() -> bool:
     return sys.stdout.isatty()
 
 
-def fitted(text: str) -> str:
+def crop_to_terminal(text: str) -> str:
     """Crop `text` to the terminal's width and height."""
     columns, rows = shutil.get_terminal_size()
-    return "\n".join(console.cut(line, columns) for line in text.splitlines()[: rows - 2])
+    return "\n".join(console.truncate_to_width(line, columns) for line in text.splitlines()[: rows - 2])
 
 
-def write(text: str) -> None:
+def print_text(text: str) -> None:
     """Print human-readable text with control characters escaped, in colour if possible."""
-    text = console.in_lines(text)
-    if not is_seen() or not _write_in_colour(text):
+    text = console.escape_multiline(text)
+    if not is_terminal() or not _print_in_colour(text):
         print(text, flush=True)
 
 
-def write_exactly(text: str) -> None:
+def print_verbatim(text: str) -> None:
     """Print a job's output unchanged to a pipe or file, or with control characters escaped to a terminal."""
-    print(console.in_lines(text) if is_seen() else text, flush=True)
+    print(console.escape_multiline(text) if is_terminal() else text, flush=True)
 
 
-def _write_in_colour(text: str) -> bool:
+def _print_in_colour(text: str) -> bool:
     """Print `text` in colour, or return False if `rich` is not installed. The slow import is deferred to here."""
     try:
         from rich.console import Console
@@ -69,7 +69,7 @@ def _write_in_colour(text: str) -> bool:
         return False
     coloured = Text(text)
     for pattern, style in STYLES.items():
-        for found in re.finditer(pattern, text):
-            coloured.stylize(style, found.start(), found.end())
+        for match in re.finditer(pattern, text):
+            coloured.stylize(style, match.start(), match.end())
     Console().print(coloured, soft_wrap=True)
     return True

@@ -3,80 +3,84 @@
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from glassraft.cli.format.jobs import table
+from glassraft.cli.format.jobs import format_table
 from glassraft.jobqueue.states import READY, RUNNING, SCHEDULED, STATES
 
-WITHOUT_NAME = "(none)"
+UNNAMED_PARTITION_LABEL = "(none)"
 """The label of the queue partition that holds jobs submitted without one."""
 
 
-def settings(queue: Mapping[str, Any]) -> str:
+def format_queue_settings(queue: Mapping[str, Any]) -> str:
     lines = [
         "paused" if queue["paused"] else "not paused",
         f"at most {queue['max_running']} running" if queue["max_running"] else "any number running",
-        f"at most {_rate(queue['rate'])}" if queue["rate"] else "no rate",
+        f"at most {_format_rate_limit(queue['rate'])}" if queue["rate"] else "no rate",
     ]
-    of_each = _limits(queue, "partition_")
+    per_partition = _format_limits(queue, "partition_")
     lines += ["takes go round the partitions"] if queue["fair"] else []
-    lines += [f"each partition: {of_each}"] if of_each else []
-    return "\n".join([*lines, *_exceptions(queue.get("partitions", {}))])
+    lines += [f"each partition: {per_partition}"] if per_partition else []
+    return "\n".join([*lines, *_format_partition_overrides(queue.get("partitions", {}))])
 
 
-def one(queue: Mapping[str, Any]) -> str:
+def format_queue_details(queue: Mapping[str, Any]) -> str:
     """Format a queue's job counts, its limits and the partitions that have ready or running jobs."""
     jobs = [f"{queue['jobs'][state]:,} {state}" for state in STATES if state in queue["jobs"]]
     lines = [queue["queue"], f"  jobs      {', '.join(jobs) or 'none'}"]
-    short = _in_short(queue["settings"])
-    lines += [f"  settings  {short}"] if short else []
-    lines += [f"  {line}" for line in _exceptions(queue["exceptions"])]
+    summary = _summarise_settings(queue["settings"])
+    lines += [f"  settings  {summary}"] if summary else []
+    lines += [f"  {line}" for line in _format_partition_overrides(queue["exceptions"])]
     if queue["partitions"]:
         rows = [
-            [each["partition"] or WITHOUT_NAME, str(each["ready"]), str(each["running"])]
+            [each["partition"] or UNNAMED_PARTITION_LABEL, str(each["ready"]), str(each["running"])]
             for each in queue["partitions"]
         ]
-        lines += ["", table(["PARTITION", "READY", "RUNNING"], rows)]
+        lines += ["", format_table(["PARTITION", "READY", "RUNNING"], rows)]
     return "\n".join(lines + ([f"there are more: --start {queue['next']}"] if queue["next"] else []))
 
 
-def _exceptions(exceptions: Mapping[str, Mapping[str, Any] | None]) -> Sequence[str]:
+def _format_partition_overrides(overrides: Mapping[str, Mapping[str, Any] | None]) -> Sequence[str]:
     return [
-        f"partition {partition or WITHOUT_NAME}: {'as each' if own is None else _limits(own)}"
-        for partition, own in exceptions.items()
+        f"partition {partition or UNNAMED_PARTITION_LABEL}: {'as each' if limits is None else _format_limits(limits)}"
+        for partition, limits in overrides.items()
     ]
 
 
-def queues(listed: Sequence[Mapping[str, Any]]) -> str:
+def format_queue_list(listed: Sequence[Mapping[str, Any]]) -> str:
     """Format a table of queues with their job counts and settings."""
     rows = [
         [
             each["queue"],
             *(str(each.get(state, 0)) for state in (READY, SCHEDULED, RUNNING)),
-            _in_short(each["settings"]),
+            _summarise_settings(each["settings"]),
         ]
         for each in listed
     ]
-    return table(["QUEUE", "READY", "SCHEDULED", "RUNNING", "SETTINGS"], rows) if rows else "no queues yet"
+    return (
+        format_table(["QUEUE", "READY", "SCHEDULED", "RUNNING", "SETTINGS"], rows)
+        if rows
+        else "no queues yet"
+    )
 
 
-def _in_short(settings: Mapping[str, Any]) -> str:
-    words = [word for word in ("paused", "fair") if settings.get(word)]
-    words += [_limits(settings)] if _limits(settings) else []
-    of_each = _limits(settings, "partition_")
-    return ", ".join(words + ([f"each partition {of_each}"] if of_each else []))
+def _summarise_settings(settings: Mapping[str, Any]) -> str:
+    parts = [flag for flag in ("paused", "fair") if settings.get(flag)]
+    parts += [_format_limits(settings)] if _format_limits(settings) else []
+    per_partition = _format_limits(settings, "partition_")
+    return ", ".join(parts + ([f"each partition {per_partition}"] if per_partition else []))
 
 
-def _limits(limits: Mapping[str, Any], prefix: str = "") -> str:
+def _format_limits(limits: Mapping[str, Any], prefix: str = "") -> str:
     """Format the limits that are set. A limit of None is shown as unlimited, or omitted if `prefix` is given."""
-    words = []
-    for name, shown in ((f"{prefix}max_running", "running"), (f"{prefix}rate", "rate")):
+    parts = []
+    for name, kind in ((f"{prefix}max_running", "running"), (f"{prefix}rate", "rate")):
         limit = limits.get(name)
         if limit is not None:
-            words.append(_rate(limit) if shown == "rate" else f"at most {limit} running")
+            parts.append(_format_rate_limit(limit) if kind == "rate" else f"at most {limit} running")
         elif name in limits and not prefix:
-            words.append("any number running" if shown == "running" else "no rate")
-    return ", ".join(words)
+            parts.append("any number running" if kind == "running" else "no rate")
+    return ", ".join(parts)
 
 
-def _rate(rate: Sequence[int]) -> str:
+def _format_rate_limit(rate: Sequence[int]) -> str:
     starts, per_ms = rate
     return f"{starts} starts in {per_ms / 1_000:g} s"

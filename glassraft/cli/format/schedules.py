@@ -6,58 +6,70 @@ from typing import Any
 from glassraft.cli.format import jobs
 
 
-def schedules(listed: Sequence[Mapping[str, Any]]) -> str:
+def format_schedule_list(listed: Sequence[Mapping[str, Any]]) -> str:
     rows = [
-        [each["name"], times(each), _next(each), each.get("last_job", ""), each["queue"], each["task"]]
+        [
+            each["name"],
+            format_recurrence(each),
+            _format_next_due(each),
+            each.get("last_job", ""),
+            each["queue"],
+            each["task"],
+        ]
         for each in listed
     ]
     if not rows:
         return "no schedules"
-    held = "".join(
+    warnings = "".join(
         f"\nwarning: {each['name']} cannot fire: {each['held']}" for each in listed if "held" in each
     )
-    return jobs.table(["NAME", "TIMES", "NEXT", "LAST JOB", "QUEUE", "TASK"], rows) + held
+    return jobs.format_table(["NAME", "TIMES", "NEXT", "LAST JOB", "QUEUE", "TASK"], rows) + warnings
 
 
-def schedule(shown: Mapping[str, Any]) -> str:
+def format_schedule_details(details: Mapping[str, Any]) -> str:
     """Format a schedule's settings, job options and history."""
-    lines = [f"{shown['name']}  {times(shown)}", jobs.labelled("next", _next(shown))]
-    lines += [jobs.labelled("cannot fire", shown["held"])] if "held" in shown else []
-    lines += [jobs.labelled(key, shown[key]) for key in ("overlap", "catch_up", "last_job") if key in shown]
-    for key, value in sorted(shown["job"].items()):
-        text = f"{value / 1_000:g} s" if key.endswith("_ms") else jobs.value(value)
-        lines.append(jobs.labelled(key.removesuffix("_ms"), text))
+    lines = [
+        f"{details['name']}  {format_recurrence(details)}",
+        jobs.format_field("next", _format_next_due(details)),
+    ]
+    lines += [jobs.format_field("cannot fire", details["held"])] if "held" in details else []
+    lines += [
+        jobs.format_field(key, details[key]) for key in ("overlap", "catch_up", "last_job") if key in details
+    ]
+    for key, value in sorted(details["job"].items()):
+        text = f"{value / 1_000:g} s" if key.endswith("_ms") else jobs.format_value(value)
+        lines.append(jobs.format_field(key.removesuffix("_ms"), text))
     lines.append("history")
     rows = [
         [
-            "  " + jobs.moment(row["ms"]),
-            f"due {jobs.moment(row['due_ms'])}" if "due_ms" in row else "by hand",
+            "  " + jobs.format_timestamp(row["ms"]),
+            f"due {jobs.format_timestamp(row['due_ms'])}" if "due_ms" in row else "by hand",
             row["event"],
             row.get("job", ""),
             row.get("reason", ""),
         ]
-        for row in shown["history"]
+        for row in details["history"]
     ]
-    return "\n".join(lines + jobs.table([""] * 5, rows).splitlines()[1:])
+    return "\n".join(lines + jobs.format_table([""] * 5, rows).splitlines()[1:])
 
 
-def times(schedule: Mapping[str, Any]) -> str:
+def format_recurrence(schedule: Mapping[str, Any]) -> str:
     """Format a schedule's cron expression or interval."""
     if "cron" in schedule:
         return f"{schedule['cron']} ({schedule['zone']})"
     return f"every {schedule['every_ms'] / 1_000:g} s"
 
 
-def was_set(answer: Mapping[str, Any]) -> str:
+def format_set_confirmation(response: Mapping[str, Any]) -> str:
     """Format the confirmation that a schedule was created or changed."""
-    return f"next due {_next(answer)}"
+    return f"next due {_format_next_due(response)}"
 
 
-def firing(answer: Mapping[str, Any]) -> str:
+def format_firing_result(response: Mapping[str, Any]) -> str:
     """Format the result of firing a schedule manually."""
-    return "  ".join(part for part in (answer["event"], answer["job"], answer["reason"]) if part)
+    return "  ".join(part for part in (response["event"], response["job"], response["reason"]) if part)
 
 
-def _next(schedule: Mapping[str, Any]) -> str:
+def _format_next_due(schedule: Mapping[str, Any]) -> str:
     due_ms = schedule.get("due_ms")
-    return "never again" if due_ms is None else jobs.moment(due_ms)
+    return "never again" if due_ms is None else jobs.format_timestamp(due_ms)

@@ -13,73 +13,75 @@ from collections.abc import Sequence
 from glassraft.client.client import JobQueue
 from glassraft.errors import GlassraftError
 from glassraft.evaluation.harness.analysis import Percentiles, percentiles
-from glassraft.evaluation.harness.clients import Clients
+from glassraft.evaluation.harness.clients import ClientThreads
 from glassraft.evaluation.harness.cluster_control import count_jobs
-from glassraft.evaluation.harness.effect_store import NO_OP, NOW
+from glassraft.evaluation.harness.effect_store import CURRENT_TIME_TASK, NO_OP_TASK
 from glassraft.evaluation.harness.options import add_count
 from glassraft.evaluation.harness.workers import cluster_with_workers
 from glassraft.jobqueue.states import SUCCEEDED
-from glassraft.util.argparse_types import at_least
-from glassraft.util.progress_bar import Advance, Progress
+from glassraft.util.argparse_types import int_at_least
+from glassraft.util.progress_bar import Progress, ProgressCallback
 
 NODES = 3
 WORKERS = 4
 RUNS = 5
 JOBS = 10_000
-BATCH = 500
+BATCH_SIZE = 500
 CLIENTS = 2
-SINGLE = 100
-WARM_UP = 8
+START_DELAY_SAMPLES = 100
+WARM_UP_ROUNDS = 8
 START_TIMEOUT_S = 60.0
-LOOK_S = 0.05
+POLL_INTERVAL_S = 0.05
 
-THROUGHPUT = ("--executor", "threads", "--slots", "64")
+THROUGHPUT_WORKER_OPTIONS = ("--executor", "threads", "--slots", "64")
 """Worker options for throughput. Threads run no-op jobs faster than processes, and one Take request can claim 64."""
 
-IDLE = ("--slots", "1")
+START_DELAY_WORKER_OPTIONS = ("--slots", "1")
 """Worker options for measuring the start delay: one slot, with the default process executor."""
 
 
-def jobs_a_second(runs: int, jobs: int, advance: Advance, workers: int = WORKERS) -> list[float]:
+def measure_throughput(
+    runs: int, jobs: int, advance: ProgressCallback, workers: int = WORKERS
+) -> list[float]:
     """Return the jobs per second of each run, all on one cluster. Report one progress step per job."""
-    specs: list[tuple[str, list[object]]] = [(NO_OP, [])] * BATCH
-    figures = []
-    with cluster_with_workers(NODES, workers, THROUGHPUT) as (_, queue):
+    specs: list[tuple[str, list[object]]] = [(NO_OP_TASK, [])] * BATCH_SIZE
+    rates = []
+    with cluster_with_workers(NODES, workers, THROUGHPUT_WORKER_OPTIONS) as (_, queue):
         warm_up(queue)
         for _ in range(runs):
-            began = time.monotonic()
+            started_at = time.monotonic()
             before = count_jobs(queue, SUCCEEDED, stale=True)
-            Clients(CLIENTS, range(jobs // BATCH), lambda _: queue.submit_many(specs)).join()
+            ClientThreads(CLIENTS, range(jobs // BATCH_SIZE), lambda _: queue.submit_many(specs)).join()
             while count_jobs(queue, SUCCEEDED, stale=True) < before + jobs:
-                time.sleep(LOOK_S)
-            figures.append(jobs / (time.monotonic() - began))
+                time.sleep(POLL_INTERVAL_S)
+            rates.append(jobs / (time.monotonic() - started_at))
             advance(jobs, "jobs that do nothing")
-    return figures
+    return rates
 
 
-def start_times_ms(samples: int, advance: Advance, workers: int = WORKERS) -> list[float]:
+def measure_start_delays_ms(samples: int, advance: ProgressCallback, workers: int = WORKERS) -> list[float]:
     """Return the milliseconds from `submit` to the start of each job, one job and one progress step at a time."""
     times = []
-    with cluster_with_workers(NODES, workers, IDLE) as (_, queue):
+    with cluster_with_workers(NODES, workers, START_DELAY_WORKER_OPTIONS) as (_, queue):
         warm_up(queue)
         for _ in range(samples):
-            began = time.time()
-            job = queue.submit(NOW)
-            times.append((job.result(timeout=START_TIMEOUT_S) - began) * 1000)
+            started_at = time.time()
+            job = queue.submit(CURRENT_TIME_TASK)
+            times.append((job.result(timeout=START_TIMEOUT_S) - started_at) * 1000)
             advance(1, "single jobs")
     return times
 
 
 def warm_up(queue: JobQueue) -> None:
     """Run a few no-op jobs, so that every worker has started its executor before the measurement."""
-    for _ in range(WARM_UP):
-        jobs = queue.submit_many([(NO_OP, [])] * WORKERS)
+    for _ in range(WARM_UP_ROUNDS):
+        jobs = queue.submit_many([(NO_OP_TASK, [])] * WORKERS)
         if len(queue.wait(jobs, START_TIMEOUT_S)) < len(jobs):
             raise GlassraftError(f"the workers did nothing within {START_TIMEOUT_S:g} s")
 
 
-def report(figures: Sequence[float], start_ms: Percentiles) -> str:
-    rates = f"{statistics.median(figures):,.0f} ({min(figures):,.0f} to {max(figures):,.0f})"
+def format_report(throughputs: Sequence[float], start_ms: Percentiles) -> str:
+    rates = f"{statistics.median(throughputs):,.0f} ({min(throughputs):,.0f} to {max(throughputs):,.0f})"
     return "\n".join(
         (
             f"no-op jobs a second, submitted, taken and completed   {rates}",
@@ -90,8 +92,8 @@ def report(figures: Sequence[float], start_ms: Percentiles) -> str:
 
 
 def _parse_job_count(text: str) -> int:
-    if (jobs := at_least(BATCH)(text)) % BATCH:
-        raise argparse.ArgumentTypeError(f"a multiple of {BATCH}, not {text!r}")
+    if (jobs := int_at_least(BATCH_SIZE)(text)) % BATCH_SIZE:
+        raise argparse.ArgumentTypeError(f"a multiple of {BATCH_SIZE}, not {text!r}")
     return jobs
 
 
@@ -102,8 +104,8 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 def run_command(options: argparse.Namespace) -> int:
     with Progress("no-op jobs", options.runs * options.jobs) as progress:
-        figures = jobs_a_second(options.runs, options.jobs, progress.advance)
-    with Progress("single jobs", SINGLE) as progress:
-        start_ms = percentiles(start_times_ms(SINGLE, progress.advance))
-    print(report(figures, start_ms))
+        throughputs = measure_throughput(options.runs, options.jobs, progress.advance)
+    with Progress("single jobs", START_DELAY_SAMPLES) as progress:
+        start_ms = percentiles(measure_start_delays_ms(START_DELAY_SAMPLES, progress.advance))
+    print(format_report(throughputs, start_ms))
     return 0

@@ -17,10 +17,15 @@ from typing import Any
 
 from glassraft.client.client import JobQueue
 from glassraft.errors import GlassraftError
-from glassraft.evaluation.harness.audit import Audit, Promises, audit
-from glassraft.evaluation.harness.clients import Clients
+from glassraft.evaluation.harness.audit import AuditResult, SubmissionLog, audit_jobs
+from glassraft.evaluation.harness.clients import ClientThreads
 from glassraft.evaluation.harness.cluster_control import count_jobs, find_roles, poll_until
-from glassraft.evaluation.harness.effect_store import ALREADY, RECORD, REFUSED, Sink
+from glassraft.evaluation.harness.effect_store import (
+    RECORD_EFFECT_TASK,
+    WRITE_DUPLICATE,
+    WRITE_FENCED,
+    EffectStore,
+)
 from glassraft.evaluation.harness.options import add_count, add_seed
 from glassraft.evaluation.harness.workers import WorkerProcesses
 from glassraft.jobqueue.states import READY, RUNNING, SCHEDULED, UNFINISHED
@@ -31,25 +36,25 @@ NODES = 3
 WORKERS = 4
 SLOTS = 2
 JOBS = 50_000
-BATCH = 100
+BATCH_SIZE = 100
 CLIENTS = 2
-READY_AT_MOST = 2_000
+MAX_WAITING_JOBS = 2_000
 """Submission pauses while more than this many jobs are waiting, so that it overlaps the kills until the end."""
 
-KILL_EVERY_S = 2.0
-KINDS = ("worker", "leader", "follower")
+KILL_INTERVAL_S = 2.0
+VICTIM_ROLES = ("worker", "leader", "follower")
 LEASE_S = 10
 """Job lease in seconds, after which the jobs of a killed worker run again."""
 
 SUBMIT_TIMEOUT_S = 60.0
 LEADER_TIMEOUT_S = 30.0
 FINISH_TIMEOUT_S = 600.0
-LOOK_S = 0.2
-PAGE = 500
+POLL_INTERVAL_S = 0.2
+PAGE_SIZE = 500
 
 
 @dataclass(slots=True)
-class Kills:
+class KillCounts:
     """Number of processes killed, by role."""
 
     worker: int = 0
@@ -60,41 +65,41 @@ class Kills:
         return f"{self.worker} workers, {self.leader} leaders and {self.follower} followers"
 
 
-class Killer:
+class ProcessKiller:
     """A context manager whose background thread periodically kills and restarts a random worker or node."""
 
-    def __init__(self, cluster: LocalCluster, workers: WorkerProcesses, chance: random.Random) -> None:
-        self.kills = Kills()
+    def __init__(self, cluster: LocalCluster, workers: WorkerProcesses, rng: random.Random) -> None:
+        self.kills = KillCounts()
         self._cluster = cluster
         self._workers = workers
-        self._chance = chance
+        self._rng = rng
         self._stopped = threading.Event()
-        self._killing = Clients(1, [None], lambda _: self._run())
+        self._thread = ClientThreads(1, [None], lambda _: self._run())
 
-    def __enter__(self) -> "Killer":
+    def __enter__(self) -> "ProcessKiller":
         return self
 
     def __exit__(self, *_: object) -> None:
         self._stopped.set()
-        self._killing.join()
+        self._thread.join()
 
     @property
     def has_failed(self) -> bool:
         """Whether a process could not be restarted. If so, leaving the `with` block raises the error."""
-        return self._killing.failed
+        return self._thread.failed
 
     def _run(self) -> None:
-        while not self._stopped.wait(KILL_EVERY_S):
-            kind = self._chance.choice(KINDS)
-            if kind == "worker":
-                self._workers.kill_and_restart(self._chance.choice(self._workers.numbers))
+        while not self._stopped.wait(KILL_INTERVAL_S):
+            role = self._rng.choice(VICTIM_ROLES)
+            if role == "worker":
+                self._workers.kill_and_restart(self._rng.choice(self._workers.numbers))
             else:
-                self._kill_node(kind)
-            setattr(self.kills, kind, getattr(self.kills, kind) + 1)
+                self._kill_node(role)
+            setattr(self.kills, role, getattr(self.kills, role) + 1)
 
-    def _kill_node(self, kind: str) -> None:
+    def _kill_node(self, role: str) -> None:
         leader, followers = find_roles(self._cluster, LEADER_TIMEOUT_S)
-        victim = leader if kind == "leader" else self._chance.choice(followers)
+        victim = leader if role == "leader" else self._rng.choice(followers)
         self._cluster.supervisor.kill(victim)
         self._cluster.restart(victim)
 
@@ -102,23 +107,28 @@ class Killer:
 class Submitter:
     """Submits jobs in batches and records the outcome of each submission."""
 
-    def __init__(self, queue: JobQueue, sink: str, jobs: int) -> None:
-        self.promises = Promises()
+    def __init__(self, queue: JobQueue, store_path: str, jobs: int) -> None:
+        self.submissions = SubmissionLog()
         self._queue = queue
-        self._sink = sink
-        self._batches = [range(first, min(first + BATCH, jobs + 1)) for first in range(1, jobs + 1, BATCH)]
+        self._store_path = store_path
+        self._batches = [
+            range(first, min(first + BATCH_SIZE, jobs + 1)) for first in range(1, jobs + 1, BATCH_SIZE)
+        ]
 
     def run(self, progress: Progress) -> None:
         """Submit all jobs from `CLIENTS` threads, and wait for the responses."""
 
         def submit(marks: Sequence[int]) -> None:
-            while self._count_waiting() > READY_AT_MOST:
-                time.sleep(LOOK_S)
-            specs = ({"task": RECORD, "args": [self._sink, mark], "lease": LEASE_S} for mark in marks)
-            self.promises.submit(marks, lambda: self._queue.submit_many(specs))
+            while self._count_waiting() > MAX_WAITING_JOBS:
+                time.sleep(POLL_INTERVAL_S)
+            specs = (
+                {"task": RECORD_EFFECT_TASK, "args": [self._store_path, mark], "lease": LEASE_S}
+                for mark in marks
+            )
+            self.submissions.submit(marks, lambda: self._queue.submit_many(specs))
             progress.advance(len(marks))
 
-        Clients(CLIENTS, self._batches, submit).join()
+        ClientThreads(CLIENTS, self._batches, submit).join()
 
     def _count_waiting(self) -> int:
         """Return the number of ready and scheduled jobs according to any node, or 0 if none responds."""
@@ -127,7 +137,7 @@ class Submitter:
         return 0
 
 
-def overlaps(history: Iterable[Mapping[str, Any]]) -> list[int]:
+def find_overlapping_leases(history: Iterable[Mapping[str, Any]]) -> list[int]:
     """Return the fencing tokens of a job's leases that began before the previous one ended, or did not increase."""
     wrong = []
     state, last = READY, 0
@@ -139,78 +149,82 @@ def overlaps(history: Iterable[Mapping[str, Any]]) -> list[int]:
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class ExactlyOnceResult:
     """The result of an exactly-once run: the audit of the jobs, and the counts from the effect store."""
 
-    promises: Promises
-    found: Audit
-    kills: Kills
-    done_s: float
-    missing: int
+    submissions: SubmissionLog
+    audit: AuditResult
+    kills: KillCounts
+    duration_s: float
+    missing_effects: int
     """Number of acknowledged jobs whose effect is not in the store."""
-    doubled: int
+    duplicate_effects: int
     """Number of effects in the store that duplicate another effect of the same submission."""
-    overlapping: int
+    overlapping_leases: int
     """Number of job leases that began before the job's previous lease had ended."""
-    skipped: int
-    refused: int
+    skipped_writes: int
+    fenced_writes: int
 
     @property
-    def kept(self) -> bool:
+    def passed(self) -> bool:
         """Whether no guarantee was violated."""
-        return self.found.kept and not (self.missing or self.doubled or self.overlapping)
+        return self.audit.passed and not (
+            self.missing_effects or self.duplicate_effects or self.overlapping_leases
+        )
 
-    def broken(self) -> Iterator[str]:
+    def describe_violations(self) -> Iterator[str]:
         """Yield one message for each kind of violated guarantee."""
-        yield from self.found.sentences()
-        if self.missing or self.doubled or self.overlapping:
+        yield from self.audit.describe_violations()
+        if self.missing_effects or self.duplicate_effects or self.overlapping_leases:
             yield (
-                f"{self.missing} effects are missing, {self.doubled} are doubled, "
-                f"{self.overlapping} leases overlapped"
+                f"{self.missing_effects} effects are missing, {self.duplicate_effects} are doubled, "
+                f"{self.overlapping_leases} leases overlapped"
             )
 
-    def sentences(self) -> Iterator[str]:
+    def summary_lines(self) -> Iterator[str]:
         """Yield the lines of the run's summary."""
-        jobs = len(self.promises.acknowledged)
-        yield f"{self.kills} were killed with -9 and started again in {self.done_s:.0f} s"
-        doubts = f"{len(self.promises.unknown)} in doubt, {len(self.promises.refused)} refused"
-        yield f"{jobs:,} jobs acknowledged, {doubts}; {jobs / self.done_s:,.0f} jobs a second"
+        jobs = len(self.submissions.acknowledged)
+        yield f"{self.kills} were killed with -9 and started again in {self.duration_s:.0f} s"
+        doubts = f"{len(self.submissions.unknown)} in doubt, {len(self.submissions.rejected)} refused"
+        yield f"{jobs:,} jobs acknowledged, {doubts}; {jobs / self.duration_s:,.0f} jobs a second"
         yield (
-            f"the store skipped {self.skipped} effects that it had already, "
-            f"and refused {self.refused} attempts older than one that it had seen"
+            f"the store skipped {self.skipped_writes} effects that it had already, "
+            f"and refused {self.fenced_writes} attempts older than one that it had seen"
         )
-        if self.kept:
+        if self.passed:
             yield "every job is done, each effect is there exactly once, and no two leases of a job overlapped"
         else:
             yield "BROKEN PROMISES:"
-            yield from self.broken()
+            yield from self.describe_violations()
 
 
-def run(jobs: int, seed: int) -> Outcome:
+def run_benchmark(jobs: int, seed: int) -> ExactlyOnceResult:
     """Run the benchmark. Raise `GlassraftError` if a process does not restart or the cluster stops responding."""
     with contextlib.ExitStack() as stack:
         cluster = stack.enter_context(LocalCluster(NODES))
         queue = stack.enter_context(JobQueue(cluster.config.path, timeout_s=SUBMIT_TIMEOUT_S))
-        sink = stack.enter_context(Sink(cluster.folder / "sink.db"))
-        sink.create()
+        store = stack.enter_context(EffectStore(cluster.directory / "sink.db"))
+        store.create_tables()
         workers = stack.enter_context(WorkerProcesses(cluster, WORKERS, ("--slots", str(SLOTS))))
-        submitter = Submitter(queue, str(cluster.folder / "sink.db"), jobs)
-        began = time.monotonic()
-        with Killer(cluster, workers, random.Random(seed)) as killer:
+        submitter = Submitter(queue, str(cluster.directory / "sink.db"), jobs)
+        started_at = time.monotonic()
+        with ProcessKiller(cluster, workers, random.Random(seed)) as killer:
             with Progress("jobs submitted", jobs) as progress:
                 submitter.run(progress)
             poll_until(
-                lambda: killer.has_failed or not count_jobs(queue, *UNFINISHED), FINISH_TIMEOUT_S, LOOK_S
+                lambda: killer.has_failed or not count_jobs(queue, *UNFINISHED),
+                FINISH_TIMEOUT_S,
+                POLL_INTERVAL_S,
             )
-            done_s = time.monotonic() - began
-        return look(submitter.promises, queue, sink, killer.kills, done_s)
+            duration_s = time.monotonic() - started_at
+        return check_effects(submitter.submissions, queue, store, killer.kills, duration_s)
 
 
-def all_jobs(queue: JobQueue) -> Iterator[dict[str, Any]]:
+def fetch_all_jobs(queue: JobQueue) -> Iterator[dict[str, Any]]:
     """Yield every job in the queue, with its history and its result (None if it has none)."""
     after = ""
     while True:
-        page = queue.list(limit=PAGE, after=after)
+        page = queue.list(limit=PAGE_SIZE, after=after)
         for row in page["jobs"]:
             job = queue.get(row["id"])
             yield {**job, "result": job.get("result")}
@@ -219,28 +233,30 @@ def all_jobs(queue: JobQueue) -> Iterator[dict[str, Any]]:
             return
 
 
-def look(promises: Promises, queue: JobQueue, sink: Sink, kills: Kills, done_s: float) -> Outcome:
+def check_effects(
+    submissions: SubmissionLog, queue: JobQueue, store: EffectStore, kills: KillCounts, duration_s: float
+) -> ExactlyOnceResult:
     """Check the recorded submissions against every job in the queue and every effect in the store."""
     overlapping = 0
 
     def rows() -> Iterator[Mapping[str, Any]]:
         nonlocal overlapping
-        with Progress("jobs looked at", len(promises.acknowledged)) as progress:
-            for job in all_jobs(queue):
-                overlapping += len(overlaps(job["history"]))
+        with Progress("jobs looked at", len(submissions.acknowledged)) as progress:
+            for job in fetch_all_jobs(queue):
+                overlapping += len(find_overlapping_leases(job["history"]))
                 progress.advance()
                 yield {**job, "args": job["args"][1:]}
 
-    found = audit(promises, rows())
-    effects = sink.effects()
+    job_audit = audit_jobs(submissions, rows())
+    effects = store.effects()
     marks = {mark for _, mark in effects}
-    return Outcome(
-        promises, found, kills, done_s,
-        missing=len(promises.acknowledged.keys() - marks),
-        doubled=len(effects) - len(marks),
-        overlapping=overlapping,
-        skipped=sink.count(ALREADY),
-        refused=sink.count(REFUSED),
+    return ExactlyOnceResult(
+        submissions, job_audit, kills, duration_s,
+        missing_effects=len(submissions.acknowledged.keys() - marks),
+        duplicate_effects=len(effects) - len(marks),
+        overlapping_leases=overlapping,
+        skipped_writes=store.count_writes(WRITE_DUPLICATE),
+        fenced_writes=store.count_writes(WRITE_FENCED),
     )  # fmt: skip
 
 
@@ -250,6 +266,6 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def run_command(options: argparse.Namespace) -> int:
-    outcome = run(options.jobs, options.seed)
-    print("\n".join(outcome.sentences()))
-    return 0 if outcome.kept else 1
+    outcome = run_benchmark(options.jobs, options.seed)
+    print("\n".join(outcome.summary_lines()))
+    return 0 if outcome.passed else 1

@@ -16,7 +16,7 @@ from glassraft.errors import GlassraftError
 from glassraft.evaluation.harness.options import add_count, check_linux
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.machine.initial_state import first_entry
+from glassraft.jobqueue.machine.initial_state import job_id_offset
 from glassraft.raft.log import Log
 from glassraft.raft.messages import Entry
 from glassraft.storage.identity import Identity
@@ -27,37 +27,37 @@ from glassraft.supervisor.local_cluster import LocalCluster
 from glassraft.util.progress_bar import Progress
 
 JOBS = 100_000
-BATCH = 1_000
+BATCH_SIZE = 1_000
 LEADER_TIMEOUT_S = 20.0
 
 
-def history(log: Log, jobs: int, stamp_ms: int, first: int) -> Iterator[Entry]:
+def generate_job_entries(log: Log, jobs: int, timestamp_ms: int, id_base: int) -> Iterator[Entry]:
     """Yield entries after the end of `log` that submit, take and complete each job. `id_base` offsets the job IDs."""
     index, term = log.last.index, log.last.term
     submit = commands.check_submit([{"task": "primes", "args": [1, 200_000]}])
     take = commands.check_take("w1", ["default"], 1, 30_000)
     for number in range(jobs):
-        stamp = stamp_ms + number
-        job = ids.to_text(ids.number(first + index + 1, 0))
+        timestamp = timestamp_ms + number
+        job = ids.to_text(ids.make_id(id_base + index + 1, 0))
         complete = commands.check_complete([[job, index + 2, 17_984]])
         for op, arguments in (("Submit", submit), ("Take", take), ("Complete", complete)):
             index += 1
-            yield Entry(index, term, "command", commands.envelope(op, arguments, stamp))
+            yield Entry(index, term, "command", commands.encode_command(op, arguments, timestamp))
 
 
-def fill(cluster: LocalCluster, jobs: int) -> int:
+def write_job_history(cluster: LocalCluster, jobs: int) -> int:
     """Write a history of finished jobs into the files of the cluster's stopped node. Return the last log index."""
     config = cluster.config
     members = {node.id: str(node) for node in config.nodes}
     files = open_files(config.raft_file(1), Identity("", config.cluster, 1, members))
-    first = first_entry(files.raft.identity.cluster_id)
+    id_base = job_id_offset(files.raft.identity.cluster_id)
     try:
         files.queue.apply(files.raft.read(files.queue.machine.applied_index + 1, files.log.last.index))
         batch: list[Entry] = []
         with Progress("filling", 3 * jobs) as progress:
-            for entry in history(files.log, jobs, time.time_ns() // 1_000_000, first):
+            for entry in generate_job_entries(files.log, jobs, time.time_ns() // 1_000_000, id_base):
                 batch.append(entry)
-                if len(batch) == BATCH or entry.index == files.log.last.index + 3 * jobs:
+                if len(batch) == BATCH_SIZE or entry.index == files.log.last.index + 3 * jobs:
                     files.raft.save(None, None, batch)
                     files.queue.apply(batch)
                     files.queue.commit()
@@ -68,7 +68,7 @@ def fill(cluster: LocalCluster, jobs: int) -> int:
         files.close()
 
 
-def memory_mb(pid: int) -> float:
+def read_memory_mb(pid: int) -> float:
     """Return the resident memory of a process in MB."""
     for line in Path(f"/proc/{pid}/status").read_text().splitlines():
         if line.startswith("VmRSS:"):
@@ -76,7 +76,7 @@ def memory_mb(pid: int) -> float:
     raise GlassraftError(f"/proc tells no memory of the process {pid}")
 
 
-def processor_s(pid: int) -> float:
+def read_cpu_time_s(pid: int) -> float:
     """Return the CPU seconds that a process has used: fields 14 and 15 in proc_pid_stat(5)."""
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
@@ -91,10 +91,10 @@ def run_command(options: argparse.Namespace) -> int:
         return 2
     with LocalCluster(1) as cluster:
         cluster.kill_leader()
-        entries = fill(cluster, options.jobs)
-        began = time.perf_counter()
+        entries = write_job_history(cluster, options.jobs)
+        started_at = time.perf_counter()
         cluster.restart(1)
-        serves_s = time.perf_counter() - began
+        startup_s = time.perf_counter() - started_at
         wait_for_leader(cluster.config, LEADER_TIMEOUT_S)
         with JobQueue([(node.host, node.port) for node in cluster.config.nodes]) as queue:
             states = queue.stats()["states"]
@@ -102,6 +102,6 @@ def run_command(options: argparse.Namespace) -> int:
             queue.submit("primes", 1, 10)
         print(f"jobs succeeded       {states['succeeded']:>10,}")
         print(f"log entries          {entries:>10,}")
-        print(f"start until serving  {serves_s:>10.2f} s")
-        print(f"memory               {memory_mb(ask_state(cluster.config, 1)['pid']):>10.1f} MB")
+        print(f"start until serving  {startup_s:>10.2f} s")
+        print(f"memory               {read_memory_mb(ask_state(cluster.config, 1)['pid']):>10.1f} MB")
     return 0

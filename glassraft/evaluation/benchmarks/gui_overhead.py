@@ -21,69 +21,76 @@ from typing import Final, NamedTuple
 from glassraft.client.client import JobQueue
 from glassraft.config import Config
 from glassraft.errors import GlassraftError
-from glassraft.evaluation.benchmarks.footprint import processor_s
-from glassraft.evaluation.benchmarks.latency import BATCH, NODES, THREADS
-from glassraft.evaluation.harness.analysis import middle_half
+from glassraft.evaluation.benchmarks.footprint import read_cpu_time_s
+from glassraft.evaluation.benchmarks.latency import BATCH_SIZE, NODES, THREADS
+from glassraft.evaluation.harness.analysis import quartile_bounds
 from glassraft.evaluation.harness.clients import background_clients
 from glassraft.evaluation.harness.options import add_count
 from glassraft.evaluation.harness.report_document import Section, to_markdown
 from glassraft.supervisor.local_cluster import LocalCluster
-from glassraft.util.paths import PROGRAMS
-from glassraft.util.progress_bar import Advance, Progress
+from glassraft.util.paths import SCRIPTS_DIR
+from glassraft.util.progress_bar import Progress, ProgressCallback
 
 
-class Pace(NamedTuple):
+class MeasurementPlan(NamedTuple):
     """The number of intervals to measure with the GUI running, and the duration of each phase."""
 
-    turns: int = 20
-    turn_s: float = 2.0
+    intervals: int = 20
+    interval_s: float = 2.0
     """Length of an interval in seconds. It equals the GUI's low-rate polling period, so each interval has one poll."""
-    settles_s: float = 14.0
+    startup_delay_s: float = 14.0
     """Seconds to wait before the first interval, because a new window follows every event for ten seconds."""
 
     @property
-    def catches_up_s(self) -> float:
+    def resume_delay_s(self) -> float:
         """Seconds to wait after resuming the GUI, while it fetches and processes the events that it missed.
 
         That work is caused by the suspension, so it is not measured.
         """
-        return 1.25 * self.turn_s
+        return 1.25 * self.interval_s
 
     @property
-    def takes_s(self) -> float:
+    def total_duration_s(self) -> float:
         """Total seconds needed to measure one GUI mode under one load."""
-        return self.settles_s + self.turn_s + self.turns * (self.catches_up_s + 2 * self.turn_s)
+        return (
+            self.startup_delay_s
+            + self.interval_s
+            + self.intervals * (self.resume_delay_s + 2 * self.interval_s)
+        )
 
 
-USUAL: Final = Pace()
-QUICK: Final = Pace(1, 0.8, 0.0)
+FULL_PLAN: Final = MeasurementPlan()
+QUICK_PLAN: Final = MeasurementPlan(1, 0.8, 0.0)
 
-WINDOWS: Final[Mapping[str, Sequence[str]]] = {"left alone": (), "with --no-glancing": ("--no-glancing",)}
+GUI_OPTIONS_BY_MODE: Final[Mapping[str, Sequence[str]]] = {
+    "left alone": (),
+    "with --no-glancing": ("--no-glancing",),
+}
 
 
-class Load(NamedTuple):
+class ClientLoad(NamedTuple):
     """A client load: the number of threads, and the number of jobs per request."""
 
     threads: int
     jobs: int
 
 
-LOADS: Final[Mapping[str, Load]] = {
-    "one client": Load(1, 1),
-    f"{THREADS} threads": Load(THREADS, 1),
-    "batches": Load(1, BATCH),
+LOADS: Final[Mapping[str, ClientLoad]] = {
+    "one client": ClientLoad(1, 1),
+    f"{THREADS} threads": ClientLoad(THREADS, 1),
+    "batches": ClientLoad(1, BATCH_SIZE),
 }
 
 
-class Turn(NamedTuple):
+class IntervalSample(NamedTuple):
     """The clients' median latency and throughput in one interval, and the fraction of a core that the GUI used."""
 
     p50_ms: float
     jobs_per_s: float
-    share: float
+    gui_cpu_fraction: float
 
 
-class Cost(NamedTuple):
+class GuiOverhead(NamedTuple):
     """Per interval with the GUI: the latency ratio (`waits`), throughput ratio (`done`) and GUI CPU use (`shares`)."""
 
     waits: Sequence[float]
@@ -91,61 +98,66 @@ class Cost(NamedTuple):
     shares: Sequence[float]
 
 
-def can_watch() -> bool:
+def can_open_gui() -> bool:
     """Return whether the GUI can be opened and measured here, which needs Linux, Tk and a display."""
     has_tk = importlib.util.find_spec("tkinter") is not None
     return sys.platform == "linux" and bool(os.environ.get("DISPLAY")) and has_tk
 
 
-def compared(turns: Sequence[Turn]) -> Cost:
+def compute_overhead(intervals: Sequence[IntervalSample]) -> GuiOverhead:
     """Compare each interval with the GUI to its two neighbours. The first and the last interval are without it."""
-    around = list(zip(turns[::2], turns[1::2], turns[2::2], strict=False))
-    return Cost(
+    around = list(zip(intervals[::2], intervals[1::2], intervals[2::2], strict=False))
+    return GuiOverhead(
         [2 * watched.p50_ms / (before.p50_ms + after.p50_ms) for before, watched, after in around],
         [
             2 * watched.jobs_per_s / (before.jobs_per_s + after.jobs_per_s)
             for before, watched, after in around
         ],
-        [watched.share for _, watched, _ in around],
+        [watched.gui_cpu_fraction for _, watched, _ in around],
     )
 
 
-def measure(load: Load, options: Sequence[str], pace: Pace, advance: Advance) -> Cost:
+def measure(
+    load: ClientLoad, options: Sequence[str], plan: MeasurementPlan, advance: ProgressCallback
+) -> GuiOverhead:
     """Measure one GUI mode under one load, on a new cluster. Raise `GlassraftError` if the GUI does not open."""
-    took_ms: list[float] = []
+    latencies_ms: list[float] = []
     with (
         LocalCluster(NODES) as cluster,
-        _window(cluster.config, options) as window,
+        _run_gui_process(cluster.config, options) as window,
         JobQueue(cluster.config.path) as queue,
-        background_clients(load.threads, lambda: _submit(queue, load.jobs, took_ms)) as clients,
+        background_clients(load.threads, lambda: _submit(queue, load.jobs, latencies_ms)) as clients,
     ):
 
-        def turn(told: signal.Signals, waits_s: float) -> Turn:
-            window.send_signal(told)
-            time.sleep(waits_s)
+        def measure_interval(signal_number: signal.Signals, delay_s: float) -> IntervalSample:
+            window.send_signal(signal_number)
+            time.sleep(delay_s)
             if window.poll() is not None:
                 raise GlassraftError("no window is open: its own message says why")
-            began, calls, worked_s = time.monotonic(), len(took_ms), processor_s(window.pid)
-            time.sleep(pace.turn_s)
-            while len(took_ms) == calls and not clients.failed:
-                time.sleep(pace.turn_s)
+            started_at, calls, cpu_before_s = time.monotonic(), len(latencies_ms), read_cpu_time_s(window.pid)
+            time.sleep(plan.interval_s)
+            while len(latencies_ms) == calls and not clients.failed:
+                time.sleep(plan.interval_s)
             if clients.failed:
                 clients.join()  # Raises the client's error.
-            times, took_s = took_ms[calls:], time.monotonic() - began
-            share = (processor_s(window.pid) - worked_s) / took_s
-            return Turn(statistics.median(times), len(times) * load.jobs / took_s, share)
+            times, elapsed_s = latencies_ms[calls:], time.monotonic() - started_at
+            cpu_fraction = (read_cpu_time_s(window.pid) - cpu_before_s) / elapsed_s
+            return IntervalSample(statistics.median(times), len(times) * load.jobs / elapsed_s, cpu_fraction)
 
-        time.sleep(pace.settles_s)
-        found = [turn(signal.SIGSTOP, 0.0)]
-        for _ in range(pace.turns):
-            found += turn(signal.SIGCONT, pace.catches_up_s), turn(signal.SIGSTOP, 0.0)
+        time.sleep(plan.startup_delay_s)
+        samples = [measure_interval(signal.SIGSTOP, 0.0)]
+        for _ in range(plan.intervals):
+            samples += (
+                measure_interval(signal.SIGCONT, plan.resume_delay_s),
+                measure_interval(signal.SIGSTOP, 0.0),
+            )
             advance()
-    return compared(found)
+    return compute_overhead(samples)
 
 
 @contextlib.contextmanager
-def _window(config: Config, options: Sequence[str]) -> Iterator[subprocess.Popen[bytes]]:
-    command = [sys.executable, str(PROGRAMS / "visualizer.py"), "--config", str(config.path), *options]
+def _run_gui_process(config: Config, options: Sequence[str]) -> Iterator[subprocess.Popen[bytes]]:
+    command = [sys.executable, str(SCRIPTS_DIR / "visualizer.py"), "--config", str(config.path), *options]
     with subprocess.Popen(command) as process:
         try:
             yield process
@@ -153,59 +165,66 @@ def _window(config: Config, options: Sequence[str]) -> Iterator[subprocess.Popen
             process.kill()  # A suspended process would not act on SIGTERM.
 
 
-def _submit(queue: JobQueue, jobs: int, took_ms: list[float]) -> None:
+def _submit(queue: JobQueue, jobs: int, latencies_ms: list[float]) -> None:
     """Submit `jobs` jobs in one call, and append its duration to `took_ms`."""
-    began, name = time.perf_counter(), f"q{len(took_ms) * jobs // 100_000}"  # No queue gets full.
+    started_at, name = time.perf_counter(), f"q{len(latencies_ms) * jobs // 100_000}"  # No queue gets full.
     if jobs == 1:
         queue.submit("measured", 0, queue=name)
     else:
         queue.submit_many([{"task": "measured", "args": [0], "queue": name}] * jobs)
-    took_ms.append((time.perf_counter() - began) * 1000)
+    latencies_ms.append((time.perf_counter() - started_at) * 1000)
 
 
-def steps(turns: int) -> int:
+def count_progress_steps(intervals: int) -> int:
     """Return the number of progress steps that `measure_all_modes` reports."""
-    return len(WINDOWS) * len(LOADS) * turns
+    return len(GUI_OPTIONS_BY_MODE) * len(LOADS) * intervals
 
 
-def section(pace: Pace, advance: Advance) -> Section:
+def measure_all_modes(plan: MeasurementPlan, advance: ProgressCallback) -> Section:
     """Measure each GUI mode under each load, and return the results as a report section."""
     rows: list[Sequence[str]] = [
         ("window", "load", "a call takes", "jobs a second", "the window takes of a core")
     ]
     raw = []
-    for (window, options), (name, load) in product(WINDOWS.items(), LOADS.items()):
-        cost = measure(load, options, pace, advance)
+    for (window, options), (name, load) in product(GUI_OPTIONS_BY_MODE.items(), LOADS.items()):
+        cost = measure(load, options, plan, advance)
         rows.append(
-            (window, name, _middle(cost.waits), _middle(cost.done), f"{statistics.fmean(cost.shares):.2f}")
+            (
+                window,
+                name,
+                _format_median_and_quartiles(cost.waits),
+                _format_median_and_quartiles(cost.done),
+                f"{statistics.fmean(cost.shares):.2f}",
+            )
         )
-        for what, figures in cost._asdict().items():
-            raw.append(f"{window}, {name}, {what}: {' '.join(f'{figure:.2f}' for figure in figures)}")
+        for metric, figures in cost._asdict().items():
+            raw.append(f"{window}, {name}, {metric}: {' '.join(f'{figure:.2f}' for figure in figures)}")
     return Section(
         "What a window costs",
         f"Three nodes, their clients and a window on this machine. Times what it is without the window: the median of "
-        f"{pace.turns} turns of {pace.turn_s:g} s with it, each beside the two around it in which its process was "
+        f"{plan.intervals} turns of {plan.interval_s:g} s with it, "
+        "each beside the two around it in which its process was "
         "stopped, and the middle half of them.",
         rows,
-        raw="\n".join(raw),
+        raw_data="\n".join(raw),
     )
 
 
-def _middle(ratios: Sequence[float]) -> str:
-    least, most = middle_half(ratios)
-    return f"{statistics.median(ratios):.2f} ({least:.2f} to {most:.2f})"
+def _format_median_and_quartiles(ratios: Sequence[float]) -> str:
+    low, high = quartile_bounds(ratios)
+    return f"{statistics.median(ratios):.2f} ({low:.2f} to {high:.2f})"
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    add_count(parser, "--turns", USUAL.turns, "intervals with the GUI running")
+    add_count(parser, "--turns", FULL_PLAN.intervals, "intervals with the GUI running")
 
 
 def run_command(options: argparse.Namespace) -> int:
-    if not can_watch():
+    if not can_open_gui():
         raise GlassraftError(
             "a window is measured on Linux, with Tk and a display: xvfb-run -a python -m ..."
         )
-    with Progress("watching", steps(options.turns)) as progress:
-        found = section(Pace(options.turns), progress.advance)
-    print(to_markdown([found._replace(raw="")]))
+    with Progress("watching", count_progress_steps(options.turns)) as progress:
+        result = measure_all_modes(MeasurementPlan(options.turns), progress.advance)
+    print(to_markdown([result._replace(raw_data="")]))
     return 0

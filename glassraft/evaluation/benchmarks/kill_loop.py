@@ -13,26 +13,26 @@ import time
 from collections.abc import Iterator
 
 from glassraft.client.client import JobQueue
-from glassraft.evaluation.benchmarks.exactly_once import all_jobs
+from glassraft.evaluation.benchmarks.exactly_once import fetch_all_jobs
 from glassraft.evaluation.harness.analysis import percentiles
-from glassraft.evaluation.harness.audit import Audit, Promises, audit
-from glassraft.evaluation.harness.clients import Clients
+from glassraft.evaluation.harness.audit import AuditResult, SubmissionLog, audit_jobs
+from glassraft.evaluation.harness.clients import ClientThreads
 from glassraft.evaluation.harness.cluster_control import find_roles
 from glassraft.evaluation.harness.options import add_count, add_nodes, add_seed
 from glassraft.supervisor.local_cluster import LocalCluster
 from glassraft.tasks.registry import TASKS, task
-from glassraft.util.progress_bar import Advance, Progress
+from glassraft.util.progress_bar import Progress, ProgressCallback
 from glassraft.worker import Worker
 
 NODES = 5
 ROUNDS = 100
-JOBS_A_ROUND = 20
+JOBS_PER_ROUND = 20
 CLIENTS = 4
 SLOTS = 2
-LEADER_SHARE = 0.75
+LEADER_KILL_PROBABILITY = 0.75
 """Probability that a round kills the leader rather than a follower."""
 
-MOST_DELAY_S = 0.05
+MAX_KILL_DELAY_S = 0.05
 """Maximum seconds from the start of a round's submissions to the kill, which comes at a random time among them."""
 
 SUBMIT_TIMEOUT_S = 30.0
@@ -52,42 +52,42 @@ def return_mark(mark: int) -> int:
 WORKER_TASKS = {MARK_TASK: TASKS[MARK_TASK]}
 
 
-class Endurance:
+class KillLoop:
     """The state of a kill-loop run: the cluster, the kill counts and the outcome of each submission."""
 
-    def __init__(self, cluster: LocalCluster, queue: JobQueue, chance: random.Random) -> None:
-        self.promises = Promises()
+    def __init__(self, cluster: LocalCluster, queue: JobQueue, rng: random.Random) -> None:
+        self.submissions = SubmissionLog()
         self.leaders_killed = 0
-        self.others_killed = 0
-        self.times_ms: list[float] = []
+        self.followers_killed = 0
+        self.latencies_ms: list[float] = []
         self._cluster = cluster
         self._queue = queue
-        self._chance = chance
+        self._rng = rng
         self._last_mark = 0
 
-    def round(self) -> str:
+    def run_round(self) -> str:
         """Submit jobs while a node is killed, then restart that node. Return a progress note that names it."""
         first = self._last_mark + 1
-        self._last_mark += JOBS_A_ROUND
+        self._last_mark += JOBS_PER_ROUND
         leader, followers = find_roles(self._cluster, SUBMIT_TIMEOUT_S)
-        clients = Clients(CLIENTS, range(first, self._last_mark + 1), self._submit)
-        time.sleep(self._chance.uniform(0, MOST_DELAY_S))
-        killed = leader if self._chance.random() < LEADER_SHARE else self._chance.choice(followers)
+        clients = ClientThreads(CLIENTS, range(first, self._last_mark + 1), self._submit)
+        time.sleep(self._rng.uniform(0, MAX_KILL_DELAY_S))
+        killed = leader if self._rng.random() < LEADER_KILL_PROBABILITY else self._rng.choice(followers)
         self._cluster.supervisor.kill(killed)
         self.leaders_killed += killed == leader
-        self.others_killed += killed != leader
+        self.followers_killed += killed != leader
         clients.join()
         self._cluster.restart(killed)
         return f"n{killed} killed" + (", the leader" if killed == leader else "")
 
     def _submit(self, mark: int) -> None:
-        began = time.monotonic()
-        if self.promises.submit([mark], lambda: [self._queue.submit(MARK_TASK, mark)]):
-            self.times_ms.append((time.monotonic() - began) * 1000)
+        started_at = time.monotonic()
+        if self.submissions.submit([mark], lambda: [self._queue.submit(MARK_TASK, mark)]):
+            self.latencies_ms.append((time.monotonic() - started_at) * 1000)
 
 
 @contextlib.contextmanager
-def working(queue: JobQueue) -> Iterator[None]:
+def background_worker(queue: JobQueue) -> Iterator[None]:
     """Run a worker with a process executor in a background thread, for the duration of the block."""
     worker = Worker(queue, WORKER_TASKS, slots=SLOTS, lease_s=LEASE_S)
     thread = threading.Thread(target=worker.run, args=(STOP_GRACE_S,), name="worker", daemon=True)
@@ -99,30 +99,34 @@ def working(queue: JobQueue) -> Iterator[None]:
         thread.join(2 * STOP_GRACE_S)
 
 
-def run(rounds: int, nodes: int, seed: int, advance: Advance) -> tuple[Endurance, Audit]:
+def run_benchmark(
+    rounds: int, nodes: int, seed: int, advance: ProgressCallback
+) -> tuple[KillLoop, AuditResult]:
     """Run all rounds and audit the jobs. Report one progress step per round.
 
     Raises `GlassraftError` if a node does not restart, or if no leader responds at the end.
     """
     with LocalCluster(nodes) as cluster, JobQueue(cluster.config.path, timeout_s=SUBMIT_TIMEOUT_S) as queue:
-        endurance = Endurance(cluster, queue, random.Random(seed))
-        with working(queue):
+        loop = KillLoop(cluster, queue, random.Random(seed))
+        with background_worker(queue):
             for _ in range(rounds):
-                advance(1, endurance.round())
-            queue.wait(endurance.promises.acknowledged.values(), FINISH_TIMEOUT_S)
-        return endurance, audit(endurance.promises, all_jobs(queue))
+                advance(1, loop.run_round())
+            queue.wait(loop.submissions.acknowledged.values(), FINISH_TIMEOUT_S)
+        return loop, audit_jobs(loop.submissions, fetch_all_jobs(queue))
 
 
-def summary(endurance: Endurance, found: Audit, seconds: float) -> str:
-    promises, times = endurance.promises, percentiles(endurance.times_ms)
-    kills = endurance.leaders_killed + endurance.others_killed
+def format_summary(loop: KillLoop, job_audit: AuditResult, seconds: float) -> str:
+    submissions, times = loop.submissions, percentiles(loop.latencies_ms)
+    kills = loop.leaders_killed + loop.followers_killed
     lines = [
-        f"{kills} nodes killed with -9 and restarted ({endurance.leaders_killed} leaders) in {seconds:.0f} s",
-        f"{len(promises.acknowledged)} jobs acknowledged, {len(promises.unknown)} in doubt, "
-        f"{len(promises.refused)} refused",
+        f"{kills} nodes killed with -9 and restarted ({loop.leaders_killed} leaders) in {seconds:.0f} s",
+        f"{len(submissions.acknowledged)} jobs acknowledged, {len(submissions.unknown)} in doubt, "
+        f"{len(submissions.rejected)} refused",
         f"a submission took {times.p50:.1f} ms (p50), {times.p95:.0f} ms (p95), {times.p99:.0f} ms (p99)",
-        *found.sentences(),
-        "every acknowledged job is there exactly once and has succeeded" if found.kept else "BROKEN PROMISES",
+        *job_audit.describe_violations(),
+        "every acknowledged job is there exactly once and has succeeded"
+        if job_audit.passed
+        else "BROKEN PROMISES",
     ]
     return "\n".join(lines)
 
@@ -134,8 +138,8 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def run_command(options: argparse.Namespace) -> int:
-    began = time.monotonic()
+    started_at = time.monotonic()
     with Progress("rounds", options.rounds) as progress:
-        endurance, found = run(options.rounds, options.nodes, options.seed, progress.advance)
-    print(summary(endurance, found, time.monotonic() - began))
-    return 0 if found.kept else 1
+        loop, job_audit = run_benchmark(options.rounds, options.nodes, options.seed, progress.advance)
+    print(format_summary(loop, job_audit, time.monotonic() - started_at))
+    return 0 if job_audit.passed else 1

@@ -11,11 +11,11 @@ import statistics
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from glassraft.auth.credentials import own_access
+from glassraft.auth.credentials import load_user_credentials
 from glassraft.client.client import JobQueue
-from glassraft.evaluation.benchmarks.machine_baseline import SAMPLES, sqlite_commits_ms, times_ms
+from glassraft.evaluation.benchmarks.machine_baseline import SAMPLES, time_calls_ms, time_sqlite_commits_ms
 from glassraft.evaluation.harness.analysis import Percentiles, percentiles
-from glassraft.evaluation.harness.clients import Clients
+from glassraft.evaluation.harness.clients import ClientThreads
 from glassraft.evaluation.harness.options import add_count
 from glassraft.rpc.client import Connection
 from glassraft.supervisor import wait_for_leader
@@ -25,25 +25,25 @@ from glassraft.util.progress_bar import Progress
 NODES = 3
 RUNS = 5
 THREADS = 16
-BATCH = 1000
+BATCH_SIZE = 1000
 LEADER_TIMEOUT_S = 10.0
 
 
-class Amount(NamedTuple):
+class RunSize(NamedTuple):
     """The number of warm-up requests, and the number of sequential, concurrent and batch requests in each run."""
 
-    warm_up: int
-    sequential: int
-    concurrent: int
-    batches: int
+    warm_up_requests: int
+    sequential_requests: int
+    concurrent_requests: int
+    batch_requests: int
 
 
-WHOLE = Amount(warm_up=50, sequential=300, concurrent=1600, batches=6)
-QUICK = Amount(warm_up=5, sequential=20, concurrent=160, batches=1)
+FULL_RUN = RunSize(warm_up_requests=50, sequential_requests=300, concurrent_requests=1600, batch_requests=6)
+QUICK_RUN = RunSize(warm_up_requests=5, sequential_requests=20, concurrent_requests=160, batch_requests=1)
 
 
 @dataclass(frozen=True, slots=True)
-class Figures:
+class LatencyResult:
     """The latencies and throughputs of one cluster, as medians over all runs."""
 
     ping_ms: float
@@ -52,40 +52,50 @@ class Figures:
     batch_jobs_per_s: float
 
 
-class Bench:
+class SubmitBenchmark:
     """Measures submissions to one cluster, and accumulates the results of the runs."""
 
-    def __init__(self, cluster: LocalCluster, amount: Amount) -> None:
-        self._amount = amount
+    def __init__(self, cluster: LocalCluster, size: RunSize) -> None:
+        self._size = size
         self._config = cluster.config
         self._queue = JobQueue(cluster.config.path)
-        self._pings: list[float] = []
-        self._sequential: list[Percentiles] = []
-        self._concurrent: list[float] = []
-        self._batches: list[float] = []
-        for _ in range(amount.warm_up):
+        self._ping_latencies_ms: list[float] = []
+        self._sequential_latencies_ms: list[Percentiles] = []
+        self._concurrent_rates: list[float] = []
+        self._batch_rates: list[float] = []
+        for _ in range(size.warm_up_requests):
             self._submit(0)
 
     def run(self) -> None:
         """Measure once: empty requests, sequential submissions, concurrent submissions and batches."""
         leader = self._config.node(wait_for_leader(self._config, LEADER_TIMEOUT_S).id)
-        connection = Connection(leader.host, leader.port, access=own_access(self._config))
-        self._pings.append(percentiles(times_ms(lambda _: connection.call("Ping"), SAMPLES)).p50)
+        connection = Connection(leader.host, leader.port, access=load_user_credentials(self._config))
+        self._ping_latencies_ms.append(
+            percentiles(time_calls_ms(lambda _: connection.call("Ping"), SAMPLES)).p50
+        )
         connection.close()
-        self._sequential.append(percentiles(times_ms(self._submit, self._amount.sequential)))
-        concurrent, batches = self._amount.concurrent, self._amount.batches
-        [concurrent_ms] = times_ms(lambda _: Clients(THREADS, range(concurrent), self._submit).join(), 1)
-        self._concurrent.append(1000 * concurrent / concurrent_ms)
-        jobs = [{"task": "measured", "args": [number]} for number in range(BATCH)]
-        batches_ms = sum(times_ms(lambda _: self._queue.submit_many(jobs), batches))
-        self._batches.append(1000 * BATCH * batches / batches_ms)
+        self._sequential_latencies_ms.append(
+            percentiles(time_calls_ms(self._submit, self._size.sequential_requests))
+        )
+        concurrent, batches = self._size.concurrent_requests, self._size.batch_requests
+        [concurrent_ms] = time_calls_ms(
+            lambda _: ClientThreads(THREADS, range(concurrent), self._submit).join(), 1
+        )
+        self._concurrent_rates.append(1000 * concurrent / concurrent_ms)
+        jobs = [{"task": "measured", "args": [number]} for number in range(BATCH_SIZE)]
+        batches_ms = sum(time_calls_ms(lambda _: self._queue.submit_many(jobs), batches))
+        self._batch_rates.append(1000 * BATCH_SIZE * batches / batches_ms)
 
-    def figures(self) -> Figures:
+    def median_result(self) -> LatencyResult:
         """Return the medians of the runs so far."""
-        p50, p95, p99 = map(statistics.median, zip(*(run.levels for run in self._sequential), strict=True))
-        sequential = Percentiles(p50, p95, p99, sum(run.count for run in self._sequential))
-        ping, concurrent, batches = map(statistics.median, (self._pings, self._concurrent, self._batches))
-        return Figures(ping, sequential, concurrent, batches)
+        p50, p95, p99 = map(
+            statistics.median, zip(*(run.levels for run in self._sequential_latencies_ms), strict=True)
+        )
+        sequential = Percentiles(p50, p95, p99, sum(run.count for run in self._sequential_latencies_ms))
+        ping, concurrent, batches = map(
+            statistics.median, (self._ping_latencies_ms, self._concurrent_rates, self._batch_rates)
+        )
+        return LatencyResult(ping, sequential, concurrent, batches)
 
     def close(self) -> None:
         self._queue.close()
@@ -94,60 +104,76 @@ class Bench:
         self._queue.submit("measured", number)
 
 
-def measure(runs: int) -> tuple[Percentiles, Figures, Figures]:
+def measure(runs: int) -> tuple[Percentiles, LatencyResult, LatencyResult]:
     """Return the SQLite commit latency, and the results of a cluster with event files and of one without.
 
     The measurements alternate, so that other load on the host affects them equally.
     """
-    floor: list[float] = []
+    commits_ms: list[float] = []
     with contextlib.ExitStack() as stack:
         clusters = [stack.enter_context(LocalCluster(NODES, log_events=each)) for each in (True, False)]
-        benches = [stack.enter_context(contextlib.closing(Bench(cluster, WHOLE))) for cluster in clusters]
+        benches = [
+            stack.enter_context(contextlib.closing(SubmitBenchmark(cluster, FULL_RUN)))
+            for cluster in clusters
+        ]
         progress = stack.enter_context(Progress("latency", 2 * runs))
         for _ in range(runs):
-            floor += sqlite_commits_ms(clusters[0].folder, SAMPLES)
-            for bench, what in zip(benches, ("with event files", "without"), strict=True):
+            commits_ms += time_sqlite_commits_ms(clusters[0].directory, SAMPLES)
+            for bench, note in zip(benches, ("with event files", "without"), strict=True):
                 bench.run()
-                progress.advance(1, what)
-        return percentiles(floor), benches[0].figures(), benches[1].figures()
+                progress.advance(1, note)
+        return percentiles(commits_ms), benches[0].median_result(), benches[1].median_result()
 
 
-def report(commit_ms: Percentiles, with_events: Figures, without: Figures) -> str:
+def format_report(commit_ms: Percentiles, with_events: LatencyResult, without: LatencyResult) -> str:
     both = (with_events, without)
     lines = [
         f"{NODES} nodes on this machine, each syncing every batch; medians of several runs",
-        _line("", "with event files", "without", "cost of them"),
+        _format_row("", "with event files", "without", "cost of them"),
     ]
     for level in ("p50", "p95", "p99"):
         slow, fast = (getattr(each.sequential_ms, level) for each in both)
-        lines.append(_line(f"one client, {level}", f"{slow:.2f} ms", f"{fast:.2f} ms", _more(slow, fast)))
+        lines.append(
+            _format_row(
+                f"one client, {level}",
+                f"{slow:.2f} ms",
+                f"{fast:.2f} ms",
+                _format_percent_increase(slow, fast),
+            )
+        )
     concurrent = [each.concurrent_per_s for each in both]
     batches = [each.batch_jobs_per_s for each in both]
     for name, unit, rates in (
         (f"{THREADS} threads of one process", "submissions/s", concurrent),
-        (f"SubmitMany of {BATCH:,}", "jobs/s", batches),
+        (f"SubmitMany of {BATCH_SIZE:,}", "jobs/s", batches),
     ):
         low, high = rates
-        lines.append(_line(name, f"{low:,.0f} {unit}", f"{high:,.0f} {unit}", _more(high, low)))
-    lines.append(_line("floor: an empty call (Ping), p50", *(f"{each.ping_ms:.2f} ms" for each in both)))
-    lines.append(_line("floor: a bare SQLite commit, p50", f"{commit_ms.p50:.2f} ms"))
-    lines.append(_line("floor: a bare SQLite commit, p99", f"{commit_ms.p99:.2f} ms"))
+        lines.append(
+            _format_row(
+                name, f"{low:,.0f} {unit}", f"{high:,.0f} {unit}", _format_percent_increase(high, low)
+            )
+        )
+    lines.append(
+        _format_row("floor: an empty call (Ping), p50", *(f"{each.ping_ms:.2f} ms" for each in both))
+    )
+    lines.append(_format_row("floor: a bare SQLite commit, p50", f"{commit_ms.p50:.2f} ms"))
+    lines.append(_format_row("floor: a bare SQLite commit, p99", f"{commit_ms.p99:.2f} ms"))
     return "\n".join(lines)
 
 
-def _line(name: str, with_events: str, without: str = "", cost: str = "") -> str:
+def _format_row(name: str, with_events: str, without: str = "", cost: str = "") -> str:
     return f"{name:<34}{with_events:>22}{without:>22}{cost:>14}".rstrip()
 
 
-def _more(value: float, base: float) -> str:
+def _format_percent_increase(value: float, base: float) -> str:
     """Format the percentage by which `value` exceeds `base`, with a sign."""
     return f"{100 * (value / base - 1):+.0f} %"
 
 
-def as_json(commit_ms: Percentiles, with_events: Figures, without: Figures) -> str:
+def format_json(commit_ms: Percentiles, with_events: LatencyResult, without: LatencyResult) -> str:
     """Format the results as JSON, with latencies in milliseconds and rates per second."""
 
-    def figures(each: Figures) -> dict[str, float]:
+    def to_dict(each: LatencyResult) -> dict[str, float]:
         times = each.sequential_ms
         return {
             "ping_ms": each.ping_ms,
@@ -160,8 +186,8 @@ def as_json(commit_ms: Percentiles, with_events: Figures, without: Figures) -> s
 
     value = {
         "sqlite_commit_p50_ms": commit_ms.p50,
-        "with_event_files": figures(with_events),
-        "without_event_files": figures(without),
+        "with_event_files": to_dict(with_events),
+        "without_event_files": to_dict(without),
     }
     return json.dumps(value, indent=2)
 
@@ -173,5 +199,5 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 def run_command(options: argparse.Namespace) -> int:
     figures = measure(options.runs)
-    print(as_json(*figures) if options.json else report(*figures))
+    print(format_json(*figures) if options.json else format_report(*figures))
     return 0

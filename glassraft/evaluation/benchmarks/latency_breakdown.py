@@ -17,20 +17,20 @@ from glassraft.client.client import JobQueue
 from glassraft.evaluation.harness.options import add_count
 from glassraft.events.merge import read_all
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.machine.initial_state import first_entry
+from glassraft.jobqueue.machine.initial_state import job_id_offset
 from glassraft.supervisor.local_cluster import LocalCluster
 from glassraft.util.progress_bar import Progress
 
 NODES: Final = 3
-WARM_UP: Final = 100
+WARM_UP_SUBMISSIONS: Final = 100
 SUBMISSIONS: Final = 1000
 PAYLOAD_BYTES: Final = 100
-BAR: Final = 40
+BAR_WIDTH: Final = 40
 
-ARRIVAL_S: Final = 0.2
+DRAIN_DELAY_S: Final = 0.2
 """Seconds to wait after the last response, so that the messages in flight arrive."""
 
-HOPS: Final = (
+STEP_LABELS: Final = (
     "the client writes its call, the leader reads it",
     "the leader puts it into its log",
     "its AppendEntries leaves",
@@ -46,83 +46,99 @@ HOPS: Final = (
 
 
 @dataclass(slots=True)
-class Entry:
+class EntryTimeline:
     """The monotonic times in seconds at which one log entry passed each stage, on the leader and per follower."""
 
-    appended: float
-    sent: dict[int, float] = field(default_factory=dict)
-    received: dict[int, float] = field(default_factory=dict)
-    replied: dict[int, float] = field(default_factory=dict)
-    heard: dict[int, float] = field(default_factory=dict)
-    committed: float = 0.0
-    applied: float = 0.0
-    called: float = 0.0
-    answered: float = 0.0
+    appended_at: float
+    sent_at: dict[int, float] = field(default_factory=dict)
+    received_at: dict[int, float] = field(default_factory=dict)
+    replied_at: dict[int, float] = field(default_factory=dict)
+    reply_received_at: dict[int, float] = field(default_factory=dict)
+    committed_at: float = 0.0
+    applied_at: float = 0.0
+    requested_at: float = 0.0
+    responded_at: float = 0.0
 
-    def moments(self) -> tuple[float, ...]:
+    def step_end_times(self) -> tuple[float, ...]:
         """Return the end time of each step but the last, via the follower whose response completed the majority.
 
         The result is empty if the entry did not travel to that follower in a message of its own.
         """
-        heard, follower = max(
-            ((at, id) for id, at in self.heard.items() if at <= self.committed), default=(0, 0)
+        reply_received_at, follower = max(
+            ((at, id) for id, at in self.reply_received_at.items() if at <= self.committed_at), default=(0, 0)
         )
-        if follower not in self.sent or follower not in self.received:
+        if follower not in self.sent_at or follower not in self.received_at:
             return ()
-        way = self.sent[follower], self.received[follower], self.replied[follower], heard
-        return (self.called, self.appended, *way, self.committed, self.applied, self.answered)
+        round_trip = (
+            self.sent_at[follower],
+            self.received_at[follower],
+            self.replied_at[follower],
+            reply_received_at,
+        )
+        return (
+            self.requested_at,
+            self.appended_at,
+            *round_trip,
+            self.committed_at,
+            self.applied_at,
+            self.responded_at,
+        )
 
 
-class Call(NamedTuple):
+class TimedCall(NamedTuple):
     """A submission as its client saw it: the job ID, and the start and end times in monotonic seconds."""
 
     job: str
-    began: float
-    ended: float
+    started_at: float
+    ended_at: float
 
 
-def entries(events: Iterable[Mapping[str, Any]]) -> dict[int, Entry]:
+def build_timelines(events: Iterable[Mapping[str, Any]]) -> dict[int, EntryTimeline]:
     """Return the timeline of each submission that was appended alone, by log index."""
-    found: dict[int, Entry] = {}
-    carried: dict[str, Entry] = {}
+    timelines: dict[int, EntryTimeline] = {}
+    by_message: dict[str, EntryTimeline] = {}
     """Timelines by the ID of a message that carries or acknowledges the entry."""
     for event in events:
-        what, at, node = event["event"], event["mono"], event["node"]
-        if what == "append" and [row[3] for row in event["entries"]] == ["Submit"]:
-            found.setdefault(event["entries"][0][0], Entry(at))
-        elif what == "send":
-            entry = found.get(event["first"] if event.get("count") == 1 else event.get("match", 0))
+        kind, at, node = event["event"], event["mono"], event["node"]
+        if kind == "append" and [row[3] for row in event["entries"]] == ["Submit"]:
+            timelines.setdefault(event["entries"][0][0], EntryTimeline(at))
+        elif kind == "send":
+            entry = timelines.get(event["first"] if event.get("count") == 1 else event.get("match", 0))
             if entry is not None:
-                carried[event["id"]] = entry
-                times, peer = (entry.replied, node) if "match" in event else (entry.sent, event["to"])
+                by_message[event["id"]] = entry
+                times, peer = (entry.replied_at, node) if "match" in event else (entry.sent_at, event["to"])
                 times.setdefault(peer, at)
-        elif what == "receive" and event["id"] in carried:
-            entry = carried[event["id"]]
-            times, peer = (entry.heard, event["from"]) if "match" in event else (entry.received, node)
+        elif kind == "receive" and event["id"] in by_message:
+            entry = by_message[event["id"]]
+            times, peer = (
+                (entry.reply_received_at, event["from"]) if "match" in event else (entry.received_at, node)
+            )
             times.setdefault(peer, at)
-        elif what == "commit" and event["index"] in found:  # The first such event is the leader's.
-            found[event["index"]].committed = found[event["index"]].committed or at
-        elif what == "apply" and event["last"] in found:
-            found[event["last"]].applied = found[event["last"]].applied or at
-        elif what == "answer" and event.get("index") in found:
-            found[event["index"]].answered = at
-            found[event["index"]].called = at - event["ms"] / 1000
-    return found
+        elif kind == "commit" and event["index"] in timelines:  # The first such event is the leader's.
+            timelines[event["index"]].committed_at = timelines[event["index"]].committed_at or at
+        elif kind == "apply" and event["last"] in timelines:
+            timelines[event["last"]].applied_at = timelines[event["last"]].applied_at or at
+        elif kind == "answer" and event.get("index") in timelines:
+            timelines[event["index"]].responded_at = at
+            timelines[event["index"]].requested_at = at - event["ms"] / 1000
+    return timelines
 
 
-def hops_s(calls: Iterable[Call], found: Mapping[int, Entry], first: int) -> list[list[float]]:
+def compute_step_durations_s(
+    calls: Iterable[TimedCall], timelines: Mapping[int, EntryTimeline], id_base: int
+) -> list[list[float]]:
     """Return the duration in seconds of each step of each call. `id_base` is the offset of the cluster's job IDs."""
     rows = []
-    for job, began, ended in calls:
-        moments = found[ids.from_text(job) // ids.POSITIONS - first].moments()
-        if moments:
+    for job, started_at, ended in calls:
+        end_times = timelines[ids.from_text(job) // ids.IDS_PER_ENTRY - id_base].step_end_times()
+        if end_times:
             # A node logs an action after performing it, and by then the client may have read the response.
-            ends = list(accumulate(reversed((*moments, ended)), min))[::-1]
-            rows.append([later - earlier for earlier, later in pairwise((began, *ends))])
+            ends = list(accumulate(reversed((*end_times, ended)), min))[::-1]
+            rows.append([later - earlier for earlier, later in pairwise((started_at, *ends))])
     return rows
 
 
-def middle(rows: Sequence[Sequence[float]]) -> list[float]:
+def interquartile_means(rows: Sequence[Sequence[float]]) -> list[float]:
     """Return the mean duration of each step, over the middle half of the calls ranked by total time."""
     kept = sorted(rows, key=sum)[len(rows) // 4 : -(len(rows) // 4) or None]
     return [fmean(column) for column in zip(*kept, strict=True)]
@@ -133,26 +149,29 @@ def measure(submissions: int) -> list[float]:
     with LocalCluster(NODES) as cluster:
         calls = []
         with JobQueue(cluster.config.path) as queue, Progress("submissions", submissions) as progress:
-            for number in range(WARM_UP + submissions):
-                began = time.monotonic()
+            for number in range(WARM_UP_SUBMISSIONS + submissions):
+                started_at = time.monotonic()
                 job = queue.submit("measured", "x" * PAYLOAD_BYTES)
-                if number >= WARM_UP:
-                    calls.append(Call(job, began, time.monotonic()))
+                if number >= WARM_UP_SUBMISSIONS:
+                    calls.append(TimedCall(job, started_at, time.monotonic()))
                     progress.advance()
-            first = first_entry(queue.cluster_id())
-        time.sleep(ARRIVAL_S)
+            id_base = job_id_offset(queue.cluster_id())
+        time.sleep(DRAIN_DELAY_S)
         cluster.stop()
-        return middle(hops_s(calls, entries(read_all(cluster.logs)), first))
+        return interquartile_means(
+            compute_step_durations_s(calls, build_timelines(read_all(cluster.log_directory)), id_base)
+        )
 
 
-def report(hops: Sequence[float]) -> str:
+def format_report(hops: Sequence[float]) -> str:
     """Format the durations of the steps as a text bar chart."""
-    whole = sum(hops)
+    total = sum(hops)
     lines = [
-        f"{hop * 1000:8.3f} ms {hop / whole:5.0%}  {name:<{max(map(len, HOPS))}}  {'#' * round(BAR * hop / whole)}"
-        for name, hop in zip(HOPS, hops, strict=True)
+        f"{hop * 1000:8.3f} ms {hop / total:5.0%}  {name:<{max(map(len, STEP_LABELS))}}  "
+        f"{'#' * round(BAR_WIDTH * hop / total)}"
+        for name, hop in zip(STEP_LABELS, hops, strict=True)
     ]
-    return "\n".join((*lines, f"{whole * 1000:8.3f} ms in all"))
+    return "\n".join((*lines, f"{total * 1000:8.3f} ms in all"))
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
@@ -160,5 +179,5 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def run_command(options: argparse.Namespace) -> int:
-    print(report(measure(options.submissions)))
+    print(format_report(measure(options.submissions)))
     return 0

@@ -15,116 +15,116 @@ from pathlib import Path
 
 from glassraft.client.client import JobQueue
 from glassraft.evaluation.harness import plots
-from glassraft.evaluation.harness.analysis import measure_folder
-from glassraft.evaluation.harness.clients import Clients
+from glassraft.evaluation.harness.analysis import analyse_directory
+from glassraft.evaluation.harness.clients import ClientThreads
 from glassraft.evaluation.harness.options import add_nodes, add_quick, add_seed, check_writable
-from glassraft.evaluation.harness.results import Point, Result, table, write_csv
+from glassraft.evaluation.harness.results import RunResult, RunSpec, format_table, write_csv
 from glassraft.supervisor.admin_client import set_links
 from glassraft.supervisor.local_cluster import LocalCluster
 from glassraft.util import console
-from glassraft.util.progress_bar import Advance, Progress
+from glassraft.util.progress_bar import Progress, ProgressCallback
 
 DEFAULT_OUT = Path("docs") / "evaluation"
 QUICK_OUT = Path("evaluation-report")
 """The default output directory with `--quick`, which must not overwrite the figures in the documentation."""
 
 CSV_NAME = "evaluation.csv"
-SMALL_BYTES = 64
+SMALL_PAYLOAD_BYTES = 64
 KILL_PAYLOAD_BYTES = 10 * 1024
 SUBMIT_TIMEOUT_S = 30.0
 """Seconds that a submission may take, enough for one or two elections. A submission that fails ends the run."""
 
-ARRIVAL_S = 0.2
+DRAIN_DELAY_S = 0.2
 """Seconds to wait after the last response, so that the messages in flight arrive."""
 
 
-def points(quick: bool) -> list[Point]:
+def plan_basic_runs(quick: bool) -> list[RunSpec]:
     """Return the runs that vary the number of submissions and the payload size. `quick` selects a few small ones."""
     counts = (300,) if quick else (10, 100, 1000, 5000)
     sizes = () if quick else (16, 1024, 10 * 1024, 100 * 1024)
     payload_submissions = 50 if quick else 200
     middle = 150 if quick else 1000
     return [
-        *(Point("messages", count, SMALL_BYTES) for count in counts),
-        Point("messages", middle, SMALL_BYTES, kill=True),
-        *(Point("payload", payload_submissions, size) for size in sizes),
-        Point("payload", payload_submissions, KILL_PAYLOAD_BYTES, kill=True),
+        *(RunSpec("messages", count, SMALL_PAYLOAD_BYTES) for count in counts),
+        RunSpec("messages", middle, SMALL_PAYLOAD_BYTES, kill=True),
+        *(RunSpec("payload", payload_submissions, size) for size in sizes),
+        RunSpec("payload", payload_submissions, KILL_PAYLOAD_BYTES, kill=True),
     ]
 
 
-def more_points(quick: bool) -> list[Point]:
+def plan_extra_runs(quick: bool) -> list[RunSpec]:
     """Return the runs that the full report adds, which vary nodes, clients, message loss and message delay."""
     count = 30 if quick else 400
-    disturbed = 20 if quick else 100
+    faulty_count = 20 if quick else 100
     sizes = (5,) if quick else (1, 3, 5, 7, 9)
     clients = (16,) if quick else (1, 4, 16, 64)
     losses = (20,) if quick else (0, 5, 10, 20, 30)
     delays = (20,) if quick else (0, 5, 10, 20, 50)
     return [
-        *(Point("nodes", count, SMALL_BYTES, nodes=each) for each in sizes),
-        *(Point("clients", 4 * count, SMALL_BYTES, clients=each) for each in clients),
-        *(Point("loss", disturbed, SMALL_BYTES, loss=each) for each in losses),
-        *(Point("delay", disturbed, SMALL_BYTES, delay_ms=each) for each in delays),
+        *(RunSpec("nodes", count, SMALL_PAYLOAD_BYTES, nodes=each) for each in sizes),
+        *(RunSpec("clients", 4 * count, SMALL_PAYLOAD_BYTES, clients=each) for each in clients),
+        *(RunSpec("loss", faulty_count, SMALL_PAYLOAD_BYTES, loss_percent=each) for each in losses),
+        *(RunSpec("delay", faulty_count, SMALL_PAYLOAD_BYTES, delay_ms=each) for each in delays),
     ]
 
 
-def run(point: Point, nodes: int, seed: int, advance: Advance) -> Result:
+def run_benchmark(spec: RunSpec, nodes: int, seed: int, advance: ProgressCallback) -> RunResult:
     """Perform one run on a new cluster, with payloads derived from `seed`. Report one progress step per submission.
 
     Raises `GlassraftError` if the cluster does not start or a submission fails.
     """
-    nodes = point.nodes or nodes
-    is_disturbed = bool(point.loss or point.delay_ms)
-    with LocalCluster(nodes, settings={"allow_faults": is_disturbed}) as cluster:
-        if is_disturbed:
+    nodes = spec.nodes or nodes
+    has_link_faults = bool(spec.loss_percent or spec.delay_ms)
+    with LocalCluster(nodes, settings={"allow_faults": has_link_faults}) as cluster:
+        if has_link_faults:
             addresses = cluster.config.addresses()
             pairs = combinations(addresses, 2)
-            set_links(addresses, pairs, cut=False, loss=point.loss, delay_ms=point.delay_ms)
-        acknowledged = _Count()
-        chance = random.Random(f"{seed} {point}")
-        payloads = [payload(chance, point.payload_bytes) for _ in range(min(point.submissions, 50))]
+            set_links(addresses, pairs, cut=False, loss=spec.loss_percent, delay_ms=spec.delay_ms)
+        acknowledged = _WaitableCounter()
+        rng = random.Random(f"{seed} {spec}")
+        payloads = [make_payload(rng, spec.payload_bytes) for _ in range(min(spec.submissions, 50))]
         with ExitStack() as stack:
-            mine = threading.local()
+            local = threading.local()
 
             def submit(number: int) -> None:
-                if not hasattr(mine, "queue"):  # A shared client would coalesce the threads' requests.
-                    mine.queue = stack.enter_context(
+                if not hasattr(local, "queue"):  # A shared client would coalesce the threads' requests.
+                    local.queue = stack.enter_context(
                         JobQueue(cluster.config.path, timeout_s=SUBMIT_TIMEOUT_S)
                     )
-                mine.queue.submit("measured", payloads[number % len(payloads)])
-                acknowledged.up()
-                advance(1, str(point))
+                local.queue.submit("measured", payloads[number % len(payloads)])
+                acknowledged.increment()
+                advance(1, str(spec))
 
-            clients = Clients(point.clients, range(point.submissions), submit)
-            if point.kill:
-                acknowledged.wait_for(point.submissions // 3, clients)
+            clients = ClientThreads(spec.clients, range(spec.submissions), submit)
+            if spec.kill:
+                acknowledged.wait_for(spec.submissions // 3, clients)
                 killed = cluster.kill_leader()
-                acknowledged.wait_for(2 * point.submissions // 3, clients)
+                acknowledged.wait_for(2 * spec.submissions // 3, clients)
                 cluster.restart(killed)
             clients.join()
-        time.sleep(ARRIVAL_S)
+        time.sleep(DRAIN_DELAY_S)
         cluster.stop()
-        return Result(point, nodes, seed, acknowledged.value, measure_folder(cluster.logs))
+        return RunResult(spec, nodes, seed, acknowledged.value, analyse_directory(cluster.log_directory))
 
 
-def payload(chance: random.Random, count: int) -> str:
+def make_payload(rng: random.Random, size: int) -> str:
     """Return a random hexadecimal string of exactly `size` bytes, which does not compress well."""
-    return f"{chance.getrandbits(4 * count):0{count}x}" if count else ""
+    return f"{rng.getrandbits(4 * size):0{size}x}" if size else ""
 
 
-class _Count:
+class _WaitableCounter:
     """A thread-safe counter that can be waited on."""
 
     def __init__(self) -> None:
         self._changed = threading.Condition()
         self.value = 0
 
-    def up(self) -> None:
+    def increment(self) -> None:
         with self._changed:
             self.value += 1
             self._changed.notify_all()
 
-    def wait_for(self, value: int, clients: Clients) -> None:
+    def wait_for(self, value: int, clients: ClientThreads) -> None:
         """Wait until the counter reaches `value`, or until a client fails."""
         with self._changed:
             while self.value < value and not clients.failed:
@@ -140,24 +140,24 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def run_command(options: argparse.Namespace) -> int:
-    planned = points(options.quick)
+    planned = plan_basic_runs(options.quick)
     out = options.out or (QUICK_OUT if options.quick else DEFAULT_OUT)
-    numbers = out / CSV_NAME
-    pictures = {point.scenario: out / f"{point.scenario}.png" for point in planned}
+    csv_path = out / CSV_NAME
+    plot_paths = {spec.scenario: out / f"{spec.scenario}.png" for spec in planned}
     out.mkdir(parents=True, exist_ok=True)
-    check_writable(numbers, *pictures.values())
+    check_writable(csv_path, *plot_paths.values())
     try:
-        with Progress("submissions", sum(point.submissions for point in planned)) as progress:
-            results = [run(point, options.nodes, options.seed, progress.advance) for point in planned]
+        with Progress("submissions", sum(spec.submissions for spec in planned)) as progress:
+            results = [run_benchmark(spec, options.nodes, options.seed, progress.advance) for spec in planned]
     except KeyboardInterrupt:
         print("evaluation: interrupted, nothing was written", file=sys.stderr)
-        return console.INTERRUPTED
-    console.print_line(table(results))
-    write_csv(results, numbers)
-    console.print_line(f"wrote {numbers}")
-    for path in pictures.values():
+        return console.EXIT_INTERRUPTED
+    console.print_line(format_table(results))
+    write_csv(results, csv_path)
+    console.print_line(f"wrote {csv_path}")
+    for path in plot_paths.values():
         path.unlink(missing_ok=True)  # An old plot would not match the new CSV file.
-    for scenario, path in pictures.items():
-        plots.draw(results, scenario, path)
+    for scenario, path in plot_paths.items():
+        plots.plot_scenario(results, scenario, path)
         console.print_line(f"wrote {path}")
     return 0

@@ -22,51 +22,51 @@ from xmlrpc.server import SimpleXMLRPCRequestHandler, SimpleXMLRPCServer
 from glassraft.evaluation.harness.analysis import Percentiles, percentiles
 
 SAMPLES: Final = 300
-ROW: Final = "x" * 200
+SAMPLE_ROW: Final = "x" * 200
 START_TIMEOUT_S: Final = 30.0
 
 
-class Floors(NamedTuple):
+class HostBaseline(NamedTuple):
     """The host's latencies for an fsync, a SQLite commit and an empty RPC, in milliseconds."""
 
     fsync: Percentiles
     sqlite_commit: Percentiles
     empty_call: Percentiles
 
-    def multiples(self, ms: float) -> str:
+    def format_multiples(self, ms: float) -> str:
         """Format a latency as multiples of the median fsync, SQLite commit and empty RPC, such as "12 / 7.6 / 7.5"."""
         multiples = [ms / each.p50 for each in self]
         return " / ".join(f"{each:.1f}" if each < 10 else f"{each:,.0f}" for each in multiples)
 
 
-NAMES: Final = ("an fsync of 200 B", "a commit of SQLite, synced", "an empty XML-RPC call")
+BASELINE_LABELS: Final = ("an fsync of 200 B", "a commit of SQLite, synced", "an empty XML-RPC call")
 """The label of each field of `HostBaseline`, in order."""
 
 
-def measure(samples: int = SAMPLES) -> Floors:
+def measure(samples: int = SAMPLES) -> HostBaseline:
     """Measure the baseline latencies, on the same disk that the benchmark clusters use."""
-    with TemporaryDirectory(prefix="glassraft-evaluation-") as beside:
-        return Floors(
-            percentiles(fsyncs_ms(Path(beside), samples)),
-            percentiles(sqlite_commits_ms(Path(beside), samples)),
-            percentiles(empty_calls_ms(samples)),
+    with TemporaryDirectory(prefix="glassraft-evaluation-") as directory:
+        return HostBaseline(
+            percentiles(time_fsyncs_ms(Path(directory), samples)),
+            percentiles(time_sqlite_commits_ms(Path(directory), samples)),
+            percentiles(time_empty_calls_ms(samples)),
         )
 
 
-def fsyncs_ms(folder: Path, samples: int) -> list[float]:
+def time_fsyncs_ms(directory: Path, samples: int) -> list[float]:
     """Return the milliseconds taken by each of `samples` short appends to a file, including the fsync."""
-    with (folder / "floor.txt").open("ab", buffering=0) as file:
+    with (directory / "floor.txt").open("ab", buffering=0) as file:
 
         def append(_: int) -> None:
-            file.write(ROW.encode())
+            file.write(SAMPLE_ROW.encode())
             os.fsync(file.fileno())
 
-        return times_ms(append, samples)
+        return time_calls_ms(append, samples)
 
 
-def sqlite_commits_ms(folder: Path, samples: int) -> list[float]:
+def time_sqlite_commits_ms(directory: Path, samples: int) -> list[float]:
     """Return the milliseconds taken by each of `samples` one-row commits, with WAL and synchronous=FULL."""
-    file = folder / "floor.db"
+    file = directory / "floor.db"
     file.unlink(missing_ok=True)
     with contextlib.closing(sqlite3.connect(file, isolation_level=None)) as connection:
         connection.execute("PRAGMA journal_mode=WAL")
@@ -75,41 +75,41 @@ def sqlite_commits_ms(folder: Path, samples: int) -> list[float]:
 
         def commit(number: int) -> None:
             connection.execute("BEGIN IMMEDIATE")
-            connection.execute("INSERT INTO log VALUES (?, ?)", (number, ROW))
+            connection.execute("INSERT INTO log VALUES (?, ?)", (number, SAMPLE_ROW))
             connection.execute("COMMIT")
 
-        return times_ms(commit, samples)
+        return time_calls_ms(commit, samples)
 
 
-def empty_calls_ms(samples: int) -> list[float]:
+def time_empty_calls_ms(samples: int) -> list[float]:
     """Return the milliseconds taken by each of `samples` empty XML-RPC calls to another process, on one connection."""
-    with _empty_server() as port, xmlrpc.client.ServerProxy(f"http://127.0.0.1:{port}") as server:
-        return times_ms(lambda _: server.nothing(), samples)
+    with _run_rpc_server() as port, xmlrpc.client.ServerProxy(f"http://127.0.0.1:{port}") as server:
+        return time_calls_ms(lambda _: server.nothing(), samples)
 
 
-def times_ms(do: Callable[[int], object], count: int) -> list[float]:
+def time_calls_ms(action: Callable[[int], object], count: int) -> list[float]:
     """Call `action` with each number in `range(count)`, and return the duration of each call in milliseconds."""
     times = []
     for number in range(count):
-        began = time.perf_counter()
-        do(number)
-        times.append((time.perf_counter() - began) * 1000)
+        started_at = time.perf_counter()
+        action(number)
+        times.append((time.perf_counter() - started_at) * 1000)
     return times
 
 
 @contextlib.contextmanager
-def _empty_server() -> Iterator[int]:
+def _run_rpc_server() -> Iterator[int]:
     """Run an XML-RPC server in a child process for the duration of the block, and yield its port."""
     spawning = multiprocessing.get_context("spawn")
-    ours, its = spawning.Pipe()
-    process = spawning.Process(target=_serve, args=(its,), daemon=True)
+    parent_end, child_end = spawning.Pipe()
+    process = spawning.Process(target=_serve, args=(child_end,), daemon=True)
     process.start()
-    its.close()  # Closing this copy lets the parent see EOF if the child exits.
+    child_end.close()  # Closing this copy lets the parent see EOF if the child exits.
     try:
-        if not ours.poll(START_TIMEOUT_S):
+        if not parent_end.poll(START_TIMEOUT_S):
             raise TimeoutError(f"the server of empty calls did not start within {START_TIMEOUT_S:g} s")
         try:
-            port = ours.recv()
+            port = parent_end.recv()
         except EOFError:
             raise ChildProcessError("the server of empty calls ended at once") from None
         yield port
@@ -118,24 +118,24 @@ def _empty_server() -> Iterator[int]:
         process.join()
 
 
-class _KeptOpen(SimpleXMLRPCRequestHandler):
+class _KeepAliveHandler(SimpleXMLRPCRequestHandler):
     protocol_version = "HTTP/1.1"
 
 
-class _Server(ThreadingMixIn, SimpleXMLRPCServer):
+class _ThreadingRpcServer(ThreadingMixIn, SimpleXMLRPCServer):
     daemon_threads = True
 
 
-def _serve(tell: Connection) -> None:
-    with _Server(("127.0.0.1", 0), _KeptOpen, logRequests=False) as server:
+def _serve(pipe: Connection) -> None:
+    with _ThreadingRpcServer(("127.0.0.1", 0), _KeepAliveHandler, logRequests=False) as server:
         server.register_function(lambda: True, "nothing")
-        tell.send(server.server_address[1])
+        pipe.send(server.server_address[1])
         server.serve_forever()
 
 
-def rows(floors: Floors) -> Iterator[Sequence[str]]:
+def table_rows(baseline: HostBaseline) -> Iterator[Sequence[str]]:
     """Yield the label, p50, p95 and p99 of each baseline latency, without a header row."""
-    for name, times in zip(NAMES, floors, strict=True):
+    for name, times in zip(BASELINE_LABELS, baseline, strict=True):
         yield name, *(f"{level:.3f} ms" for level in times.levels)
 
 
@@ -145,6 +145,6 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 def run_command(options: argparse.Namespace) -> int:
     print(f"{'':<28}{'p50':>12}{'p95':>12}{'p99':>12}")
-    for name, *levels in rows(measure()):
+    for name, *levels in table_rows(measure()):
         print(f"{name:<28}{''.join(f'{level:>12}' for level in levels)}")
     return 0

@@ -12,41 +12,41 @@ from typing import Any
 
 from glassraft.errors import GlassraftError
 from glassraft.evaluation.harness.cluster_control import count_jobs, poll_until
-from glassraft.evaluation.harness.effect_store import SLEEP
+from glassraft.evaluation.harness.effect_store import SLEEP_TASK
 from glassraft.evaluation.harness.workers import cluster_with_workers
 from glassraft.jobqueue.states import RUNNING, SUCCEEDED
 from glassraft.supervisor import wait_for_leader
-from glassraft.util.argparse_types import above_0
-from glassraft.util.progress_bar import Advance, Progress
+from glassraft.util.argparse_types import positive_float
+from glassraft.util.progress_bar import Progress, ProgressCallback
 
 NODES = 3
 WORKERS = 4
 SLOTS = 2
-DOWN_S = 90.0
+OUTAGE_DURATION_S = 90.0
 LEASE_S = 30
-FIRST_EXTENDS_S = 3.0
+RUN_BEFORE_OUTAGE_S = 3.0
 """Seconds to wait before the outage, so that each worker has reported that its jobs have started."""
 
-LAST_S = 10.0
+RUN_AFTER_OUTAGE_S = 10.0
 """Seconds for which the jobs keep running after the outage."""
 
 START_TIMEOUT_S = 60.0
 LEADER_TIMEOUT_S = 30.0
-LOOK_S = 0.1
+POLL_INTERVAL_S = 0.1
 
 
-def run(down_s: float, advance: Advance) -> list[Mapping[str, Any]]:
+def run_benchmark(down_s: float, advance: ProgressCallback) -> list[Mapping[str, Any]]:
     """Run jobs through an outage and return their final records. Report one progress step per second of outage.
 
     Raises `GlassraftError` if the jobs do not start, or if the cluster does not recover.
     """
     with cluster_with_workers(NODES, WORKERS, ("--slots", str(SLOTS))) as (cluster, queue):
-        runs_s = FIRST_EXTENDS_S + down_s + LAST_S
-        specs = [{"task": SLEEP, "args": [runs_s], "lease": LEASE_S}] * (WORKERS * SLOTS)
+        job_duration_s = RUN_BEFORE_OUTAGE_S + down_s + RUN_AFTER_OUTAGE_S
+        specs = [{"task": SLEEP_TASK, "args": [job_duration_s], "lease": LEASE_S}] * (WORKERS * SLOTS)
         jobs = queue.submit_many(specs)
-        if not poll_until(lambda: count_jobs(queue, RUNNING) >= len(jobs), START_TIMEOUT_S, LOOK_S):
+        if not poll_until(lambda: count_jobs(queue, RUNNING) >= len(jobs), START_TIMEOUT_S, POLL_INTERVAL_S):
             raise GlassraftError(f"{len(jobs)} jobs did not all run within {START_TIMEOUT_S:g} s")
-        time.sleep(FIRST_EXTENDS_S)
+        time.sleep(RUN_BEFORE_OUTAGE_S)
         for node in cluster.config.members():
             cluster.supervisor.kill(node)
         for _ in range(round(down_s)):
@@ -55,29 +55,35 @@ def run(down_s: float, advance: Advance) -> list[Mapping[str, Any]]:
         for node in cluster.config.members():
             cluster.supervisor.start(node)
         wait_for_leader(cluster.config, LEADER_TIMEOUT_S)
-        queue.wait(jobs, LAST_S + 2 * LEASE_S)
+        queue.wait(jobs, RUN_AFTER_OUTAGE_S + 2 * LEASE_S)
         return [queue.get(job) for job in jobs]
 
 
-def healthy(job: Mapping[str, Any]) -> bool:
+def succeeded_on_first_attempt(job: Mapping[str, Any]) -> bool:
     return (job["state"], job["attempt"], job["failures"]) == (SUCCEEDED, 1, 0)
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--down", type=above_0, default=DOWN_S, metavar="S", help=f"(default {DOWN_S:g} s)")
+    parser.add_argument(
+        "--down",
+        type=positive_float,
+        default=OUTAGE_DURATION_S,
+        metavar="S",
+        help=f"(default {OUTAGE_DURATION_S:g} s)",
+    )
 
 
 def run_command(options: argparse.Namespace) -> int:
     down_s = options.down
     with Progress("seconds down", round(down_s)) as progress:
-        jobs = run(down_s, progress.advance)
-    kept = sum(map(healthy, jobs))
+        jobs = run_benchmark(down_s, progress.advance)
+    survived = sum(map(succeeded_on_first_attempt, jobs))
     print(
         f"{NODES} of {NODES} nodes killed with -9 and down for {down_s:g} s under {len(jobs)} running jobs "
-        f"with leases of {LEASE_S} s: {kept} succeeded in their first attempt"
+        f"with leases of {LEASE_S} s: {survived} succeeded in their first attempt"
     )
     for job in jobs:
-        if not healthy(job):
+        if not succeeded_on_first_attempt(job):
             events = ", ".join(row["event"] for row in job["history"])
             print(f"{job['id']} is {job['state']} in attempt {job['attempt']}: {events}")
-    return 0 if kept == len(jobs) else 1
+    return 0 if survived == len(jobs) else 1

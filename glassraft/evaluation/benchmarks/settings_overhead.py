@@ -10,17 +10,19 @@ import contextlib
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from glassraft.evaluation.benchmarks.latency import Amount, Bench, Figures
+from glassraft.evaluation.benchmarks.latency import LatencyResult, RunSize, SubmitBenchmark
 from glassraft.evaluation.harness.options import add_count
 from glassraft.supervisor.local_cluster import LocalCluster
-from glassraft.util.progress_bar import Advance, Progress
+from glassraft.util.progress_bar import Progress, ProgressCallback
 
 NODES: Final = 3
 RUNS: Final = 60
-SHORT: Final = Amount(warm_up=50, sequential=100, concurrent=480, batches=2)
+SHORT_RUN: Final = RunSize(
+    warm_up_requests=50, sequential_requests=100, concurrent_requests=480, batch_requests=2
+)
 """The size of one run. It is short because a host's speed varies more between seconds than most settings cost."""
 
-KINDS: Final[Mapping[str, Mapping[str, Any]]] = {
+CONFIGURATIONS: Final[Mapping[str, Mapping[str, Any]]] = {
     "as it is": {},
     "without event files": {"log_events": False},
     "all entries to all at once": {"settings": {"raft": {"fewer_messages": False}}},
@@ -30,31 +32,34 @@ KINDS: Final[Mapping[str, Mapping[str, Any]]] = {
 """The `LocalCluster` arguments of each configuration. The first is the baseline for the others."""
 
 
-def measure(runs: int, advance: Advance, amount: Amount = SHORT) -> dict[str, Figures]:
+def measure(runs: int, advance: ProgressCallback, size: RunSize = SHORT_RUN) -> dict[str, LatencyResult]:
     """Return the median results of `runs` runs for each configuration."""
     with contextlib.ExitStack() as stack:
-        clusters = {name: stack.enter_context(LocalCluster(NODES, **kind)) for name, kind in KINDS.items()}
+        clusters = {
+            name: stack.enter_context(LocalCluster(NODES, **arguments))
+            for name, arguments in CONFIGURATIONS.items()
+        }
         benches = {
-            name: stack.enter_context(contextlib.closing(Bench(cluster, amount)))
+            name: stack.enter_context(contextlib.closing(SubmitBenchmark(cluster, size)))
             for name, cluster in clusters.items()
         }
         for _ in range(runs):
             for name, each in benches.items():
                 each.run()
                 advance(1, f"cost: {name}")
-        return {name: each.figures() for name, each in benches.items()}
+        return {name: each.median_result() for name, each in benches.items()}
 
 
-def steps(runs: int) -> int:
+def count_progress_steps(runs: int) -> int:
     """Return the number of progress steps that `measure` reports."""
-    return runs * len(KINDS)
+    return runs * len(CONFIGURATIONS)
 
 
-def rows(found: Mapping[str, Figures]) -> Iterator[Sequence[str]]:
+def table_rows(results: Mapping[str, LatencyResult]) -> Iterator[Sequence[str]]:
     """Yield a header row, then each configuration's results and their ratios to the first configuration's."""
-    base = next(iter(found.values()))
+    base = next(iter(results.values()))
     yield "", "one client, p50", "ratio", "16 threads", "ratio", "batches", "ratio"
-    for name, each in found.items():
+    for name, each in results.items():
         yield (
             name,
             f"{each.sequential_ms.p50:.2f} ms",
@@ -66,10 +71,10 @@ def rows(found: Mapping[str, Figures]) -> Iterator[Sequence[str]]:
         )
 
 
-def report(found: Mapping[str, Figures]) -> str:
+def format_report(results: Mapping[str, LatencyResult]) -> str:
     return "\n".join(
-        f"{name:27}" + "".join(f"{cell:>{8 if at % 2 else 18}}" for at, cell in enumerate(cells))
-        for name, *cells in rows(found)
+        f"{name:27}" + "".join(f"{cell:>{8 if column % 2 else 18}}" for column, cell in enumerate(cells))
+        for name, *cells in table_rows(results)
     )
 
 
@@ -78,6 +83,6 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def run_command(options: argparse.Namespace) -> int:
-    with Progress("costs", steps(options.runs)) as progress:
-        print(report(measure(options.runs, progress.advance)))
+    with Progress("costs", count_progress_steps(options.runs)) as progress:
+        print(format_report(measure(options.runs, progress.advance)))
     return 0

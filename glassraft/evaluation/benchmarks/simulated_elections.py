@@ -16,7 +16,7 @@ from typing import Any, Final, NamedTuple
 
 from glassraft.evaluation.harness.analysis import percentiles
 from glassraft.evaluation.harness.options import add_count, add_plot
-from glassraft.evaluation.harness.plots import BLUE, GREEN, GREY, ORANGE, PINK, drawing, format_log_axis
+from glassraft.evaluation.harness.plots import BLUE, GREEN, GREY, ORANGE, PINK, create_plot, format_log_axis
 from glassraft.raft.inputs import Persisted, RaftInput, TimerTick
 from glassraft.raft.log import Log
 from glassraft.raft.messages import AppendEntries
@@ -24,82 +24,82 @@ from glassraft.raft.ready import HardState
 from glassraft.raft.server import Server
 from glassraft.raft.settings import Settings
 from glassraft.util import console
-from glassraft.util.progress_bar import Advance, Progress
+from glassraft.util.progress_bar import Progress, ProgressCallback
 
 SERVERS: Final = 5
 LEADER: Final = 1
 TRIALS: Final = 1_000
-GIVEN_UP_S: Final = 10.0
-HEARTBEATS: Final = 3
+TRIAL_TIMEOUT_S: Final = 10.0
+HEARTBEATS_PER_TIMEOUT: Final = 3
 """Heartbeats per minimum election timeout on real nodes, the fewest that config.json allows. The paper used two."""
 
-WAY_S, DISK_S = (0.0005, 0.003), (0.002, 0.008)
+NETWORK_DELAY_S, DISK_WRITE_S = (0.0005, 0.003), (0.002, 0.008)
 """Ranges in seconds for the one-way network delay and for a synced disk write."""
 
 
-class Line(NamedTuple):
+class TimeoutRange(NamedTuple):
     """A range of election timeouts in milliseconds, with the result that the Raft paper reports for it, if any."""
 
-    shortest: int
-    longest: int
-    paper: str = ""
+    min_ms: int
+    max_ms: int
+    paper_result: str = ""
 
     def __str__(self) -> str:
-        return f"{self.shortest}-{self.longest} ms"
+        return f"{self.min_ms}-{self.max_ms} ms"
 
 
-Halves = Sequence[tuple[str, dict[Line, list[float]]]]
+ExperimentResults = Sequence[tuple[str, dict[TimeoutRange, list[float]]]]
 """For each experiment, its title and the times without a leader by timeout range."""
 
-MORE_RANDOM: Final = (
-    Line(150, 150, "over 10 s"),
-    Line(150, 151),
-    Line(150, 155, "median 287 ms"),
-    Line(150, 175),
-    Line(150, 200, "longest 513 ms"),
-    Line(150, 300),
+VARYING_RANDOMNESS: Final = (
+    TimeoutRange(150, 150, "over 10 s"),
+    TimeoutRange(150, 151),
+    TimeoutRange(150, 155, "median 287 ms"),
+    TimeoutRange(150, 175),
+    TimeoutRange(150, 200, "longest 513 ms"),
+    TimeoutRange(150, 300),
 )
-LONGER: Final = (
-    Line(12, 24, "mean 35 ms, longest 152 ms"),
-    Line(25, 50),
-    Line(50, 100),
-    Line(100, 200),
-    Line(150, 300),
+VARYING_LENGTH: Final = (
+    TimeoutRange(12, 24, "mean 35 ms, longest 152 ms"),
+    TimeoutRange(25, 50),
+    TimeoutRange(50, 100),
+    TimeoutRange(100, 200),
+    TimeoutRange(150, 300),
 )
 
 
-def downtime_s(line: Line, random: Random, *, as_ours: bool = False) -> float:
+def simulate_downtime_s(timeouts: TimeoutRange, random: Random, *, with_extensions: bool = False) -> float:
     """Simulate one leader crash, and return the seconds until a new leader is elected.
 
     `with_extensions` enables pre-vote, check-quorum and the heartbeat rate of real nodes.
     """
     settings = Settings(
-        heartbeat_s=line.shortest / 1000 / (HEARTBEATS if as_ours else 2),
-        election_shortest_s=line.shortest / 1000,
-        election_longest_s=line.longest / 1000,
-        pre_vote=as_ours,
-        check_quorum=as_ours,
+        heartbeat_s=timeouts.min_ms / 1000 / (HEARTBEATS_PER_TIMEOUT if with_extensions else 2),
+        election_shortest_s=timeouts.min_ms / 1000,
+        election_longest_s=timeouts.max_ms / 1000,
+        pre_vote=with_extensions,
+        check_quorum=with_extensions,
     )
-    servers = {id: _follower(id, settings, random) for id in range(1, SERVERS + 1) if id != LEADER}
+    servers = {id: _make_follower(id, settings, random) for id in range(1, SERVERS + 1) if id != LEADER}
     crashed_at = random.uniform(0.0, settings.heartbeat_s)
     order = count()
     agenda: list[tuple[float, int, int, RaftInput]] = []
 
-    def at(time: float, server: int, event: RaftInput) -> None:
+    def schedule(time: float, server: int, event: RaftInput) -> None:
         heapq.heappush(agenda, (time, next(order), server, event))
 
     wakes_at: dict[int, float] = {}
 
-    def sleep(id: int) -> None:
+    def schedule_timer(id: int) -> None:
         deadline = servers[id].next_deadline
         if wakes_at.get(id) != deadline:
             wakes_at[id] = deadline
-            at(deadline, id, TimerTick())
+            schedule(deadline, id, TimerTick())
 
     for id in servers:
-        sleep(id)
+        schedule_timer(id)
     now = 0.0
-    while now < GIVEN_UP_S:
+    while now < TRIAL_TIMEOUT_S:
         now, _, id, event = heapq.heappop(agenda)
         server = servers[id]
         server.step(event, now)
@@ -108,16 +108,16 @@ def downtime_s(line: Line, random: Random, *, as_ours: bool = False) -> float:
         ready = server.ready()
         saved_at = now
         if ready.hard_state is not None:
-            saved_at += random.uniform(*DISK_S)
-            at(saved_at, id, Persisted(ready.hard_state, server.log.last))
+            saved_at += random.uniform(*DISK_WRITE_S)
+            schedule(saved_at, id, Persisted(ready.hard_state, server.log.last))
         for message in (*ready.messages_now, *ready.messages_after):
             if message.receiver != LEADER:
-                at(saved_at + random.uniform(*WAY_S), message.receiver, message)
-        sleep(id)
-    return GIVEN_UP_S
+                schedule(saved_at + random.uniform(*NETWORK_DELAY_S), message.receiver, message)
+        schedule_timer(id)
+    return TRIAL_TIMEOUT_S
 
 
-def _follower(id: int, settings: Settings, random: Random) -> Server:
+def _make_follower(id: int, settings: Settings, random: Random) -> Server:
     """Create a follower that has just received a heartbeat in term 1, and has as many log entries as its ID."""
     log = Log(terms=((1, 1),), last_index=id)
     server = Server(
@@ -129,65 +129,69 @@ def _follower(id: int, settings: Settings, random: Random) -> Server:
 
 
 def measure(
-    lines: Sequence[Line], trials: int, advance: Advance, *, as_ours: bool = False
-) -> dict[Line, list[float]]:
+    ranges: Sequence[TimeoutRange], trials: int, advance: ProgressCallback, *, with_extensions: bool = False
+) -> dict[TimeoutRange, list[float]]:
     """Return the times without a leader for each timeout range, in seconds and in ascending order."""
-    found = {}
-    for line in lines:
-        random = Random(str(line))
-        few = trials if line.longest > line.shortest else max(1, trials // 10)  # As in the paper.
-        found[line] = sorted(downtime_s(line, random, as_ours=as_ours) for _ in range(few))
-        advance(1, str(line))
-    return found
+    results = {}
+    for timeouts in ranges:
+        random = Random(str(timeouts))
+        trial_count = (
+            trials if timeouts.max_ms > timeouts.min_ms else max(1, trials // 10)
+        )  # As in the paper.
+        results[timeouts] = sorted(
+            simulate_downtime_s(timeouts, random, with_extensions=with_extensions) for _ in range(trial_count)
+        )
+        advance(1, str(timeouts))
+    return results
 
 
-def rows(found: dict[Line, list[float]]) -> Iterator[tuple[str, ...]]:
+def table_rows(results: dict[TimeoutRange, list[float]]) -> Iterator[tuple[str, ...]]:
     """Yield a header row, then the median, p99, maximum and published result of each timeout range."""
     yield "timeouts", "median", "99 %", "longest", "the paper's cluster"
-    for line, times in found.items():
-        yield str(line), *levels(times), line.paper
+    for timeouts, times in results.items():
+        yield str(timeouts), *format_percentiles(times), timeouts.paper_result
 
 
-def levels(times: Sequence[float]) -> Iterator[str]:
+def format_percentiles(times: Sequence[float]) -> Iterator[str]:
     """Yield the median, p99 and maximum of sorted times in seconds, formatted as milliseconds."""
-    found = percentiles(times)
-    for each in (found.p50, found.p99, times[-1]):
-        yield f"{'over ' if each >= GIVEN_UP_S else ''}{1000 * each:,.0f} ms"
+    summary = percentiles(times)
+    for each in (summary.p50, summary.p99, times[-1]):
+        yield f"{'over ' if each >= TRIAL_TIMEOUT_S else ''}{1000 * each:,.0f} ms"
 
 
-HALVES: Final = (("More random timeouts", MORE_RANDOM), ("Longer timeouts", LONGER))
+EXPERIMENTS: Final = (("More random timeouts", VARYING_RANDOMNESS), ("Longer timeouts", VARYING_LENGTH))
 
 
-def measure_halves(trials: int, advance: Advance) -> Halves:
+def run_experiments(trials: int, advance: ProgressCallback) -> ExperimentResults:
     """Run both experiments of Figure 16. Report one progress step per timeout range."""
-    return [(title, measure(lines, trials, advance)) for title, lines in HALVES]
+    return [(title, measure(ranges, trials, advance)) for title, ranges in EXPERIMENTS]
 
 
-def draw(halves: Halves, path: Path) -> None:
+def plot_experiments(experiments: ExperimentResults, path: Path) -> None:
     """Plot the cumulative distribution of election times for both experiments. May raise `NoMatplotlib`."""
-    with drawing(path, 2, 1, figsize=(8.2, 7.0)) as (_, both):
-        for axes, (title, found) in zip(both, halves, strict=True):
+    with create_plot(path, 2, 1, figsize=(8.2, 7.0)) as (_, both):
+        for axes, (title, results) in zip(both, experiments, strict=True):
             colours = (GREY, PINK, ORANGE, GREEN, BLUE, "#1C2733")
-            for colour, (line, times) in zip(colours, found.items(), strict=False):
-                step(axes, times, color=colour, label=str(line))
-            label(axes, title)
+            for colour, (timeouts, times) in zip(colours, results.items(), strict=False):
+                plot_cdf(axes, times, color=colour, label=str(timeouts))
+            label_axes(axes, title)
 
 
-def step(axes: Any, times: Sequence[float], **look: object) -> None:
+def plot_cdf(axes: Any, times: Sequence[float], **style: object) -> None:
     """Plot the cumulative distribution of sorted election times as a step line."""
-    axes.step(*steps(times), where="post", **look)
+    axes.step(*compute_cdf(times), where="post", **style)
 
 
-def steps(times: Sequence[float]) -> tuple[list[float], list[float]]:
+def compute_cdf(times: Sequence[float]) -> tuple[list[float], list[float]]:
     """Return the x (milliseconds) and y (percent) values of a cumulative distribution, less timed-out trials."""
-    over = [1000 * each for each in times if each < GIVEN_UP_S]
-    shares = [100 * count / len(times) for count in range(len(over) + 1)]
-    if len(over) < len(times):
-        return [0, *over, 1000 * GIVEN_UP_S], [*shares, shares[-1]]
-    return [0, *over], shares
+    finished_ms = [1000 * each for each in times if each < TRIAL_TIMEOUT_S]
+    percentages = [100 * count / len(times) for count in range(len(finished_ms) + 1)]
+    if len(finished_ms) < len(times):
+        return [0, *finished_ms, 1000 * TRIAL_TIMEOUT_S], [*percentages, percentages[-1]]
+    return [0, *finished_ms], percentages
 
 
-def label(axes: Any, title: str) -> None:
+def label_axes(axes: Any, title: str) -> None:
     """Add the title, axis labels, grid and legend to a plot of election times."""
     axes.set_xscale("log")
     format_log_axis(axes.xaxis)
@@ -204,13 +208,13 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def run_command(options: argparse.Namespace) -> int:
-    with Progress("elections", sum(len(lines) for _, lines in HALVES)) as progress:
-        found = measure_halves(options.trials, progress.advance)
-    for title, each in found:
+    with Progress("elections", sum(len(ranges) for _, ranges in EXPERIMENTS)) as progress:
+        results = run_experiments(options.trials, progress.advance)
+    for title, each in results:
         console.print_line(title)
-        for line, *levels, paper in rows(each):
-            console.print_line(f"{line:<14}{''.join(f'{level:>16}' for level in levels)}   {paper}")
+        for timeouts, *levels, paper in table_rows(each):
+            console.print_line(f"{timeouts:<14}{''.join(f'{level:>16}' for level in levels)}   {paper}")
     if options.plot is not None:
-        draw(found, options.plot)
+        plot_experiments(results, options.plot)
         console.print_line(f"wrote {options.plot}")
     return 0

@@ -18,89 +18,89 @@ from typing import Final, NamedTuple
 from glassraft.client.client import JobQueue
 from glassraft.config.model import Limits
 from glassraft.errors import GlassraftError
-from glassraft.evaluation.benchmarks.end_to_end import NODES, THROUGHPUT, WORKERS, warm_up
-from glassraft.evaluation.benchmarks.footprint import memory_mb, processor_s
-from glassraft.evaluation.harness.analysis import middle_half
-from glassraft.evaluation.harness.clients import Clients, background_clients
-from glassraft.evaluation.harness.effect_store import NO_OP
-from glassraft.evaluation.harness.plots import BLUE, GREEN, ORANGE, PINK, drawing
+from glassraft.evaluation.benchmarks.end_to_end import NODES, THROUGHPUT_WORKER_OPTIONS, WORKERS, warm_up
+from glassraft.evaluation.benchmarks.footprint import read_cpu_time_s, read_memory_mb
+from glassraft.evaluation.harness.analysis import quartile_bounds
+from glassraft.evaluation.harness.clients import ClientThreads, background_clients
+from glassraft.evaluation.harness.effect_store import NO_OP_TASK
+from glassraft.evaluation.harness.plots import BLUE, GREEN, ORANGE, PINK, create_plot
 from glassraft.evaluation.harness.workers import cluster_with_workers
 from glassraft.supervisor.local_cluster import LocalCluster
-from glassraft.util.argparse_types import above_0
-from glassraft.util.progress_bar import Advance, Progress
+from glassraft.util.argparse_types import positive_float
+from glassraft.util.progress_bar import Progress, ProgressCallback
 
-MINUTES: Final = 30.0
-LEAST_MINUTES: Final = 0.2
+DEFAULT_DURATION_MINUTES: Final = 30.0
+MIN_DURATION_MINUTES: Final = 0.2
 """Minimum duration in minutes. In a shorter run the first sample might contain no finished job to compare with."""
 
 CLIENTS: Final = 4
-BATCH: Final = 100
+BATCH_SIZE: Final = 100
 FINISH_TIMEOUT_S: Final = 60.0
-LONGEST_SLICE_S: Final = 60.0
-SLICES: Final = 6
+MAX_SAMPLE_INTERVAL_S: Final = 60.0
+MIN_SAMPLES: Final = 6
 """Minimum number of samples. A run of fewer minutes than this uses shorter sampling intervals."""
 
-TURN_S: Final = 1.0
-LEAD_IN_S: Final = 0.25
+ROUND_DURATION_S: Final = 1.0
+ROUND_WARM_UP_S: Final = 0.25
 """Seconds of unmeasured load before each round, in which the queue prunes the jobs that expired while it was idle."""
-TURNS_A_MINUTE: Final = 6
-MOST_TURNS: Final = 180
-TURNS_WHILE_NEW: Final = 60
+ROUNDS_PER_MINUTE: Final = 6
+MAX_ROUNDS: Final = 180
+ROUNDS_PER_NEW_CLUSTER: Final = 60
 """Number of rounds after which the new cluster has worked for a minute and is replaced."""
 
 
-class Slice(NamedTuple):
+class SoakSample(NamedTuple):
     """The measurements of one sampling interval, which lasts a minute, or less in a short run."""
 
-    ended_s: float
+    elapsed_s: float
     """Seconds from the start of the load to the end of the interval."""
     jobs_per_s: float
-    processor_ms: float
+    cpu_per_job_ms: float
     """CPU time per job in milliseconds, summed over all nodes."""
     memory_mb: Mapping[int, float]
     """Memory use in MB, by node ID."""
 
 
-class Steady(NamedTuple):
+class SoakResult(NamedTuple):
     """The samples of a soak test, and the final comparison with new clusters."""
 
-    slices: Sequence[Slice]
-    beside_new: Sequence[float]
+    samples: Sequence[SoakSample]
+    ratios_to_new_cluster: Sequence[float]
     """For each of the final rounds, the aged cluster's throughput divided by a new cluster's."""
 
 
-def steps(minutes: float) -> int:
+def count_progress_steps(minutes: float) -> int:
     """Return the number of progress steps that `measure` reports. Each takes about a second."""
-    return round(60 * minutes) + 2 * _turns(minutes)
+    return round(60 * minutes) + 2 * _count_comparison_rounds(minutes)
 
 
-def _turns(minutes: float) -> int:
-    return max(1, min(MOST_TURNS, round(TURNS_A_MINUTE * minutes)))
+def _count_comparison_rounds(minutes: float) -> int:
+    return max(1, min(MAX_ROUNDS, round(ROUNDS_PER_MINUTE * minutes)))
 
 
-def measure(minutes: float, advance: Advance, workers: int = WORKERS) -> Steady:
+def measure(minutes: float, advance: ProgressCallback, workers: int = WORKERS) -> SoakResult:
     """Run the soak test. Raise `GlassraftError` if a batch does not finish in time."""
-    with _at_work(workers) as (cluster, old):
-        with _load(old) as (clients, done):
-            slices = list(_slices(cluster, clients, done, 60 * minutes, advance))
-        beside_new: list[float] = []
-        while left := _turns(minutes) - len(beside_new):
-            with _at_work(workers) as (_, new):
-                turns = range(min(left, TURNS_WHILE_NEW))
-                beside_new += [_turn(old, advance) / _turn(new, advance) for _ in turns]
-        return Steady(slices, beside_new)
+    with _warmed_up_cluster(workers) as (cluster, old):
+        with _background_load(old) as (clients, done):
+            samples = list(_collect_samples(cluster, clients, done, 60 * minutes, advance))
+        ratios: list[float] = []
+        while left := _count_comparison_rounds(minutes) - len(ratios):
+            with _warmed_up_cluster(workers) as (_, new):
+                rounds = range(min(left, ROUNDS_PER_NEW_CLUSTER))
+                ratios += [_measure_round(old, advance) / _measure_round(new, advance) for _ in rounds]
+        return SoakResult(samples, ratios)
 
 
 @contextmanager
-def _at_work(workers: int) -> Iterator[tuple[LocalCluster, JobQueue]]:
+def _warmed_up_cluster(workers: int) -> Iterator[tuple[LocalCluster, JobQueue]]:
     limits = {"event_file_bytes": Limits().event_file_bytes}  # The default, since the run is long.
-    with cluster_with_workers(NODES, workers, THROUGHPUT, limits) as (cluster, queue):
+    with cluster_with_workers(NODES, workers, THROUGHPUT_WORKER_OPTIONS, limits) as (cluster, queue):
         warm_up(queue)
         yield cluster, queue
 
 
 @contextmanager
-def _load(queue: JobQueue) -> Iterator[tuple[Clients, Sequence[int]]]:
+def _background_load(queue: JobQueue) -> Iterator[tuple[ClientThreads, Sequence[int]]]:
     """Run the load during the block, and yield the clients and a growing list of the finished batches' sizes.
 
     Leaving the block waits for the batches in progress.
@@ -108,63 +108,68 @@ def _load(queue: JobQueue) -> Iterator[tuple[Clients, Sequence[int]]]:
     done: list[int] = []
 
     def submit() -> None:
-        jobs = queue.submit_many([(NO_OP, [])] * BATCH)
+        jobs = queue.submit_many([(NO_OP_TASK, [])] * BATCH_SIZE)
         queue.wait(jobs[-1:], FINISH_TIMEOUT_S)  # Then few are left, and one request covers the batch.
-        if len(queue.wait(jobs, FINISH_TIMEOUT_S)) < BATCH:
-            raise GlassraftError(f"{BATCH} jobs were not done within {FINISH_TIMEOUT_S:g} s")
-        done.append(BATCH)
+        if len(queue.wait(jobs, FINISH_TIMEOUT_S)) < BATCH_SIZE:
+            raise GlassraftError(f"{BATCH_SIZE} jobs were not done within {FINISH_TIMEOUT_S:g} s")
+        done.append(BATCH_SIZE)
 
     with background_clients(CLIENTS, submit) as clients:
         yield clients, done
 
 
-def _turn(queue: JobQueue, advance: Advance) -> float:
+def _measure_round(queue: JobQueue, advance: ProgressCallback) -> float:
     """Load the queue for one comparison round, and return the jobs per second."""
-    with _load(queue):
-        time.sleep(LEAD_IN_S)
-    began = time.monotonic()
-    with _load(queue) as (_, done):
-        time.sleep(TURN_S)
-    per_s = sum(done) / (time.monotonic() - began)
+    with _background_load(queue):
+        time.sleep(ROUND_WARM_UP_S)
+    started_at = time.monotonic()
+    with _background_load(queue) as (_, done):
+        time.sleep(ROUND_DURATION_S)
+    per_s = sum(done) / (time.monotonic() - started_at)
     advance(1, "beside a new cluster")
     return per_s
 
 
-def _slices(
-    cluster: LocalCluster, clients: Clients, done: Sequence[int], seconds: float, advance: Advance
-) -> Iterator[Slice]:
+def _collect_samples(
+    cluster: LocalCluster,
+    clients: ClientThreads,
+    done: Sequence[int],
+    seconds: float,
+    advance: ProgressCallback,
+) -> Iterator[SoakSample]:
     """Yield a sample at the end of each interval. Stop early if a client fails."""
-    began = time.monotonic()
-    slice_s = min(LONGEST_SLICE_S, seconds / SLICES)
-    count = round(seconds / slice_s)
+    started_at = time.monotonic()
+    interval_s = min(MAX_SAMPLE_INTERVAL_S, seconds / MIN_SAMPLES)
+    count = round(seconds / interval_s)
     pids = cluster.pids()
-    counted, last_s, told_s, spent_s = 0, 0.0, 0, sum(map(processor_s, pids.values()))
+    counted, last_s, reported_s, cpu_before_s = 0, 0.0, 0, sum(map(read_cpu_time_s, pids.values()))
     for number in range(1, count + 1):
-        while (now_s := time.monotonic() - began) < number * slice_s:
+        while (now_s := time.monotonic() - started_at) < number * interval_s:
             if clients.failed:
                 return
-            advance(int(now_s) - told_s, "steady load")
-            told_s = int(now_s)
-            time.sleep(min(1.0, number * slice_s - now_s))
+            advance(int(now_s) - reported_s, "steady load")
+            reported_s = int(now_s)
+            time.sleep(min(1.0, number * interval_s - now_s))
         jobs = sum(done)
-        memory = {id: memory_mb(pid) for id, pid in pids.items()}
-        until_s = sum(map(processor_s, pids.values()))
-        each_ms = (until_s - spent_s) * 1000 / max(1, jobs - counted)
-        yield Slice(now_s, (jobs - counted) / (now_s - last_s), each_ms, memory)
-        counted, last_s, spent_s = jobs, now_s, until_s
+        memory = {id: read_memory_mb(pid) for id, pid in pids.items()}
+        cpu_now_s = sum(map(read_cpu_time_s, pids.values()))
+        cpu_per_job_ms = (cpu_now_s - cpu_before_s) * 1000 / max(1, jobs - counted)
+        yield SoakSample(now_s, (jobs - counted) / (now_s - last_s), cpu_per_job_ms, memory)
+        counted, last_s, cpu_before_s = jobs, now_s, cpu_now_s
 
 
-def told(measured: Steady) -> str:
+def format_summary(measured: SoakResult) -> str:
     """Describe how throughput, CPU time and memory changed during the run, and compare with a new cluster."""
-    first, last = measured.slices[0], measured.slices[-1]
-    turns = measured.beside_new
-    least, most = middle_half(turns)
+    first, last = measured.samples[0], measured.samples[-1]
+    ratios = measured.ratios_to_new_cluster
+    low, high = quartile_bounds(ratios)
     return (
         f"At the end the throughput is {_ratio(last.jobs_per_s, first.jobs_per_s):.2f} times the first, "
-        f"the nodes' processor time for a job {_ratio(last.processor_ms, first.processor_ms):.2f} times, "
+        f"the nodes' processor time for a job {_ratio(last.cpu_per_job_ms, first.cpu_per_job_ms):.2f} times, "
         f"and their memory {_ratio(sum(last.memory_mb.values()), sum(first.memory_mb.values())):.2f} times. "
-        f"Beside a new cluster, whatever the machine's pace, it gets {statistics.median(turns):.2f} times as many jobs "
-        f"done (the median by turns; their middle half {least:.2f} to {most:.2f})."
+        "Beside a new cluster, whatever the machine's pace, "
+        f"it gets {statistics.median(ratios):.2f} times as many jobs "
+        f"done (the median by turns; their middle half {low:.2f} to {high:.2f})."
     )
 
 
@@ -172,29 +177,36 @@ def _ratio(later: float, first: float) -> float:
     return later / first if first else math.inf
 
 
-def rows(slices: Sequence[Slice]) -> Sequence[Sequence[str]]:
+def table_rows(samples: Sequence[SoakSample]) -> Sequence[Sequence[str]]:
     """Return a header row and one row per sample."""
-    table = [("until", "jobs/s", "ms a job", *(f"n{id}, MB" for id in slices[0].memory_mb))]
-    for each in slices:
+    table = [("until", "jobs/s", "ms a job", *(f"n{id}, MB" for id in samples[0].memory_mb))]
+    for each in samples:
         memory = (f"{mb:.1f}" for mb in each.memory_mb.values())
-        table.append((_clock(each.ended_s), f"{each.jobs_per_s:,.0f}", f"{each.processor_ms:.2f}", *memory))
+        table.append(
+            (
+                _format_minutes_seconds(each.elapsed_s),
+                f"{each.jobs_per_s:,.0f}",
+                f"{each.cpu_per_job_ms:.2f}",
+                *memory,
+            )
+        )
     return table
 
 
-def _clock(seconds: float) -> str:
+def _format_minutes_seconds(seconds: float) -> str:
     return f"{int(seconds) // 60}:{int(seconds) % 60:02}"
 
 
-def draw(slices: Sequence[Slice], path: Path) -> None:
+def plot_samples(samples: Sequence[SoakSample], path: Path) -> None:
     """Plot the throughput and each node's memory use over time. May raise `NoMatplotlib`."""
-    with drawing(path, 2, 1, figsize=(8.2, 5.0), sharex=True) as (_, (rate, memory)):
-        is_long = slices[-1].ended_s > 2 * LONGEST_SLICE_S
-        at = [each.ended_s / (60 if is_long else 1) for each in slices]
-        rate.plot(at, [each.jobs_per_s for each in slices], "o-", color=GREEN, markersize=4)
+    with create_plot(path, 2, 1, figsize=(8.2, 5.0), sharex=True) as (_, (rate, memory)):
+        is_long = samples[-1].elapsed_s > 2 * MAX_SAMPLE_INTERVAL_S
+        times = [each.elapsed_s / (60 if is_long else 1) for each in samples]
+        rate.plot(times, [each.jobs_per_s for each in samples], "o-", color=GREEN, markersize=4)
         rate.set_title("Jobs submitted, taken and completed a second")
-        for id, colour in zip(slices[0].memory_mb, (BLUE, ORANGE, PINK), strict=False):
-            sizes = [each.memory_mb[id] for each in slices]
-            memory.plot(at, sizes, "o-", color=colour, markersize=4, label=f"n{id}")
+        for id, colour in zip(samples[0].memory_mb, (BLUE, ORANGE, PINK), strict=False):
+            sizes = [each.memory_mb[id] for each in samples]
+            memory.plot(times, sizes, "o-", color=colour, markersize=4, label=f"n{id}")
         memory.set_title("Memory of each node, MB")
         memory.set_xlabel("minutes" if is_long else "seconds")
         memory.legend(loc="upper left", bbox_to_anchor=(1.0, 1.0))
@@ -204,22 +216,27 @@ def draw(slices: Sequence[Slice], path: Path) -> None:
             axes.grid(axis="y")
 
 
-def minutes(text: str) -> float:
+def parse_minutes(text: str) -> float:
     """Parse a command-line duration of at least `MIN_DURATION_MINUTES` minutes."""
-    number = above_0(text)
-    if number < LEAST_MINUTES:
-        raise argparse.ArgumentTypeError(f"{LEAST_MINUTES:g} minutes at least, not {text}")
+    number = positive_float(text)
+    if number < MIN_DURATION_MINUTES:
+        raise argparse.ArgumentTypeError(f"{MIN_DURATION_MINUTES:g} minutes at least, not {text}")
     return number
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--minutes", type=minutes, default=MINUTES, help=f"(default {MINUTES:g})")
+    parser.add_argument(
+        "--minutes",
+        type=parse_minutes,
+        default=DEFAULT_DURATION_MINUTES,
+        help=f"(default {DEFAULT_DURATION_MINUTES:g})",
+    )
 
 
 def run_command(options: argparse.Namespace) -> int:
-    with Progress("steady load", steps(options.minutes)) as progress:
+    with Progress("steady load", count_progress_steps(options.minutes)) as progress:
         measured = measure(options.minutes, progress.advance)
-    for row in rows(measured.slices):
+    for row in table_rows(measured.samples):
         print("".join(f"{cell:>10}" for cell in row))
-    print(told(measured))
+    print(format_summary(measured))
     return 0

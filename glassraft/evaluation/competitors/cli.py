@@ -9,72 +9,80 @@ from pathlib import Path
 from typing import Final
 
 from glassraft.evaluation.benchmarks import machine_baseline
-from glassraft.evaluation.benchmarks.machine_baseline import Floors
+from glassraft.evaluation.benchmarks.machine_baseline import HostBaseline
 from glassraft.evaluation.competitors import workload
-from glassraft.evaluation.competitors.base import Peer
+from glassraft.evaluation.competitors.base import Competitor
 from glassraft.evaluation.competitors.etcd import Etcd
-from glassraft.evaluation.competitors.glassraft_adapter import Glassraft, OneQueue
+from glassraft.evaluation.competitors.glassraft_adapter import Glassraft, GlassraftSharedClient
 from glassraft.evaluation.competitors.huey import Huey
 from glassraft.evaluation.competitors.pysyncobj import PySyncObj
 from glassraft.evaluation.competitors.rabbitmq import RabbitMq
 from glassraft.evaluation.competitors.rq import Rq
-from glassraft.evaluation.competitors.workload import Amount, Figures
+from glassraft.evaluation.competitors.workload import RoundResult, RoundSize
 from glassraft.evaluation.harness import report_document
 from glassraft.evaluation.harness.options import add_count, add_quick
-from glassraft.evaluation.harness.plots import BLUE, GREY, drawing
+from glassraft.evaluation.harness.plots import BLUE, GREY, create_plot
 from glassraft.evaluation.harness.report_document import Section
-from glassraft.util.progress_bar import Advance, Progress
+from glassraft.util.progress_bar import Progress, ProgressCallback
 
-PEERS: Final[Sequence[type[Peer]]] = (Glassraft, OneQueue, Etcd, RabbitMq, PySyncObj, Rq, Huey)
+COMPETITORS: Final[Sequence[type[Competitor]]] = (
+    Glassraft,
+    GlassraftSharedClient,
+    Etcd,
+    RabbitMq,
+    PySyncObj,
+    Rq,
+    Huey,
+)
 ROUNDS: Final = 5
-ROUND_S: Final = 30.0
+EXPECTED_ROUND_S: Final = 30.0
 """Approximate seconds that one round takes for one competitor."""
 
 
 @dataclass(slots=True)
-class Found:
+class CompetitorResults:
     """The results of one competitor over all rounds."""
 
     version: str = ""
-    rounds: list[Figures] = field(default_factory=list)
+    rounds: list[RoundResult] = field(default_factory=list)
     failure: str = ""
     """The error of the last round that failed, or "" if none failed."""
 
 
-def installed() -> Sequence[type[Peer]]:
+def find_installed_competitors() -> Sequence[type[Competitor]]:
     """Return the competitors whose dependencies are installed."""
-    return [peer for peer in PEERS if not peer.missing()]
+    return [competitor for competitor in COMPETITORS if not competitor.find_missing_dependencies()]
 
 
 def measure(
-    peers: Sequence[type[Peer]], rounds: int, amount: Amount, advance: Advance
-) -> Mapping[type[Peer], Found]:
+    competitors: Sequence[type[Competitor]], rounds: int, size: RoundSize, advance: ProgressCallback
+) -> Mapping[type[Competitor], CompetitorResults]:
     """Measure the competitors one at a time, each freshly started, with one progress step per competitor and round."""
-    found = {peer: Found() for peer in peers}
+    results = {competitor: CompetitorResults() for competitor in competitors}
     for _ in range(rounds):
-        for peer, its in found.items():
+        for competitor, result in results.items():
             try:
-                with peer() as running:
-                    its.version = running.version
-                    its.rounds.append(workload.measure(running, amount))
+                with competitor() as running:
+                    result.version = running.version
+                    result.rounds.append(workload.measure_round(running, size))
             except Exception as error:  # Any client error: the others are still measured.
-                its.failure = f"{type(error).__name__}: {error}"
-            advance(1, peer.name)
-    return found
+                result.failure = f"{type(error).__name__}: {error}"
+            advance(1, competitor.name)
+    return results
 
 
-COLUMNS: Final[Mapping[str, Callable[[Figures], float | None]]] = {
-    "one client, ms (p50)": lambda figures: figures.single_ms,
-    "its processor time, ms": lambda figures: figures.processor_ms,
-    "16 threads, 100 B, jobs/s": lambda figures: figures.small_per_s,
-    "16 threads, 10 KiB, jobs/s": lambda figures: figures.large_per_s,
-    "submit, take, complete, jobs/s": lambda figures: figures.cycle_per_s,
-    "leader killed, longest gap, s": lambda figures: figures.gap_s,
+COLUMNS: Final[Mapping[str, Callable[[RoundResult], float | None]]] = {
+    "one client, ms (p50)": lambda figures: figures.latency_ms,
+    "its processor time, ms": lambda figures: figures.cpu_per_job_ms,
+    "16 threads, 100 B, jobs/s": lambda figures: figures.small_jobs_per_s,
+    "16 threads, 10 KiB, jobs/s": lambda figures: figures.large_jobs_per_s,
+    "submit, take, complete, jobs/s": lambda figures: figures.end_to_end_per_s,
+    "leader killed, longest gap, s": lambda figures: figures.failover_gap_s,
     "memory a node, MB": lambda figures: figures.memory_mb,
 }
 
 
-ABOUT: Final = (
+WORKLOAD_DESCRIPTION: Final = (
     "One client submits jobs of 100 B one after another, each of which takes so much processor time of the client and "
     "all nodes; 16 threads of one process submit, each with a client of its own unless it says otherwise; 4 threads "
     "submit and 4 take and complete, one job at a time; and one client submits while the leader is killed with -9. A "
@@ -83,49 +91,63 @@ ABOUT: Final = (
 )
 
 
-def sections(found: Mapping[type[Peer], Found], floors: Floors) -> Iterator[Section]:
+def build_sections(
+    results: Mapping[type[Competitor], CompetitorResults], baseline: HostBaseline
+) -> Iterator[Section]:
     """Yield two report sections: the table of results, and the competitors' versions and settings."""
-    rounds = max((len(each.rounds) for each in found.values()), default=0)
+    rounds = max((len(each.rounds) for each in results.values()), default=0)
     yield Section(
         "Other queues and logs, by the same work",
-        f"Medians of {rounds} round{'s' if rounds > 1 else ''}, by turns in one run. {ABOUT}",
+        f"Medians of {rounds} round{'s' if rounds > 1 else ''}, by turns in one run. {WORKLOAD_DESCRIPTION}",
         [
             ("", *COLUMNS, "multiple of the floors"),
-            *(_row(peer, each, floors) for peer, each in found.items()),
+            *(_format_row(competitor, each, baseline) for competitor, each in results.items()),
         ],
-        raw="\n".join(
-            f"{peer.name}, {name}: {' '.join(_figure(figure(each)) for each in its.rounds)}"
-            for peer, its in found.items()
+        raw_data="\n".join(
+            f"{competitor.name}, {name}: {' '.join(_format_number(figure(each)) for each in result.rounds)}"
+            for competitor, result in results.items()
             for name, figure in COLUMNS.items()
-            if its.rounds
+            if result.rounds
         ),
     )
-    absent = [(peer.name, "not installed", peer.install) for peer in PEERS if peer.missing()]
+    absent = [
+        (competitor.name, "not installed", competitor.install_command)
+        for competitor in COMPETITORS
+        if competitor.find_missing_dependencies()
+    ]
     present = [
-        (peer.name, each.version, peer.settings + (f". FAILED: {each.failure}" if each.failure else ""))
-        for peer, each in found.items()
+        (
+            competitor.name,
+            each.version,
+            competitor.settings + (f". FAILED: {each.failure}" if each.failure else ""),
+        )
+        for competitor, each in results.items()
     ]
     yield Section(
         "", "Their settings, and how to install what is missing.", [("", "version", ""), *present, *absent]
     )
 
 
-def _row(peer: type[Peer], found: Found, floors: Floors) -> Sequence[str]:
-    cells = [_figure(_median(list(map(figure, found.rounds)))) for figure in COLUMNS.values()]
-    single_ms = _median([each.single_ms for each in found.rounds])
-    return peer.name, *cells, "-" if single_ms is None else floors.multiples(single_ms)
+def _format_row(
+    competitor: type[Competitor], results: CompetitorResults, baseline: HostBaseline
+) -> Sequence[str]:
+    cells = [_format_number(_median(list(map(figure, results.rounds)))) for figure in COLUMNS.values()]
+    single_ms = _median([each.latency_ms for each in results.rounds])
+    return competitor.name, *cells, "-" if single_ms is None else baseline.format_multiples(single_ms)
 
 
-def draw(found: Mapping[type[Peer], Found], path: Path) -> None:
+def plot_comparison(results: Mapping[type[Competitor], CompetitorResults], path: Path) -> None:
     """Plot one bar chart per metric, with a bar for each competitor. May raise `NoMatplotlib`."""
-    with drawing(path, 2, 4, figsize=(13.5, 5.2), sharey=True) as (_, panels):
-        names = [peer.name for peer in found]
+    with create_plot(path, 2, 4, figsize=(13.5, 5.2), sharey=True) as (_, panels):
+        names = [competitor.name for competitor in results]
         panels[1][-1].set_axis_off()
-        for axes, (title, of) in zip(panels.flat, COLUMNS.items(), strict=False):
-            medians = [_median(list(map(of, each.rounds))) for each in found.values()]
-            colours = [BLUE if issubclass(peer, Glassraft) else GREY for peer in found]
+        for axes, (title, metric) in zip(panels.flat, COLUMNS.items(), strict=False):
+            medians = [_median(list(map(metric, each.rounds))) for each in results.values()]
+            colours = [BLUE if issubclass(competitor, Glassraft) else GREY for competitor in results]
             bars = axes.barh(names, [median or 0.0 for median in medians], color=colours, height=0.65)
-            axes.bar_label(bars, labels=[_figure(median) for median in medians], padding=3, fontsize=8.5)
+            axes.bar_label(
+                bars, labels=[_format_number(median) for median in medians], padding=3, fontsize=8.5
+            )
             axes.margins(x=0.18)
             axes.set_xticks([])
             axes.spines["bottom"].set_visible(False)
@@ -134,11 +156,11 @@ def draw(found: Mapping[type[Peer], Found], path: Path) -> None:
 
 
 def _median(figures: Sequence[float | None]) -> float | None:
-    there = [figure for figure in figures if figure is not None]
-    return statistics.median(there) if there else None
+    present = [figure for figure in figures if figure is not None]
+    return statistics.median(present) if present else None
 
 
-def _figure(value: float | None) -> str:
+def _format_number(value: float | None) -> str:
     """Format a number with two decimals if it is below 10 and with none otherwise, or None as a dash."""
     if value is None:
         return "-"
@@ -151,13 +173,17 @@ def add_options(parser: argparse.ArgumentParser) -> None:
 
 
 def run_command(options: argparse.Namespace) -> int:
-    peers = installed()
-    machine = machine_baseline.measure()
-    with Progress("peers", options.rounds * len(peers)) as progress:
-        amount = workload.QUICK if options.quick else workload.WHOLE
-        found = measure(peers, options.rounds, amount, progress.advance)
-    print(report_document.to_markdown([report_document.machine(machine), *sections(found, machine)]))
-    failed = [f"{peer.name}: {each.failure}" for peer, each in found.items() if each.failure]
+    competitors = find_installed_competitors()
+    baseline = machine_baseline.measure()
+    with Progress("peers", options.rounds * len(competitors)) as progress:
+        size = workload.QUICK_ROUND if options.quick else workload.FULL_ROUND
+        results = measure(competitors, options.rounds, size, progress.advance)
+    print(
+        report_document.to_markdown(
+            [report_document.build_host_section(baseline), *build_sections(results, baseline)]
+        )
+    )
+    failed = [f"{competitor.name}: {each.failure}" for competitor, each in results.items() if each.failure]
     for failure in failed:
         print(f"peers: {failure}", file=sys.stderr)
     return 1 if failed else 0

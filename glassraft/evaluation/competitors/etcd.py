@@ -7,36 +7,43 @@ import subprocess
 from contextlib import ExitStack
 from typing import Any, ClassVar, Final
 
-from glassraft.evaluation.competitors.base import CALL_S, Client, Replicated, wait_until
-from glassraft.evaluation.competitors.processes import Process
-from glassraft.supervisor.local_cluster import free_ports
+from glassraft.evaluation.competitors.base import REQUEST_TIMEOUT_S, Client, ReplicatedCompetitor, wait_until
+from glassraft.evaluation.competitors.processes import ProcessGroup
+from glassraft.supervisor.local_cluster import find_free_ports
 
-PUT: Final = "/etcdserverpb.KV/Put"
-KEY, VALUE = b"\x0a", b"\x12"
+PUT_METHOD: Final = "/etcdserverpb.KV/Put"
+KEY_FIELD_TAG, VALUE_FIELD_TAG = b"\x0a", b"\x12"
 """The protobuf tags of the `key` and `value` fields of a PutRequest."""
 
 
 class _Client:
-    _numbers = itertools.count()
+    _key_counter = itertools.count()
 
     def __init__(self, port: int) -> None:
         import grpc
 
         # Otherwise all clients in a process share one connection.
-        own = [("grpc.use_local_subchannel_pool", 1)]
-        self._channel: Any = grpc.insecure_channel(f"127.0.0.1:{port}", own)
-        self._put: Any = self._channel.unary_unary(PUT)  # Sends and receives raw bytes.
+        options = [("grpc.use_local_subchannel_pool", 1)]
+        self._channel: Any = grpc.insecure_channel(f"127.0.0.1:{port}", options)
+        self._put: Any = self._channel.unary_unary(PUT_METHOD)  # Sends and receives raw bytes.
 
     def submit(self, payload: bytes) -> None:
-        key = b"job%d" % next(self._numbers)
-        request = KEY + _length(len(key)) + key + VALUE + _length(len(payload)) + payload
-        self._put(request, timeout=CALL_S)
+        key = b"job%d" % next(self._key_counter)
+        request = (
+            KEY_FIELD_TAG
+            + _encode_varint(len(key))
+            + key
+            + VALUE_FIELD_TAG
+            + _encode_varint(len(payload))
+            + payload
+        )
+        self._put(request, timeout=REQUEST_TIMEOUT_S)
 
     def close(self) -> None:
         self._channel.close()
 
 
-def _length(number: int) -> bytes:
+def _encode_varint(number: int) -> bytes:
     """Encode a number as a protobuf varint: seven bits per byte, least significant first."""
     out = bytearray()
     while number > 127:
@@ -45,44 +52,44 @@ def _length(number: int) -> bytes:
     return bytes([*out, number])
 
 
-class Etcd(Replicated):
+class Etcd(ReplicatedCompetitor):
     """A three-node etcd cluster."""
 
     name: ClassVar = "etcd"
     settings: ClassVar = (
         "3 nodes, each syncs before it answers; defaults (election timeout 1,000 ms); a put by gRPC, "
-        f"which waits {CALL_S:g} s before it asks another node"
+        f"which waits {REQUEST_TIMEOUT_S:g} s before it asks another node"
     )
-    programs: ClassVar = ("etcd",)
-    packages: ClassVar = ("grpc",)
-    install: ClassVar = "apt-get install etcd-server; pip install grpcio"
+    required_executables: ClassVar = ("etcd",)
+    required_packages: ClassVar = ("grpc",)
+    install_command: ClassVar = "apt-get install etcd-server; pip install grpcio"
 
     def start(self, stack: ExitStack) -> None:
-        ports, peers = free_ports(self.nodes), free_ports(self.nodes)
+        ports, peers = find_free_ports(self.node_count), find_free_ports(self.node_count)
         cluster = ",".join(f"n{number}=http://127.0.0.1:{port}" for number, port in enumerate(peers))
         self._nodes = []
         for number, (port, peer) in enumerate(zip(ports, peers, strict=True)):
-            own, between = f"http://127.0.0.1:{port}", f"http://127.0.0.1:{peer}"
-            command = ["etcd", "--name", f"n{number}", "--data-dir", str(self.folder / f"n{number}")]
-            command += ["--listen-client-urls", own, "--advertise-client-urls", own]
-            command += ["--listen-peer-urls", between, "--initial-advertise-peer-urls", between]
+            client_url, peer_url = f"http://127.0.0.1:{port}", f"http://127.0.0.1:{peer}"
+            command = ["etcd", "--name", f"n{number}", "--data-dir", str(self.directory / f"n{number}")]
+            command += ["--listen-client-urls", client_url, "--advertise-client-urls", client_url]
+            command += ["--listen-peer-urls", peer_url, "--initial-advertise-peer-urls", peer_url]
             command += ["--initial-cluster", cluster, "--log-level", "error"]
-            node = Process(command, self.folder / f"n{number}.log")
+            node = ProcessGroup(command, self.directory / f"n{number}.log")
             stack.callback(node.stop)
             self._nodes.append((node, port))
-        wait_until(self._find_leader, "etcd elects a leader")
+        wait_until(self._move_leader_first, "etcd elects a leader")
 
-    def _find_leader(self) -> bool:
+    def _move_leader_first(self) -> bool:
         """Move the leader to the front of the node list, and return whether a leader was found."""
-        self._nodes.sort(key=lambda node: not _leads(node[1]))
-        return _leads(self._nodes[0][1])
+        self._nodes.sort(key=lambda node: not _is_leader(node[1]))
+        return _is_leader(self._nodes[0][1])
 
     @property
     def version(self) -> str:
-        told = subprocess.run(["etcd", "--version"], capture_output=True, text=True, check=True).stdout
-        return told.splitlines()[0].rpartition(" ")[2]
+        output = subprocess.run(["etcd", "--version"], capture_output=True, text=True, check=True).stdout
+        return output.splitlines()[0].rpartition(" ")[2]
 
-    def client(self, node: int = 0) -> Client:
+    def make_client(self, node: int = 0) -> Client:
         return _Client(self._nodes[node][1])
 
     def pids(self) -> list[int]:
@@ -92,7 +99,7 @@ class Etcd(Replicated):
         self._nodes[0][0].kill()
 
 
-def _leads(port: int) -> bool:
+def _is_leader(port: int) -> bool:
     """Return whether the node on this port reports, through etcd's JSON API, that it is the leader."""
     connection = http.client.HTTPConnection("127.0.0.1", port, timeout=5.0)
     try:

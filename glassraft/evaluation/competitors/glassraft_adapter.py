@@ -9,20 +9,20 @@ from typing import Any, ClassVar, Final
 from glassraft import __version__
 from glassraft.client.client import JobQueue
 from glassraft.evaluation.competitors import base
-from glassraft.evaluation.competitors.base import Client, Replicated
+from glassraft.evaluation.competitors.base import Client, ReplicatedCompetitor
 from glassraft.supervisor.local_cluster import LocalCluster
 from glassraft.tasks.registry import task
 from glassraft.worker.worker import THREADS, Worker
 
-QUEUE: Final = "peers"
-WAIT_S: Final = 0.2
+QUEUE_NAME: Final = "peers"
+TAKE_WAIT_S: Final = 0.2
 """Seconds that a worker waits for a job in one Take request."""
-SLOTS: Final = 16
+WORKER_CONCURRENCY: Final = 16
 """Number of jobs that the library's `Worker` runs concurrently."""
 
 
 @task(name="peers.nothing")
-def nothing(payload: str) -> None:
+def no_op(payload: str) -> None:
     """Do nothing. This is the benchmark's task."""
 
 
@@ -31,7 +31,7 @@ class _Client:
         self._queue = queue
 
     def submit(self, payload: bytes) -> None:
-        self._queue.submit(nothing.options(queue=QUEUE), payload.decode())
+        self._queue.submit(no_op.options(queue=QUEUE_NAME), payload.decode())
 
     def close(self) -> None:
         self._queue.close()
@@ -41,8 +41,8 @@ class _Worker:
     def __init__(self, queue: JobQueue) -> None:
         self._queue = queue
 
-    def work(self) -> bool:
-        jobs = self._queue.take("peers", [QUEUE], 1, wait=WAIT_S)
+    def process_one_job(self) -> bool:
+        jobs = self._queue.take("peers", [QUEUE_NAME], 1, wait=TAKE_WAIT_S)
         for job in jobs:
             self._queue.complete(job["id"], job["token"])
         return bool(jobs)
@@ -59,9 +59,9 @@ class _CountingQueue(JobQueue):
         self.completed = threading.Semaphore(0)
 
     def complete_many(self, items: Iterable[Sequence[Any]]) -> Any:
-        answers = super().complete_many(items)
-        self.completed.release(len(answers))
-        return answers
+        results = super().complete_many(items)
+        self.completed.release(len(results))
+        return results
 
     def close(self) -> None:
         """Do nothing, because the queue is shared. Its owner closes it with `JobQueue.close`."""
@@ -72,19 +72,21 @@ class _LibraryWorker:
 
     def __init__(self, queue: _CountingQueue) -> None:
         self._completed = queue.completed
-        self._worker = Worker(queue, {nothing.name: nothing}, queues=[QUEUE], slots=SLOTS, executor=THREADS)
+        self._worker = Worker(
+            queue, {no_op.name: no_op}, queues=[QUEUE_NAME], slots=WORKER_CONCURRENCY, executor=THREADS
+        )
         self._thread = threading.Thread(target=self._worker.run)
         self._thread.start()
 
-    def work(self) -> bool:
-        return self._completed.acquire(timeout=WAIT_S)
+    def process_one_job(self) -> bool:
+        return self._completed.acquire(timeout=TAKE_WAIT_S)
 
     def close(self) -> None:
         self._worker.stop()
         self._thread.join()
 
 
-class Glassraft(Replicated):
+class Glassraft(ReplicatedCompetitor):
     """A three-node Glassraft cluster with the default settings, and a separate client for each thread."""
 
     name: ClassVar = "Glassraft"
@@ -94,19 +96,19 @@ class Glassraft(Replicated):
     )
 
     def start(self, stack: ExitStack) -> None:
-        self._cluster = stack.enter_context(LocalCluster(self.nodes))
+        self._cluster = stack.enter_context(LocalCluster(self.node_count))
 
     @property
     def version(self) -> str:
         return __version__
 
-    def client(self, node: int = 0) -> Client:
-        return _Client(self._queue())
+    def make_client(self, node: int = 0) -> Client:
+        return _Client(self._get_job_queue())
 
-    def worker(self) -> base.Worker:
-        return _Worker(self._queue())
+    def make_worker(self) -> base.Worker:
+        return _Worker(self._get_job_queue())
 
-    def _queue(self) -> JobQueue:
+    def _get_job_queue(self) -> JobQueue:
         return JobQueue(self._cluster.config.path)
 
     def pids(self) -> list[int]:
@@ -116,24 +118,24 @@ class Glassraft(Replicated):
         self._cluster.kill_leader()
 
 
-class OneQueue(Glassraft):
+class GlassraftSharedClient(Glassraft):
     """A three-node Glassraft cluster used as an application would: all threads share one `JobQueue` and `Worker`."""
 
     name: ClassVar = "Glassraft, one queue"
     settings: ClassVar = (
         "as above, but all threads share one JobQueue, so that what they submit at the same time travels together, and "
-        f"the library's Worker takes and completes, {SLOTS} jobs at a time"
+        f"the library's Worker takes and completes, {WORKER_CONCURRENCY} jobs at a time"
     )
 
     def start(self, stack: ExitStack) -> None:
         super().start(stack)
-        self._shared = _CountingQueue(self._cluster.config.path)
-        stack.callback(JobQueue.close, self._shared)
-        self._at_work: _LibraryWorker | None = None
+        self._shared_queue = _CountingQueue(self._cluster.config.path)
+        stack.callback(JobQueue.close, self._shared_queue)
+        self._shared_worker: _LibraryWorker | None = None
 
-    def worker(self) -> base.Worker:
-        self._at_work = self._at_work or _LibraryWorker(self._shared)
-        return self._at_work
+    def make_worker(self) -> base.Worker:
+        self._shared_worker = self._shared_worker or _LibraryWorker(self._shared_queue)
+        return self._shared_worker
 
-    def _queue(self) -> JobQueue:
-        return self._shared
+    def _get_job_queue(self) -> JobQueue:
+        return self._shared_queue

@@ -4,10 +4,10 @@ from contextlib import ExitStack
 from importlib.metadata import version
 from typing import Any, ClassVar
 
-from glassraft.evaluation.competitors.base import Client, Peer, Worker
+from glassraft.evaluation.competitors.base import Client, Competitor, Worker
 
 
-class _User:
+class _ClientAndWorker:
     """A Huey client that is also a worker. Each thread has its own connection to the database file."""
 
     def __init__(self, huey: Any, no_op: Any) -> None:
@@ -16,7 +16,7 @@ class _User:
     def submit(self, payload: bytes) -> None:
         self._no_op(payload)
 
-    def work(self) -> bool:
+    def process_one_job(self) -> bool:
         task = self._huey.dequeue()
         if task is None:
             return False
@@ -27,7 +27,7 @@ class _User:
         """Do nothing, because the connection is closed when its thread exits."""
 
 
-class Huey(Peer):
+class Huey(Competitor):
     """A Huey queue in one SQLite file."""
 
     name: ClassVar = "Huey"
@@ -35,13 +35,13 @@ class Huey(Peer):
         "1 SQLite file, not replicated, each commit synced (fsync=True), used by threads of one process. It removes a "
         "job when it is taken: one whose worker dies is lost"
     )
-    packages: ClassVar = ("huey",)
-    install: ClassVar = "pip install huey"
+    required_packages: ClassVar = ("huey",)
+    install_command: ClassVar = "pip install huey"
 
     def start(self, stack: ExitStack) -> None:
         import huey
 
-        self._huey: Any = huey.SqliteHuey(filename=str(self.folder / "huey.db"), fsync=True, results=False)
+        self._huey: Any = huey.SqliteHuey(filename=str(self.directory / "huey.db"), fsync=True, results=False)
 
         def no_op(payload: bytes) -> None:
             """Do nothing. This is the benchmark's task."""
@@ -52,8 +52,8 @@ class Huey(Peer):
     def version(self) -> str:
         return version("huey")
 
-    def client(self, node: int = 0) -> Client:
-        return _User(self._huey, self._no_op)
+    def make_client(self, node: int = 0) -> Client:
+        return _ClientAndWorker(self._huey, self._no_op)
 
-    def worker(self) -> Worker:
-        return _User(self._huey, self._no_op)
+    def make_worker(self) -> Worker:
+        return _ClientAndWorker(self._huey, self._no_op)

@@ -8,10 +8,10 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-STOP_S: Final = 20.0
+STOP_TIMEOUT_S: Final = 20.0
 
 
-class Process:
+class ProcessGroup:
     """A subprocess and its descendants, in their own process group, with their output written to a log file."""
 
     def __init__(
@@ -34,16 +34,16 @@ class Process:
 
     def kill(self) -> None:
         """Send SIGKILL to the whole group, and wait for the first process to exit."""
-        self._signal(signal.SIGKILL)
+        self._send_signal(signal.SIGKILL)
         self._popen.wait()
 
     def stop(self) -> None:
         """Send SIGTERM to the group, and kill whatever remains after at most `STOP_TIMEOUT_S`."""
-        self._signal(signal.SIGTERM)
+        self._send_signal(signal.SIGTERM)
         with contextlib.suppress(subprocess.TimeoutExpired):
-            self._popen.wait(STOP_S)
+            self._popen.wait(STOP_TIMEOUT_S)
         self.kill()
 
-    def _signal(self, number: int) -> None:
+    def _send_signal(self, number: int) -> None:
         with contextlib.suppress(ProcessLookupError):
             os.killpg(self._popen.pid, number)

@@ -6,21 +6,27 @@ from contextlib import ExitStack
 from importlib.metadata import version
 from typing import Any, ClassVar
 
-from glassraft.evaluation.competitors.base import CALL_S, Client, Replicated, Worker, wait_until
-from glassraft.evaluation.competitors.processes import Process
-from glassraft.supervisor.local_cluster import free_ports
+from glassraft.evaluation.competitors.base import (
+    REQUEST_TIMEOUT_S,
+    Client,
+    ReplicatedCompetitor,
+    Worker,
+    wait_until,
+)
+from glassraft.evaluation.competitors.processes import ProcessGroup
+from glassraft.supervisor.local_cluster import find_free_ports
 
 
-class _Caller:
+class _ClientAndWorker:
     """A client that is also a worker, and calls one node's XML-RPC server."""
 
     def __init__(self, port: int) -> None:
         self._node: Any = _connect(port)
 
     def submit(self, payload: bytes) -> None:
-        self._node.put(xmlrpc.client.Binary(payload), CALL_S)
+        self._node.put(xmlrpc.client.Binary(payload), REQUEST_TIMEOUT_S)
 
-    def work(self) -> bool:
+    def process_one_job(self) -> bool:
         number = self._node.take()
         return number is not None and bool(self._node.complete(number))
 
@@ -32,26 +38,26 @@ def _connect(port: int) -> Any:
     return xmlrpc.client.ServerProxy(f"http://127.0.0.1:{port}", allow_none=True)
 
 
-class PySyncObj(Replicated):
+class PySyncObj(ReplicatedCompetitor):
     """A three-node PySyncObj cluster that replicates a simple job queue."""
 
     name: ClassVar = "PySyncObj"
     settings: ClassVar = (
         "3 nodes with a journal, which it never syncs; without batches (by default each call waits 0.1 s for others); "
         "else defaults (election timeout 400 to 1,400 ms). It has no clients, so each node has an XML-RPC server, and "
-        f"clients wait {CALL_S:g} s before they ask another"
+        f"clients wait {REQUEST_TIMEOUT_S:g} s before they ask another"
     )
-    packages: ClassVar = ("pysyncobj",)
-    install: ClassVar = "pip install pysyncobj"
+    required_packages: ClassVar = ("pysyncobj",)
+    install_command: ClassVar = "pip install pysyncobj"
 
     def start(self, stack: ExitStack) -> None:
-        between, ports = free_ports(self.nodes), free_ports(self.nodes)
-        program = "glassraft.evaluation.competitors.pysyncobj_node"
+        raft_ports, ports = find_free_ports(self.node_count), find_free_ports(self.node_count)
+        module = "glassraft.evaluation.competitors.pysyncobj_node"
         self._nodes = []
         for number, port in enumerate(ports):
-            addresses = (between[number], *(each for each in between if each != between[number]))
-            command = [sys.executable, "-m", program, str(port), str(self.folder), *map(str, addresses)]
-            node = Process(command, self.folder / f"{number}.log")
+            addresses = (raft_ports[number], *(each for each in raft_ports if each != raft_ports[number]))
+            command = [sys.executable, "-m", module, str(port), str(self.directory), *map(str, addresses)]
+            node = ProcessGroup(command, self.directory / f"{number}.log")
             stack.callback(node.stop)
             self._nodes.append((node, port))
         wait_until(lambda: all(_connect(port).is_ready() for port in ports), "PySyncObj elects a leader")
@@ -61,11 +67,11 @@ class PySyncObj(Replicated):
     def version(self) -> str:
         return version("pysyncobj")
 
-    def client(self, node: int = 0) -> Client:
-        return _Caller(self._nodes[node][1])
+    def make_client(self, node: int = 0) -> Client:
+        return _ClientAndWorker(self._nodes[node][1])
 
-    def worker(self) -> Worker:
-        return _Caller(self._nodes[0][1])
+    def make_worker(self) -> Worker:
+        return _ClientAndWorker(self._nodes[0][1])
 
     def pids(self) -> list[int]:
         return [process.pid for process, _ in self._nodes]

@@ -13,10 +13,10 @@ from xmlrpc.server import SimpleXMLRPCRequestHandler, SimpleXMLRPCServer
 
 import pysyncobj
 
-CALL_S: Final = 30.0
+COMMIT_TIMEOUT_S: Final = 30.0
 
 
-class Queue(pysyncobj.SyncObj):
+class ReplicatedQueue(pysyncobj.SyncObj):
     """A replicated queue of waiting and claimed jobs."""
 
     def __init__(self, own: str, others: Sequence[str], settings: Any) -> None:
@@ -46,10 +46,10 @@ class Queue(pysyncobj.SyncObj):
         return self.taken.pop(number, None) is not None
 
 
-class Calls:
+class RpcMethods:
     """The XML-RPC methods of a PySyncObj node."""
 
-    def __init__(self, queue: Queue) -> None:
+    def __init__(self, queue: ReplicatedQueue) -> None:
         self._queue = queue
 
     def is_ready(self) -> bool:
@@ -67,33 +67,35 @@ class Calls:
 
     def take(self) -> int | None:
         """Claim a job and return its number, or return None if the queue is empty."""
-        number: int | None = self._queue.take(sync=True, timeout=CALL_S)
+        number: int | None = self._queue.take(sync=True, timeout=COMMIT_TIMEOUT_S)
         return number
 
     def complete(self, number: int) -> bool:
         """Complete a job, and return whether it had been claimed."""
-        return bool(self._queue.complete(number, sync=True, timeout=CALL_S))
+        return bool(self._queue.complete(number, sync=True, timeout=COMMIT_TIMEOUT_S))
 
 
-class _KeptOpen(SimpleXMLRPCRequestHandler):
+class _KeepAliveHandler(SimpleXMLRPCRequestHandler):
     protocol_version = "HTTP/1.1"
 
 
-class _Server(ThreadingMixIn, SimpleXMLRPCServer):
+class _ThreadedRpcServer(ThreadingMixIn, SimpleXMLRPCServer):
     daemon_threads = True
     request_queue_size = 128
 
 
-def main(port: str, folder: str, *ports: str) -> None:
+def main(port: str, directory: str, *ports: str) -> None:
     """Run the node and its XML-RPC server until the process is killed."""
     own, *others = (f"127.0.0.1:{each}" for each in ports)
-    files = f"{folder}/{ports[0]}"
+    path_prefix = f"{directory}/{ports[0]}"
     settings = pysyncobj.SyncObjConf(
-        appendEntriesUseBatch=False, journalFile=f"{files}.journal", fullDumpFile=f"{files}.dump"
+        appendEntriesUseBatch=False, journalFile=f"{path_prefix}.journal", fullDumpFile=f"{path_prefix}.dump"
     )
-    calls = Calls(Queue(own, others, settings))
-    with _Server(("127.0.0.1", int(port)), _KeptOpen, logRequests=False, allow_none=True) as server:
-        server.register_instance(calls)
+    methods = RpcMethods(ReplicatedQueue(own, others, settings))
+    with _ThreadedRpcServer(
+        ("127.0.0.1", int(port)), _KeepAliveHandler, logRequests=False, allow_none=True
+    ) as server:
+        server.register_instance(methods)
         server.serve_forever()
 
 

@@ -5,9 +5,9 @@ from contextlib import ExitStack
 from importlib.metadata import version
 from typing import Any, ClassVar
 
-from glassraft.evaluation.competitors.base import Client, Peer, Worker, wait_until
-from glassraft.evaluation.competitors.processes import Process
-from glassraft.supervisor.local_cluster import free_ports
+from glassraft.evaluation.competitors.base import Client, Competitor, Worker, wait_until
+from glassraft.evaluation.competitors.processes import ProcessGroup
+from glassraft.supervisor.local_cluster import find_free_ports
 
 
 def no_op(payload: bytes) -> None:
@@ -41,7 +41,7 @@ class _Worker:
         self._worker.death_penalty_class = TimerDeathPenalty
         self._worker.register_birth()
 
-    def work(self) -> bool:
+    def process_one_job(self) -> bool:
         found = self._worker.dequeue_job_and_maintain_ttl(None)
         if found is None:
             return False
@@ -59,7 +59,7 @@ def _connect(port: int) -> Any:
     return redis.Redis(port=port)
 
 
-class Rq(Peer):
+class Rq(Competitor):
     """An RQ queue on one Redis server."""
 
     name: ClassVar = "RQ"
@@ -67,12 +67,12 @@ class Rq(Peer):
         "1 Redis, not replicated, which syncs each write (appendfsync always); workers that start no process for a job "
         "(SimpleWorker), which RQ does by default"
     )
-    programs: ClassVar = ("redis-server",)
-    packages: ClassVar = ("redis", "rq")
-    install: ClassVar = "apt-get install redis-server; pip install rq"
+    required_executables: ClassVar = ("redis-server",)
+    required_packages: ClassVar = ("redis", "rq")
+    install_command: ClassVar = "apt-get install redis-server; pip install rq"
 
     def start(self, stack: ExitStack) -> None:
-        [self._port] = free_ports(1)
+        [self._port] = find_free_ports(1)
         command = [
             "redis-server",
             "--port",
@@ -80,24 +80,24 @@ class Rq(Peer):
             "--bind",
             "127.0.0.1",
             "--dir",
-            str(self.folder),
+            str(self.directory),
         ]
         command += ["--appendonly", "yes", "--appendfsync", "always", "--save", ""]
-        self._node = Process(command, self.folder / "log")
+        self._node = ProcessGroup(command, self.directory / "log")
         stack.callback(self._node.stop)
         wait_until(lambda: _connect(self._port).ping(), "Redis serves")
 
     @property
     def version(self) -> str:
-        told = subprocess.run(
+        output = subprocess.run(
             ["redis-server", "--version"], capture_output=True, text=True, check=True
         ).stdout
-        return f"{version('rq')}, Redis {told.partition('v=')[2].split()[0]}"
+        return f"{version('rq')}, Redis {output.partition('v=')[2].split()[0]}"
 
-    def client(self, node: int = 0) -> Client:
+    def make_client(self, node: int = 0) -> Client:
         return _Client(self._port)
 
-    def worker(self) -> Worker:
+    def make_worker(self) -> Worker:
         return _Worker(self._port)
 
     def pids(self) -> list[int]:

@@ -6,15 +6,15 @@ from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from glassraft.events import Event, nodes, read_node
+from glassraft.events import Event, list_node_ids, read_node
 
-SUBMISSIONS = frozenset({"Submit", "SubmitMany"})
+SUBMIT_METHODS = frozenset({"Submit", "SubmitMany"})
 """The RPC methods whose latency is measured."""
 
-SUBMIT_ENTRY = "Submit"
+SUBMIT_OPERATION = "Submit"
 """The operation name of a submission's log entry in an `append` event."""
 
-UNREPORTED = "on its way when its receiver ended"
+DEFAULT_LOSS_REASON = "on its way when its receiver ended"
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,14 +45,14 @@ class MessageCount:
 
 
 @dataclass(frozen=True, slots=True)
-class Numbers:
+class RunMetrics:
     """The metrics of one run, computed from the nodes' events."""
 
     jobs: int
     """Number of jobs whose submission was acknowledged."""
     calls: int
     """Number of acknowledged submission requests."""
-    refused: dict[str, int]
+    rejected: dict[str, int]
     """Number of rejected submission requests, by fault name."""
     duration_s: float
     """Seconds from the arrival of the first submission to the response to the last."""
@@ -65,7 +65,7 @@ class Numbers:
 
     Later messages may have been in flight when the run ended, so they would wrongly count as lost.
     """
-    lost_why: dict[str, int]
+    loss_reasons: dict[str, int]
     """Number of lost messages, by reason."""
     elections: int
     """Number of elections won before the last response. Those caused by stopping the cluster are excluded."""
@@ -75,7 +75,7 @@ class Numbers:
         return self.jobs / self.duration_s if self.duration_s > 0 else math.nan
 
 
-def middle_half(samples: Sequence[float]) -> tuple[float, float]:
+def quartile_bounds(samples: Sequence[float]) -> tuple[float, float]:
     """Return the minimum and maximum of the samples after dropping the lowest and the highest quarter."""
     ordered, quarter = sorted(samples), len(samples) // 4
     return ordered[quarter], ordered[-1 - quarter]
@@ -85,52 +85,52 @@ def percentiles(samples: Sequence[float]) -> Percentiles:
     """Compute percentiles by the nearest-rank method, so that each is one of the samples."""
     ordered = sorted(samples)
 
-    def at(share: float) -> float:
-        return ordered[math.ceil(share * len(ordered)) - 1] if ordered else math.nan
+    def percentile(fraction: float) -> float:
+        return ordered[math.ceil(fraction * len(ordered)) - 1] if ordered else math.nan
 
-    return Percentiles(at(0.50), at(0.95), at(0.99), len(ordered))
+    return Percentiles(percentile(0.50), percentile(0.95), percentile(0.99), len(ordered))
 
 
-def measure_folder(folder: Path) -> Numbers:
+def analyse_directory(directory: Path) -> RunMetrics:
     """Compute the metrics of the run whose event files are in `directory`."""
-    return measure(event for node in nodes(folder) for event in read_node(folder, node))
+    return analyse_events(event for node in list_node_ids(directory) for event in read_node(directory, node))
 
 
-def measure(events: Iterable[Event]) -> Numbers:
+def analyse_events(events: Iterable[Event]) -> RunMetrics:
     """Compute the metrics of a run. Each node's events must be in order; the nodes need not be interleaved."""
-    messages = _Messages()
-    calls = _Calls()
-    commits: defaultdict[int, _Commits] = defaultdict(_Commits)
+    messages = _MessageTracker()
+    calls = _SubmissionTracker()
+    commits: defaultdict[int, _CommitTracker] = defaultdict(_CommitTracker)
     elected: list[float] = []
     for event in events:
-        messages.take(event)
-        calls.take(event)
-        commits[event["node"]].take(event)
+        messages.add_event(event)
+        calls.add_event(event)
+        commits[event["node"]].add_event(event)
         if event["event"] == "role" and event["role"] == "leader":
             elected.append(event["ts"])
-    return Numbers(
+    return RunMetrics(
         jobs=calls.jobs,
-        calls=len(calls.took_ms),
-        refused=dict(sorted(calls.refused.items())),
+        calls=len(calls.latencies_ms),
+        rejected=dict(sorted(calls.rejected.items())),
         duration_s=calls.duration_s,
-        commit_ms=percentiles([sample for each in commits.values() for sample in each.took_ms]),
-        call_ms=percentiles(calls.took_ms),
-        messages=messages.counts(calls.last_ts),
-        lost_why=messages.lost_why(calls.last_ts),
+        commit_ms=percentiles([sample for each in commits.values() for sample in each.latencies_ms]),
+        call_ms=percentiles(calls.latencies_ms),
+        messages=messages.count_by_kind(calls.last_ts),
+        loss_reasons=messages.count_loss_reasons(calls.last_ts),
         elections=sum(ts <= calls.last_ts for ts in elected),
     )
 
 
 @dataclass(slots=True)
-class _Messages:
+class _MessageTracker:
     """Tracks messages by ID from the events of both ends, because a killed sender may not have logged its `send`."""
 
     sent: dict[str, tuple[str, float]] = field(default_factory=dict)
     """The kind of each message and its send time on the sender's wall clock, by message ID."""
     received: set[str] = field(default_factory=set)
-    given_up: dict[str, str] = field(default_factory=dict)
+    reported_losses: dict[str, str] = field(default_factory=dict)
 
-    def take(self, event: Event) -> None:
+    def add_event(self, event: Event) -> None:
         name = event["event"]
         if name == "send":
             self.sent[event["id"]] = (event["kind"], event["ts"])
@@ -139,28 +139,30 @@ class _Messages:
             self.received.add(event["id"])
         elif name == "lost":
             self.sent.setdefault(event["id"], (event["kind"], event["ts"]))
-            self.given_up[event["id"]] = event.get("why", "")
+            self.reported_losses[event["id"]] = event.get("why", "")
 
-    def counts(self, until: float) -> dict[str, MessageCount]:
+    def count_by_kind(self, until: float) -> dict[str, MessageCount]:
         kinds = self._sent_until(until)
         sent = Counter(kinds.values())
         received = Counter(kind for id, kind in kinds.items() if id in self.received)
         return {kind: MessageCount(sent[kind], received[kind]) for kind in sorted(sent)}
 
-    def lost_why(self, until: float) -> dict[str, int]:
+    def count_loss_reasons(self, until: float) -> dict[str, int]:
         lost = self._sent_until(until).keys() - self.received
-        return dict(Counter(self.given_up.get(id, UNREPORTED) for id in sorted(lost)).most_common())
+        return dict(
+            Counter(self.reported_losses.get(id, DEFAULT_LOSS_REASON) for id in sorted(lost)).most_common()
+        )
 
     def _sent_until(self, until: float) -> dict[str, str]:
         return {id: kind for id, (kind, sent_ts) in self.sent.items() if sent_ts <= until}
 
 
 @dataclass(slots=True)
-class _Calls:
+class _SubmissionTracker:
     """Collects the latencies and outcomes of submissions from `answer` events."""
 
-    took_ms: list[float] = field(default_factory=list)
-    refused: Counter[str] = field(default_factory=Counter)
+    latencies_ms: list[float] = field(default_factory=list)
+    rejected: Counter[str] = field(default_factory=Counter)
     jobs: int = 0
     first_ts: float = math.inf
     last_ts: float = math.inf
@@ -168,46 +170,46 @@ class _Calls:
 
     @property
     def duration_s(self) -> float:
-        return self.last_ts - self.first_ts if self.took_ms else 0.0
+        return self.last_ts - self.first_ts if self.latencies_ms else 0.0
 
-    def take(self, event: Event) -> None:
-        if event["event"] != "answer" or event["method"] not in SUBMISSIONS:
+    def add_event(self, event: Event) -> None:
+        if event["event"] != "answer" or event["method"] not in SUBMIT_METHODS:
             return
         if event["outcome"] != "ok":
-            self.refused[event["outcome"]] += 1
+            self.rejected[event["outcome"]] += 1
             return
         self.first_ts = min(self.first_ts, event["ts"] - event["ms"] / 1000)
-        self.last_ts = max(self.last_ts, event["ts"]) if self.took_ms else event["ts"]
-        self.took_ms.append(event["ms"])
+        self.last_ts = max(self.last_ts, event["ts"]) if self.latencies_ms else event["ts"]
+        self.latencies_ms.append(event["ms"])
         self.jobs += event.get("jobs", 1)
 
 
 @dataclass(slots=True)
-class _Commits:
+class _CommitTracker:
     """Collects the append-to-commit latencies of one node's entries while it is the leader."""
 
-    leads: bool = False
-    appended: dict[int, float] = field(default_factory=dict)
-    took_ms: list[float] = field(default_factory=list)
+    is_leader: bool = False
+    appended_at: dict[int, float] = field(default_factory=dict)
+    latencies_ms: list[float] = field(default_factory=list)
 
-    def take(self, event: Event) -> None:
+    def add_event(self, event: Event) -> None:
         name = event["event"]
-        if name == "append" and self.leads:
-            for index, _term, _kind, what in event["entries"]:
-                if what == SUBMIT_ENTRY:
-                    self.appended[index] = event["mono"]
-        elif name == "commit" and self.leads:
+        if name == "append" and self.is_leader:
+            for index, _term, _kind, operation in event["entries"]:
+                if operation == SUBMIT_OPERATION:
+                    self.appended_at[index] = event["mono"]
+        elif name == "commit" and self.is_leader:
             for index in range(event["was"] + 1, event["index"] + 1):
-                appended = self.appended.pop(index, None)
+                appended = self.appended_at.pop(index, None)
                 if appended is not None:
-                    self.took_ms.append((event["mono"] - appended) * 1000)
+                    self.latencies_ms.append((event["mono"] - appended) * 1000)
         elif name in ("role", "state"):
-            self._become(event["role"] == "leader")
+            self._set_leader(event["role"] == "leader")
         elif name in ("start", "stop"):
-            self._become(False)
+            self._set_leader(False)
 
-    def _become(self, leads: bool) -> None:
+    def _set_leader(self, is_leader: bool) -> None:
         """Record whether the node leads. A change drops pending entries, as another term or process would skew them."""
-        if leads != self.leads:
-            self.appended.clear()
-        self.leads = leads
+        if is_leader != self.is_leader:
+            self.appended_at.clear()
+        self.is_leader = is_leader

@@ -13,13 +13,13 @@ from glassraft.errors import GlassraftError, OutcomeUnknown
 
 
 @dataclass(slots=True)
-class Promises:
+class SubmissionLog:
     """The outcome of each submission as its client saw it, by the submission's mark (a unique number)."""
 
     acknowledged: dict[int, str] = field(default_factory=dict)
     unknown: set[int] = field(default_factory=set)
     """The marks of submissions with an unknown outcome. Each such job may exist, at most once."""
-    refused: set[int] = field(default_factory=set)
+    rejected: set[int] = field(default_factory=set)
     """The marks of submissions that definitely failed. No such job may exist."""
 
     def submit(self, marks: Sequence[int], send: Callable[[], Iterable[str]]) -> bool:
@@ -32,7 +32,7 @@ class Promises:
         except OutcomeUnknown:
             self.unknown.update(marks)
         except GlassraftError:
-            self.refused.update(marks)
+            self.rejected.update(marks)
         else:
             self.acknowledged.update(dict(zip(marks, map(str, jobs), strict=True)))
             return True
@@ -40,7 +40,7 @@ class Promises:
 
 
 @dataclass(frozen=True, slots=True)
-class Audit:
+class AuditResult:
     """The submissions that violate each guarantee, identified by their marks. The fields' names are printed."""
 
     lost: list[int]
@@ -57,11 +57,11 @@ class Audit:
     """Submissions whose job succeeded with a result other than its argument."""
 
     @property
-    def kept(self) -> bool:
+    def passed(self) -> bool:
         """Whether no guarantee was violated."""
         return not any(getattr(self, name) for name in self.__slots__)
 
-    def sentences(self) -> list[str]:
+    def describe_violations(self) -> list[str]:
         """Return one message for each kind of violated guarantee."""
         return [
             f"{len(marks)} {name}: {', '.join(map(str, marks[:10]))}{', ...' if len(marks) > 10 else ''}"
@@ -70,17 +70,19 @@ class Audit:
         ]
 
 
-def audit(promises: Promises, jobs: Iterable[Mapping[str, Any]]) -> Audit:
+def audit_jobs(submissions: SubmissionLog, jobs: Iterable[Mapping[str, Any]]) -> AuditResult:
     """Compare the recorded submissions with jobs of the form {"id", "state", "args": [mark], "result"}."""
     rows = [(int(job["args"][0]), job) for job in jobs]
-    times = Counter(mark for mark, _job in rows)
-    asked = promises.acknowledged.keys() | promises.unknown
+    occurrences = Counter(mark for mark, _job in rows)
+    allowed = submissions.acknowledged.keys() | submissions.unknown
     succeeded = [(mark, job) for mark, job in rows if job["state"] == "succeeded"]
-    return Audit(
-        lost=sorted(promises.acknowledged.keys() - times.keys()),
-        doubled=sorted(mark for mark, count in times.items() if count > 1),
-        unasked=sorted(times.keys() - asked),
-        renamed=sorted(mark for mark, job in rows if promises.acknowledged.get(mark, job["id"]) != job["id"]),
+    return AuditResult(
+        lost=sorted(submissions.acknowledged.keys() - occurrences.keys()),
+        doubled=sorted(mark for mark, count in occurrences.items() if count > 1),
+        unasked=sorted(occurrences.keys() - allowed),
+        renamed=sorted(
+            mark for mark, job in rows if submissions.acknowledged.get(mark, job["id"]) != job["id"]
+        ),
         unfinished=sorted(mark for mark, job in rows if job["state"] != "succeeded"),
         wrong=sorted(mark for mark, job in succeeded if job["result"] != mark),
     )

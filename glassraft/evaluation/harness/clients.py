@@ -6,42 +6,42 @@ from collections.abc import Callable, Iterable, Iterator
 from contextlib import contextmanager
 from typing import TypeVar
 
-Work = TypeVar("Work")
+WorkItem = TypeVar("WorkItem")
 
 
-class UntilTold:
+class RepeatUntilStopped:
     """An iterable that yields None until `stop` is called."""
 
     def __init__(self) -> None:
-        self._goes_on = True
+        self._running = True
 
     def __iter__(self) -> Iterator[None]:
-        while self._goes_on:
+        while self._running:
             yield
 
     def stop(self) -> None:
-        self._goes_on = False
+        self._running = False
 
 
-class Clients:
+class ClientThreads:
     """A pool of `count` threads that call `action` on each work item, until all are done or one call fails.
 
     The threads start immediately.
     """
 
-    def __init__(self, count: int, work: Iterable[Work], do: Callable[[Work], object]) -> None:
+    def __init__(self, count: int, work: Iterable[WorkItem], action: Callable[[WorkItem], object]) -> None:
         self._failure: BaseException | None = None
         self._lock = threading.Lock()
-        pieces = iter(work)
+        items = iter(work)
 
         def run() -> None:
             while self._failure is None:
                 with self._lock:
-                    taken = list(itertools.islice(pieces, 1))
+                    taken = list(itertools.islice(items, 1))
                 if not taken:
                     return
                 try:
-                    do(taken[0])
+                    action(taken[0])
                 except BaseException as error:  # `join` re-raises it.
                     self._failure = self._failure or error
                     return
@@ -65,13 +65,13 @@ class Clients:
 
 
 @contextmanager
-def background_clients(count: int, do: Callable[[], object]) -> Iterator[Clients]:
+def background_clients(count: int, action: Callable[[], object]) -> Iterator[ClientThreads]:
     """Call `action` repeatedly in `count` threads until the block ends, then wait for the calls in progress.
 
     If the block raises, the threads are stopped but not waited for, because the cluster may not respond.
     """
-    work = UntilTold()
-    clients = Clients(count, work, lambda _: do())
+    work = RepeatUntilStopped()
+    clients = ClientThreads(count, work, lambda _: action())
     try:
         yield clients
     finally:

@@ -16,60 +16,60 @@ from glassraft.cli import main
 from glassraft.tasks.current import current_job
 from glassraft.tasks.registry import task
 
-RECORD = "evaluation.record"
-SLEEP = "evaluation.sleep"
-NO_OP = "evaluation.no_op"
-NOW = "evaluation.now"
+RECORD_EFFECT_TASK = "evaluation.record"
+SLEEP_TASK = "evaluation.sleep"
+NO_OP_TASK = "evaluation.no_op"
+CURRENT_TIME_TASK = "evaluation.now"
 
-RECORDED = "recorded"
-ALREADY = "already there"
-REFUSED = "refused"
+WRITE_RECORDED = "recorded"
+WRITE_DUPLICATE = "already there"
+WRITE_FENCED = "refused"
 """The outcome of a write whose fencing token is lower than one already seen for the job."""
 
-BUSY_S = 30.0
+BUSY_TIMEOUT_S = 30.0
 """Seconds that a write waits for the database lock, since SQLite allows one writer at a time."""
 
-TABLES = """
+SCHEMA = """
 CREATE TABLE IF NOT EXISTS effects (job TEXT PRIMARY KEY, mark INTEGER NOT NULL, token INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS tokens (job TEXT PRIMARY KEY, token INTEGER NOT NULL);
 CREATE TABLE IF NOT EXISTS writes (job TEXT NOT NULL, token INTEGER NOT NULL, outcome TEXT NOT NULL);
 """
 
 
-class Sink:
+class EffectStore:
     """A connection to the store's SQLite file, as a context manager. Several processes may use the file at once."""
 
     def __init__(self, path: str | Path) -> None:
-        self._connection = sqlite3.connect(path, timeout=BUSY_S, isolation_level=None)
+        self._connection = sqlite3.connect(path, timeout=BUSY_TIMEOUT_S, isolation_level=None)
 
-    def __enter__(self) -> "Sink":
+    def __enter__(self) -> "EffectStore":
         return self
 
     def __exit__(self, *_: object) -> None:
         self._connection.close()
 
-    def create(self) -> None:
+    def create_tables(self) -> None:
         """Create the tables. Call this once, before any process writes."""
         self._connection.execute("PRAGMA journal_mode = WAL")
-        self._connection.executescript(TABLES)
+        self._connection.executescript(SCHEMA)
 
     def write(self, job: str, token: int, mark: int) -> str:
         """Apply an attempt's effect and log the outcome, in one transaction. Return the `WRITE_*` outcome."""
         with self._transaction():
-            outcome = self._outcome(job, token)
-            if outcome == RECORDED:
+            outcome = self._classify_write(job, token)
+            if outcome == WRITE_RECORDED:
                 self._connection.execute("INSERT INTO effects VALUES (?, ?, ?)", (job, mark, token))
-            if outcome != REFUSED:
+            if outcome != WRITE_FENCED:
                 self._connection.execute("INSERT OR REPLACE INTO tokens VALUES (?, ?)", (job, token))
             self._connection.execute("INSERT INTO writes VALUES (?, ?, ?)", (job, token, outcome))
         return outcome
 
-    def _outcome(self, job: str, token: int) -> str:
+    def _classify_write(self, job: str, token: int) -> str:
         last = self._connection.execute("SELECT token FROM tokens WHERE job = ?", (job,)).fetchone()
         if last is not None and token < last[0]:
-            return REFUSED
+            return WRITE_FENCED
         known = self._connection.execute("SELECT 1 FROM effects WHERE job = ?", (job,)).fetchone()
-        return RECORDED if known is None else ALREADY
+        return WRITE_RECORDED if known is None else WRITE_DUPLICATE
 
     @contextlib.contextmanager
     def _transaction(self) -> Iterator[None]:
@@ -85,7 +85,7 @@ class Sink:
         """Return the job ID and the submission's mark of every recorded effect."""
         return self._connection.execute("SELECT job, mark FROM effects ORDER BY job").fetchall()
 
-    def count(self, outcome: str) -> int:
+    def count_writes(self, outcome: str) -> int:
         """Return the number of writes that had the given outcome."""
         found = self._connection.execute(
             "SELECT count(*) FROM writes WHERE outcome = ?", (outcome,)
@@ -93,29 +93,29 @@ class Sink:
         return int(found[0])
 
 
-@task(name=RECORD)
-def record(path: str, mark: int) -> int:
+@task(name=RECORD_EFFECT_TASK)
+def record_effect(path: str, mark: int) -> int:
     """Write the submission's mark to the effect store at `path`, and return the mark."""
     job = current_job()
-    with Sink(path) as sink:
-        sink.write(job.id, job.token, mark)
+    with EffectStore(path) as store:
+        store.write(job.id, job.token, mark)
     return mark
 
 
-@task(name=SLEEP)
+@task(name=SLEEP_TASK)
 def sleep(seconds: float) -> int:
     """Sleep for `seconds`, and return the number of the current attempt."""
     time.sleep(seconds)
     return current_job().attempt
 
 
-@task(name=NO_OP)
+@task(name=NO_OP_TASK)
 def no_op() -> None:
     """Do nothing."""
 
 
-@task(name=NOW)
-def now() -> float:
+@task(name=CURRENT_TIME_TASK)
+def current_time() -> float:
     """Return the time at which the job started, in seconds since the epoch on the worker's clock."""
     return time.time()
 

@@ -6,13 +6,13 @@ import sys
 from pathlib import Path
 
 from glassraft.evaluation.harness import plots
-from glassraft.util.argparse_types import at_least
+from glassraft.util.argparse_types import int_at_least
 
 
 def add_count(parser: argparse.ArgumentParser, flag: str, default: int, help: str, minimum: int = 1) -> None:
     """Add an option that takes an integer of at least `minimum`."""
     help = f"{help} (default {default:,})"
-    parser.add_argument(flag, type=at_least(minimum), default=default, metavar="N", help=help)
+    parser.add_argument(flag, type=int_at_least(minimum), default=default, metavar="N", help=help)
 
 
 def add_nodes(parser: argparse.ArgumentParser, default: int = 3) -> None:
@@ -52,12 +52,12 @@ def parse_plot_path(text: str) -> Path:
     """Parse the path of a plot, adding ".png" if it has no suffix. Reject it if the plot could not be saved there."""
     file = Path(text) if Path(text).suffix else Path(f"{text}.png")
     try:
-        kinds = plots.kinds()
+        formats = plots.supported_formats()
         check_writable(file)
     except plots.NoMatplotlib as error:
         raise argparse.ArgumentTypeError(str(error)) from None
     except OSError as error:
         raise argparse.ArgumentTypeError(f"{file} cannot be written: {error.strerror}") from None
-    if file.suffix[1:].lower() not in kinds:
-        raise argparse.ArgumentTypeError(f"{file} is no picture that can be drawn: {', '.join(kinds)}")
+    if file.suffix[1:].lower() not in formats:
+        raise argparse.ArgumentTypeError(f"{file} is no picture that can be drawn: {', '.join(formats)}")
     return file

@@ -11,10 +11,10 @@ from typing import Any
 
 from glassraft.errors import GlassraftError
 from glassraft.evaluation.harness.analysis import Percentiles
-from glassraft.evaluation.harness.results import Point, Result, Scenario, size
+from glassraft.evaluation.harness.results import RunResult, RunSpec, Scenario, format_size
 
 BLUE, ORANGE, GREEN, PINK, GREY = "#0072B2", "#E69F00", "#009E73", "#CC79A7", "#5B6470"
-LEVELS: Sequence[tuple[str, str, Callable[[Percentiles], float]]] = (
+PERCENTILE_SERIES: Sequence[tuple[str, str, Callable[[Percentiles], float]]] = (
     ("p50", BLUE, lambda times: times.p50),
     ("p95", ORANGE, lambda times: times.p95),
     ("p99", PINK, lambda times: times.p99),
@@ -42,12 +42,12 @@ class NoMatplotlib(GlassraftError):
     """A plot cannot be drawn because Matplotlib is not installed."""
 
 
-def draw(results: Sequence[Result], scenario: Scenario, path: Path) -> None:
+def plot_scenario(results: Sequence[RunResult], scenario: Scenario, path: Path) -> None:
     """Plot one scenario's results and save them to `path`. May raise `NoMatplotlib`."""
-    runs = [result for result in results if result.point.scenario == scenario]
-    how = {"figsize": (11.5, 3.7), "width_ratios": (1.15, 1.0, 1.1)}
-    with drawing(path, 1, 3, **how) as (figure, (latency, throughput, messages)):
-        labels = [_label(result.point) for result in runs]
+    runs = [result for result in results if result.spec.scenario == scenario]
+    options = {"figsize": (11.5, 3.7), "width_ratios": (1.15, 1.0, 1.1)}
+    with create_plot(path, 1, 3, **options) as (figure, (latency, throughput, messages)):
+        labels = [_format_tick_label(result.spec) for result in runs]
         _draw_latency(latency, runs)
         _draw_throughput(throughput, runs)
         _draw_messages(messages, runs)
@@ -56,17 +56,17 @@ def draw(results: Sequence[Result], scenario: Scenario, path: Path) -> None:
             axes.set_xlabel(X_LABELS[scenario])
             axes.grid(axis="y")
             axes.set_axisbelow(True)
-        title = f"{TITLES[scenario]}: {_setting(runs)}"
+        title = f"{TITLES[scenario]}: {_describe_common_parameters(runs)}"
         figure.suptitle(title, x=0.01, ha="left", fontsize=12, weight="bold")
         figure.get_layout_engine().set(w_pad=0.1, h_pad=0.08)
 
 
 @contextmanager
-def drawing(path: Path, *shape: int, **how: object) -> Iterator[tuple[Any, Any]]:
+def create_plot(path: Path, *shape: int, **options: object) -> Iterator[tuple[Any, Any]]:
     """Yield a new figure and its axes, and save the figure to `path` after the block. May raise `NoMatplotlib`."""
-    plt = pyplot()
+    plt = import_pyplot()
     with plt.rc_context(STYLE):
-        figure, axes = plt.subplots(*shape, layout="constrained", **how)
+        figure, axes = plt.subplots(*shape, layout="constrained", **options)
         yield figure, axes
         figure.savefig(path, dpi=130)
         plt.close(figure)
@@ -79,7 +79,7 @@ def format_log_axis(axis: Any) -> None:
     axis.set_minor_formatter("")
 
 
-def pyplot() -> Any:
+def import_pyplot() -> Any:
     """Import pyplot with a backend that only writes files. Raise `NoMatplotlib` if it is not installed."""
     try:
         import matplotlib
@@ -93,9 +93,9 @@ def pyplot() -> Any:
     return plt
 
 
-def kinds() -> Sequence[str]:
+def supported_formats() -> Sequence[str]:
     """Return the file extensions of the formats that Matplotlib can write. May raise `NoMatplotlib`."""
-    plt = pyplot()
+    plt = import_pyplot()
     return sorted(plt.FigureCanvasBase.get_supported_filetypes())
 
 
@@ -113,17 +113,26 @@ STYLE: dict[str, object] = {
 }
 
 
-def _draw_latency(axes: Any, runs: Sequence[Result]) -> None:
+def _draw_latency(axes: Any, runs: Sequence[RunResult]) -> None:
     """Plot the percentiles of commit and request latency. Runs with a killed leader are separate points."""
-    calm = [at for at, result in enumerate(runs) if not result.point.kill]
-    killed = [at for at, result in enumerate(runs) if result.point.kill]
-    for name, colour, level in LEVELS:
-        commits = [level(result.numbers.commit_ms) for result in runs]
-        calls = [level(result.numbers.call_ms) for result in runs]
-        axes.plot(calm, [commits[at] for at in calm], "o-", color=colour, label=f"commit {name}")
-        axes.plot(calm, [calls[at] for at in calm], "s--", color=colour, mfc="white", label=f"call {name}")
-        axes.plot(killed, [commits[at] for at in killed], "o", color=colour)
-        axes.plot(killed, [calls[at] for at in killed], "s", color=colour, mfc="white")
+    fault_free = [index for index, result in enumerate(runs) if not result.spec.kill]
+    killed = [index for index, result in enumerate(runs) if result.spec.kill]
+    for name, colour, level in PERCENTILE_SERIES:
+        commits = [level(result.metrics.commit_ms) for result in runs]
+        calls = [level(result.metrics.call_ms) for result in runs]
+        axes.plot(
+            fault_free, [commits[index] for index in fault_free], "o-", color=colour, label=f"commit {name}"
+        )
+        axes.plot(
+            fault_free,
+            [calls[index] for index in fault_free],
+            "s--",
+            color=colour,
+            mfc="white",
+            label=f"call {name}",
+        )
+        axes.plot(killed, [commits[index] for index in killed], "o", color=colour)
+        axes.plot(killed, [calls[index] for index in killed], "s", color=colour, mfc="white")
     axes.set_yscale("log", subs=())
     axes.yaxis.get_major_locator().set_params(subs=(1, 2, 5))
     axes.yaxis.set_major_formatter(lambda value, _position: f"{value:g}")
@@ -134,8 +143,8 @@ def _draw_latency(axes: Any, runs: Sequence[Result]) -> None:
     axes.legend(ncols=3, loc="upper left", columnspacing=0.9, handlelength=1.6, borderaxespad=0.1)
 
 
-def _draw_throughput(axes: Any, runs: Sequence[Result]) -> None:
-    values = [result.numbers.jobs_per_s for result in runs]
+def _draw_throughput(axes: Any, runs: Sequence[RunResult]) -> None:
+    values = [result.metrics.jobs_per_s for result in runs]
     bars = axes.bar(range(len(runs)), values, width=0.62, color=GREEN)
     axes.bar_label(bars, labels=[f"{value:,.0f}" for value in values], padding=2, fontsize=8.5)
     axes.margins(y=0.12)
@@ -143,16 +152,16 @@ def _draw_throughput(axes: Any, runs: Sequence[Result]) -> None:
     axes.set_title("Throughput")
 
 
-def _draw_messages(axes: Any, runs: Sequence[Result]) -> None:
+def _draw_messages(axes: Any, runs: Sequence[RunResult]) -> None:
     """Plot message counts on a symlog scale, because they span four orders of magnitude and losses are often zero."""
-    totals = [result.total() for result in runs]
+    totals = [result.total_messages() for result in runs]
     series = (
         ("sent", BLUE, [total.sent for total in totals]),
         ("received", GREEN, [total.received for total in totals]),
         ("lost", ORANGE, [total.lost for total in totals]),
     )
-    for place, (name, colour, values) in enumerate(series):
-        positions = [at + (place - 1) * 0.27 for at in range(len(runs))]
+    for offset, (name, colour, values) in enumerate(series):
+        positions = [index + (offset - 1) * 0.27 for index in range(len(runs))]
         bars = axes.bar(positions, values, width=0.25, color=colour, label=name)
         if name == "lost":
             axes.bar_label(bars, labels=[f"{value:,}" for value in values], padding=2, fontsize=8.5)
@@ -165,17 +174,19 @@ def _draw_messages(axes: Any, runs: Sequence[Result]) -> None:
     axes.legend(ncols=3, loc="upper left", columnspacing=1.0, handlelength=1.2)
 
 
-def _label(point: Point) -> str:
-    words = {"nodes": 1, "clients": 1}.get(point.scenario, 2)  # The axis label gives the unit.
-    value = " ".join(point.value.split()[:words])
-    return f"{value},\nkill -9" if point.kill else value
+def _format_tick_label(spec: RunSpec) -> str:
+    words = {"nodes": 1, "clients": 1}.get(spec.scenario, 2)  # The axis label gives the unit.
+    value = " ".join(spec.varied_value.split()[:words])
+    return f"{value},\nkill -9" if spec.kill else value
 
 
-def _setting(runs: Sequence[Result]) -> str:
+def _describe_common_parameters(runs: Sequence[RunResult]) -> str:
     """Describe the parameters that all runs of a scenario share, for the plot's title."""
     if not runs:
         return "no runs"
-    point = runs[0].point
-    each = size(point.payload_bytes) if point.scenario == "messages" else f"{point.submissions} submissions"
-    nodes = "" if point.scenario == "nodes" else f"{runs[0].nodes} nodes, "
-    return nodes + each + (" a job" if point.scenario == "messages" else " each")
+    spec = runs[0].spec
+    each = (
+        format_size(spec.payload_bytes) if spec.scenario == "messages" else f"{spec.submissions} submissions"
+    )
+    nodes = "" if spec.scenario == "nodes" else f"{runs[0].nodes} nodes, "
+    return nodes + each + (" a job" if spec.scenario == "messages" else " each")

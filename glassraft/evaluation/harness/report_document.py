@@ -11,9 +11,9 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from glassraft import __version__
-from glassraft.evaluation.benchmarks.machine_baseline import Floors
-from glassraft.evaluation.benchmarks.machine_baseline import rows as floor_rows
-from glassraft.util.build_id import build
+from glassraft.evaluation.benchmarks.machine_baseline import HostBaseline
+from glassraft.evaluation.benchmarks.machine_baseline import table_rows as floor_rows
+from glassraft.util.build_id import compute_build_id
 
 
 class Section(NamedTuple):
@@ -25,15 +25,15 @@ class Section(NamedTuple):
     title: str
     text: str
     rows: Sequence[Sequence[str]] = ()
-    picture: Path | None = None
-    raw: str = ""
+    plot_path: Path | None = None
+    raw_data: str = ""
 
 
-def machine(floors: Floors) -> Section:
+def build_host_section(baseline: HostBaseline) -> Section:
     """Return the report's first section, which describes the host and its baseline latencies."""
     rows = (
         ("", ""),
-        ("Glassraft", f"{__version__}, build {build()}"),
+        ("Glassraft", f"{__version__}, build {compute_build_id()}"),
         (
             "Python",
             f"{platform.python_implementation()} {platform.python_version()}, SQLite {sqlite3.sqlite_version}",
@@ -43,7 +43,7 @@ def machine(floors: Floors) -> Section:
             f"{platform.system()} {platform.release()}, {platform.machine()}, {os.cpu_count()} processors",
         ),
         ("measured", time.strftime("%Y-%m-%d %H:%M UTC", time.gmtime())),
-        *((name, f"{p50} (p50), {p99} (p99)") for name, p50, _, p99 in floor_rows(floors)),
+        *((name, f"{p50} (p50), {p99} (p99)") for name, p50, _, p99 in floor_rows(baseline)),
     )
     text = (
         "Real processes that share one machine. The last lines are floors: what is durable, or is called, takes as "
@@ -52,27 +52,28 @@ def machine(floors: Floors) -> Section:
     return Section("Glassraft, measured", text, rows)
 
 
-def paths(folder: Path) -> Sequence[Path]:
+def report_paths(directory: Path) -> Sequence[Path]:
     """Return the paths of the Markdown report and the HTML report."""
-    return folder / "report.md", folder / "report.html"
+    return directory / "report.md", directory / "report.html"
 
 
-def write(sections: Sequence[Section], folder: Path) -> Sequence[Path]:
+def write_report(sections: Sequence[Section], directory: Path) -> Sequence[Path]:
     """Write the report as Markdown and HTML, and return both paths. Raise `OSError` if one cannot be written."""
-    files = paths(folder)
+    files = report_paths(directory)
     files[0].write_text(to_markdown(sections) + "\n", "utf-8")
     files[1].write_text(
-        PAGE.format(body="\n".join(part for each in sections for part in _html(each))), "utf-8"
+        HTML_TEMPLATE.format(body="\n".join(part for each in sections for part in _render_html(each))),
+        "utf-8",
     )
     return files
 
 
 def to_markdown(sections: Sequence[Section]) -> str:
     """Render the sections as Markdown that refers to the plots by file name."""
-    return "\n\n".join(part for each in sections for part in _markdown(each))
+    return "\n\n".join(part for each in sections for part in _render_markdown(each))
 
 
-def _markdown(section: Section) -> Iterator[str]:
+def _render_markdown(section: Section) -> Iterator[str]:
     if section.title:
         yield f"## {section.title}"
     yield section.text
@@ -80,13 +81,13 @@ def _markdown(section: Section) -> Iterator[str]:
         head, *rows = section.rows
         lines = [head, ["---"] * len(head), *rows]
         yield "\n".join(f"| {' | '.join(line)} |" for line in lines)
-    if section.picture is not None:
-        yield f"![{section.title}]({section.picture.name})"
-    if section.raw:
-        yield f"<details><summary>{RAW}</summary>\n\n```\n{section.raw.rstrip()}\n```\n\n</details>"
+    if section.plot_path is not None:
+        yield f"![{section.title}]({section.plot_path.name})"
+    if section.raw_data:
+        yield f"<details><summary>{RAW_DATA_LABEL}</summary>\n\n```\n{section.raw_data.rstrip()}\n```\n\n</details>"
 
 
-def _html(section: Section) -> Iterator[str]:
+def _render_html(section: Section) -> Iterator[str]:
     if section.title:
         yield f"<h2>{html.escape(section.title)}</h2>"
     yield f"<p>{html.escape(section.text)}</p>"
@@ -94,26 +95,26 @@ def _html(section: Section) -> Iterator[str]:
         head, *rows = section.rows
         yield "<table>"
         yield f"<tr>{''.join(f'<th>{html.escape(cell)}</th>' for cell in head)}</tr>" if any(head) else ""
-        yield from (f"<tr>{''.join(map(_cell, row))}</tr>" for row in rows)
+        yield from (f"<tr>{''.join(map(_render_html_cell, row))}</tr>" for row in rows)
         yield "</table>"
-    if section.picture is not None:
-        data = base64.b64encode(section.picture.read_bytes()).decode()
+    if section.plot_path is not None:
+        data = base64.b64encode(section.plot_path.read_bytes()).decode()
         yield f'<img alt="{html.escape(section.title)}" src="data:image/png;base64,{data}">'
-    if section.raw:
-        yield f"<details><summary>{RAW}</summary><pre>{html.escape(section.raw)}</pre></details>"
+    if section.raw_data:
+        yield f"<details><summary>{RAW_DATA_LABEL}</summary><pre>{html.escape(section.raw_data)}</pre></details>"
 
 
-def _cell(text: str) -> str:
+def _render_html_cell(text: str) -> str:
     """Render an HTML table cell. Long cells are treated as sentences and may wrap; numbers may not."""
-    kind = ' class="sentence"' if len(text) > LONGEST_FIGURE else ""
+    kind = ' class="sentence"' if len(text) > MAX_UNWRAPPED_CELL_LENGTH else ""
     return f"<td{kind}>{html.escape(text)}</td>"
 
 
-LONGEST_FIGURE: Final = 60
-RAW: Final = "every figure"
+MAX_UNWRAPPED_CELL_LENGTH: Final = 60
+RAW_DATA_LABEL: Final = "every figure"
 
 
-PAGE: Final = """<!doctype html>
+HTML_TEMPLATE: Final = """<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width">

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Self
 
 from glassraft.client.client import JobQueue
-from glassraft.supervisor.local_cluster import NO_LIMITS, LocalCluster
+from glassraft.supervisor.local_cluster import NO_LIMIT_OVERRIDES, LocalCluster
 
 STOP_TIMEOUT_S = 10.0
 
@@ -22,7 +22,7 @@ class WorkerProcesses:
     def __init__(self, cluster: LocalCluster, count: int, options: Sequence[str] = ()) -> None:
         """Store the settings. `options` are extra arguments for the `worker` command."""
         self._cluster = cluster
-        self._output = cluster.folder / "workers.txt"
+        self._output = cluster.directory / "workers.txt"
         self._options = options
         self.numbers = range(1, count + 1)
         """The numbers that identify the workers, starting at 1."""
@@ -33,16 +33,16 @@ class WorkerProcesses:
             stack.callback(self._stop)
             for number in self.numbers:
                 self._start(number)
-            self._open = stack.pop_all()
+            self._exit_stack = stack.pop_all()
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._open.close()
+        self._exit_stack.close()
 
     def kill_and_restart(self, number: int) -> None:
         """Kill a worker with SIGKILL, and start a new one with the same name."""
         self._running[number].kill()
-        _wait_for_end(self._running[number])
+        _wait_for_exit(self._running[number])
         self._start(number)
 
     def _start(self, number: int) -> None:
@@ -51,19 +51,19 @@ class WorkerProcesses:
         command += ["--supervised", "--cluster", nodes, "--name", f"w{number}", *self._options]
         with self._output.open("ab") as output:
             self._running[number] = subprocess.Popen(
-                command, cwd=_ROOT, stdin=subprocess.PIPE, stdout=output, stderr=output
+                command, cwd=_IMPORT_ROOT, stdin=subprocess.PIPE, stdout=output, stderr=output
             )
 
     def _stop(self) -> None:
         for process in self._running.values():  # Signal all first: an idle worker takes seconds to stop.
-            _end_input(process)
+            _close_stdin(process)
         for process in self._running.values():
-            _wait_for_end(process)
+            _wait_for_exit(process)
 
 
 @contextlib.contextmanager
 def cluster_with_workers(
-    nodes: int, workers: int, options: Sequence[str], limits: Mapping[str, int] = NO_LIMITS
+    nodes: int, workers: int, options: Sequence[str], limits: Mapping[str, int] = NO_LIMIT_OVERRIDES
 ) -> Iterator[tuple[LocalCluster, JobQueue]]:
     """Run a cluster and worker processes for the duration of the block. Yield the cluster and a client."""
     with (
@@ -74,18 +74,18 @@ def cluster_with_workers(
         yield cluster, queue
 
 
-_ROOT = Path(__file__).parents[3]
+_IMPORT_ROOT = Path(__file__).parents[3]
 """The directory from which the `glassraft` package is imported."""
 
 
-def _end_input(process: subprocess.Popen[bytes]) -> None:
+def _close_stdin(process: subprocess.Popen[bytes]) -> None:
     assert process.stdin is not None
     process.stdin.close()
 
 
-def _wait_for_end(process: subprocess.Popen[bytes]) -> None:
+def _wait_for_exit(process: subprocess.Popen[bytes]) -> None:
     """Close a worker's standard input, which makes it stop, and wait. Kill it if it does not exit in time."""
-    _end_input(process)
+    _close_stdin(process)
     try:
         process.wait(STOP_TIMEOUT_S)
     except subprocess.TimeoutExpired:

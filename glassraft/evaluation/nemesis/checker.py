@@ -7,18 +7,18 @@ from typing import Final, NamedTuple
 
 from glassraft.client.client import JobQueue
 from glassraft.errors import GlassraftError
-from glassraft.evaluation.benchmarks.exactly_once import Kills, look
-from glassraft.evaluation.harness.audit import Promises
-from glassraft.evaluation.harness.effect_store import Sink
+from glassraft.evaluation.benchmarks.exactly_once import KillCounts, check_effects
+from glassraft.evaluation.harness.audit import SubmissionLog
+from glassraft.evaluation.harness.effect_store import EffectStore
 from glassraft.evaluation.nemesis.register_model import Register
-from glassraft.events.invariants import INVARIANTS, Invariants
+from glassraft.events.invariants import INVARIANTS, InvariantChecker
 from glassraft.events.merge import read_all
 from glassraft.events.replay import Fold
 from glassraft.jobqueue.states import UNFINISHED
-from glassraft.simulation.checks.linearizability import Operation, by_key, check_key
+from glassraft.simulation.checks.linearizability import Operation, find_key_violation, group_by_key
 
-FINISH_S: Final = 120.0
-LOOK_S: Final = 0.5
+JOB_COMPLETION_TIMEOUT_S: Final = 120.0
+POLL_INTERVAL_S: Final = 0.5
 
 
 class Finding(NamedTuple):
@@ -31,14 +31,14 @@ class Finding(NamedTuple):
         return self.text if self.at_s is None else f"after {self.at_s:.1f} s: {self.text}"
 
 
-def of_registers(history: Iterable[Operation], but: Iterable[Hashable] = ()) -> Iterator[Finding]:
+def check_registers(history: Iterable[Operation], skip: Iterable[Hashable] = ()) -> Iterator[Finding]:
     """Yield a finding for each register whose history is not linearizable, except for the keys in `skip`."""
-    for key, operations in by_key(history).items():
-        if key not in but and (violation := check_key(key, operations, Register())) is not None:
+    for key, operations in group_by_key(history).items():
+        if key not in skip and (violation := find_key_violation(key, operations, Register())) is not None:
             yield Finding(violation.culprit.return_at, f"not linearizable: {violation}")
 
 
-def of_effects(effects: Iterable[tuple[str, int]], at_s: float) -> Iterator[Finding]:
+def check_duplicate_effects(effects: Iterable[tuple[str, int]], at_s: float) -> Iterator[Finding]:
     """Yield a finding for each submission that took effect as two jobs. Each effect is (job ID, submission number)."""
     jobs: dict[int, str] = {}
     for job, mark in effects:
@@ -46,34 +46,34 @@ def of_effects(effects: Iterable[tuple[str, int]], at_s: float) -> Iterator[Find
             yield Finding(at_s, f"submission {mark} had its effect twice, as job {jobs[mark]} and as {job}")
 
 
-def of_jobs(promises: Promises, queue: JobQueue, sink: Path) -> Iterator[Finding]:
+def check_jobs(promises: SubmissionLog, queue: JobQueue, sink: Path) -> Iterator[Finding]:
     """Wait for the healed cluster to finish its jobs, then yield findings for lost, duplicated or unfinished ones."""
     try:
         _wait_until_finished(queue)
-        with Sink(sink) as store:
-            found = look(promises, queue, store, Kills(), 0.0)
+        with EffectStore(sink) as store:
+            outcome = check_effects(promises, queue, store, KillCounts(), 0.0)
     except GlassraftError as error:
         yield Finding(None, f"the cluster does not go on, though all was healed: {error}")
         return
-    for sentence in found.broken():
+    for sentence in outcome.describe_violations():
         yield Finding(None, f"jobs: {sentence}")
 
 
 def _wait_until_finished(queue: JobQueue) -> None:
-    deadline = time.monotonic() + FINISH_S
+    deadline = time.monotonic() + JOB_COMPLETION_TIMEOUT_S
     while time.monotonic() < deadline:
         counts = queue.stats()["states"]
         if not any(counts[state] for state in UNFINISHED):
             return
-        time.sleep(LOOK_S)
+        time.sleep(POLL_INTERVAL_S)
 
 
-def of_events(logs: Path, began: float) -> Iterator[Finding]:
+def check_event_logs(logs: Path, started_at: float) -> Iterator[Finding]:
     """Yield the violations of Raft's invariants in the event logs. `started_at` is the run's start in Unix time."""
-    fold, invariants = Fold(), Invariants()
+    fold, invariants = Fold(), InvariantChecker()
     for event in read_all(logs):
         fold.apply(event)
-        for broken in invariants.take(event, fold.nodes[event["node"]]):
-            where = f"{INVARIANTS[broken.invariant].section}, event {event['seq']} of n{event['node']}"
-            text = f"{broken.invariant} is broken ({where}): n{event['node']} {broken.text}"
-            yield Finding(max(0.0, event["ts"] - began), text)
+        for violation in invariants.take(event, fold.nodes[event["node"]]):
+            location = f"{INVARIANTS[violation.invariant].section}, event {event['seq']} of n{event['node']}"
+            text = f"{violation.invariant} is broken ({location}): n{event['node']} {violation.text}"
+            yield Finding(max(0.0, event["ts"] - started_at), text)

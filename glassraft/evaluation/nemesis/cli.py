@@ -13,158 +13,167 @@ from typing import Final
 
 from glassraft.client.client import JobQueue
 from glassraft.errors import GlassraftError
-from glassraft.evaluation.harness.clients import Clients
-from glassraft.evaluation.harness.effect_store import Sink
+from glassraft.evaluation.harness.clients import ClientThreads
+from glassraft.evaluation.harness.effect_store import EffectStore
 from glassraft.evaluation.harness.options import add_plot
 from glassraft.evaluation.nemesis import checker, plan
 from glassraft.evaluation.nemesis.checker import Finding
-from glassraft.evaluation.nemesis.cluster import Arena
-from glassraft.evaluation.nemesis.faults import fault
-from glassraft.evaluation.nemesis.plan import Stroke
-from glassraft.evaluation.nemesis.report import Happened, draw, table
-from glassraft.evaluation.nemesis.workload import REGISTER_S, Load
-from glassraft.simulation.mutants.raft import ZOO
+from glassraft.evaluation.nemesis.cluster import FaultTestbed
+from glassraft.evaluation.nemesis.faults import inject_fault
+from glassraft.evaluation.nemesis.plan import PlannedFault
+from glassraft.evaluation.nemesis.report import FaultRecord, format_fault_table, plot_timeline
+from glassraft.evaluation.nemesis.workload import REGISTER_LIFETIME_S, Workload
+from glassraft.simulation.mutants.raft import MUTANTS
 from glassraft.simulation.world.raft_disk import RaftDisk
 from glassraft.util import console
-from glassraft.util.argparse_types import above_0
-from glassraft.util.console import command_line
+from glassraft.util.argparse_types import positive_float
+from glassraft.util.console import quote_command
 from glassraft.util.progress_bar import Progress
 
-MINUTES: Final = 10.0
-END_TIMEOUT_S: Final = 30.0
+DEFAULT_DURATION_MINUTES: Final = 10.0
+FINAL_CHECK_TIMEOUT_S: Final = 30.0
 """Timeout in seconds for the requests of the final check, after all faults have been healed."""
 
-BREAKABLE: Final = sorted(name for name, rule in ZOO.items() if rule.parts.make_disk is RaftDisk)
+SUPPORTED_MUTANTS: Final = sorted(
+    name for name, mutant in MUTANTS.items() if mutant.components.make_disk is RaftDisk
+)
 """The mutants that real nodes can run. The others modify the simulator's disk."""
 
 
-class Run:
+class NemesisRun:
     """One fault-injection run, which lasts for the given time or until a guarantee is found to be violated."""
 
-    def __init__(self, folder: Path, nodes: int, seed: int, seconds: float, rule: str = "") -> None:
+    def __init__(self, directory: Path, nodes: int, seed: int, seconds: float, mutant: str = "") -> None:
         self.findings: list[Finding] = []
-        self.faults: list[Happened] = []
-        self._folder, self._nodes, self._seed, self._seconds = folder, nodes, seed, seconds
-        self._sink = folder / "sink.db"
-        self._arena = Arena(
-            nodes, folder, rule, lambda text: self.findings.append(Finding(self._now(), text))
+        self.faults: list[FaultRecord] = []
+        self._directory, self._nodes, self._seed, self._seconds = directory, nodes, seed, seconds
+        self._store_path = directory / "sink.db"
+        self._cluster = FaultTestbed(
+            nodes, directory, mutant, lambda text: self.findings.append(Finding(self._elapsed_s(), text))
         )
-        self._began = time.monotonic()
+        self._started_at = time.monotonic()
         self._stopped = threading.Event()
-        self._in_force: list[str] = []
-        self._checked: set[str] = set()
+        self._active_faults: list[str] = []
+        self._checked_registers: set[str] = set()
 
-    def play(self) -> None:
+    def execute(self) -> None:
         """Run the workload under faults, heal them and check the results. Raise `GlassraftError` if startup fails."""
-        with Sink(self._sink) as sink:
-            sink.create()
-        with self._arena:
-            self._began, began = time.monotonic(), time.time()
-            self.load = Load(self._arena, str(self._sink), self._seed, self._began)
-            with self.load.going():
-                self._disturb()
+        with EffectStore(self._store_path) as store:
+            store.create_tables()
+        with self._cluster:
+            self._started_at, started_at = time.monotonic(), time.time()
+            self.load = Workload(self._cluster, str(self._store_path), self._seed, self._started_at)
+            with self.load.run_clients():
+                self._inject_faults()
             print("all is healed; looking for broken promises", file=sys.stderr)
-            addresses = list(self._arena.config.addresses().values())
-            with JobQueue(addresses, timeout_s=END_TIMEOUT_S) as queue:
-                self.findings += checker.of_jobs(self.load.promises, queue, self._sink)
-            self._arena.cluster.stop()
-        (self._folder / "faults.txt").write_text(
+            addresses = list(self._cluster.config.addresses().values())
+            with JobQueue(addresses, timeout_s=FINAL_CHECK_TIMEOUT_S) as queue:
+                self.findings += checker.check_jobs(self.load.promises, queue, self._store_path)
+            self._cluster.cluster.stop()
+        (self._directory / "faults.txt").write_text(
             "".join(f"{fault}\n" for fault in self.faults), encoding="utf-8"
         )
-        self.findings += checker.of_registers(self.load.registers, self._checked)
-        self.findings += checker.of_events(self._arena.cluster.logs, began)
+        self.findings += checker.check_registers(self.load.register_history, self._checked_registers)
+        self.findings += checker.check_event_logs(self._cluster.cluster.log_directory, started_at)
 
-    def _now(self) -> float:
-        return time.monotonic() - self._began
+    def _elapsed_s(self) -> float:
+        return time.monotonic() - self._started_at
 
-    def _disturb(self) -> None:
-        strokes = plan.hands(self._seed, self._nodes)
-        hands = Clients(len(strokes), strokes, self._work)
+    def _inject_faults(self) -> None:
+        schedules = plan.make_fault_schedules(self._seed, self._nodes)
+        injectors = ClientThreads(len(schedules), schedules, self._run_fault_schedule)
         try:
-            self._watch(hands)
+            self._monitor(injectors)
         finally:
             self._stopped.set()
         try:
-            hands.join()
+            injectors.join()
         except GlassraftError as error:
-            self.findings.append(Finding(self._now(), f"the cluster did not come back: {error}"))
+            self.findings.append(Finding(self._elapsed_s(), f"the cluster did not come back: {error}"))
 
-    def _watch(self, hands: Clients) -> None:
-        whole = round(self._seconds)
-        with Progress("seconds", whole) as progress:
-            while self._now() < self._seconds and not self.findings and not hands.failed:
+    def _monitor(self, injectors: ClientThreads) -> None:
+        total_s = round(self._seconds)
+        with Progress("seconds", total_s) as progress:
+            while self._elapsed_s() < self._seconds and not self.findings and not injectors.failed:
                 time.sleep(min(1.0, self._seconds))
-                progress.is_at(min(round(self._now()), whole), ", ".join(self._in_force))
-                self._look()
+                progress.set_completed(min(round(self._elapsed_s()), total_s), ", ".join(self._active_faults))
+                self._check_partial_results()
 
-    def _look(self) -> None:
+    def _check_partial_results(self) -> None:
         """Check the effects and the registers that are out of use, so that the run stops soon after a violation."""
-        with Sink(self._sink) as sink:
-            self.findings += checker.of_effects(sink.effects(), self._now())
-        done = int(self.load.settled_until() / REGISTER_S)
-        keys = {f"register-{number}" for number in range(done)} - self._checked
+        with EffectStore(self._store_path) as store:
+            self.findings += checker.check_duplicate_effects(store.effects(), self._elapsed_s())
+        done = int(self.load.history_complete_until() / REGISTER_LIFETIME_S)
+        keys = {f"register-{number}" for number in range(done)} - self._checked_registers
         if keys:
-            history = [operation for operation in list(self.load.registers) if operation.key in keys]
-            self.findings += checker.of_registers(history)
-            self._checked |= keys
+            history = [operation for operation in list(self.load.register_history) if operation.key in keys]
+            self.findings += checker.check_registers(history)
+            self._checked_registers |= keys
 
-    def _work(self, strokes: Iterator[Stroke]) -> None:
-        for stroke in strokes:
-            if self._stopped.wait(stroke.rest_s):
+    def _run_fault_schedule(self, schedule: Iterator[PlannedFault]) -> None:
+        for planned in schedule:
+            if self._stopped.wait(planned.delay_s):
                 return
-            began = self._now()
-            with fault(self._arena, stroke) as who:
-                words = f"{who} {stroke.kind}".strip()
-                self._in_force.append(words)
-                self._stopped.wait(stroke.lasts_s)
-                self._in_force.remove(words)
-            self.faults.append(Happened(stroke.kind, who, began, self._now()))
+            started_at = self._elapsed_s()
+            with inject_fault(self._cluster, planned) as target:
+                label = f"{target} {planned.kind}".strip()
+                self._active_faults.append(label)
+                self._stopped.wait(planned.duration_s)
+                self._active_faults.remove(label)
+            self.faults.append(FaultRecord(planned.kind, target, started_at, self._elapsed_s()))
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--minutes", type=above_0, default=MINUTES, help=f"(default {MINUTES:g})")
+    parser.add_argument(
+        "--minutes",
+        type=positive_float,
+        default=DEFAULT_DURATION_MINUTES,
+        help=f"(default {DEFAULT_DURATION_MINUTES:g})",
+    )
     parser.add_argument("--nodes", type=int, default=3, choices=(3, 5), help="(default 3)")
     parser.add_argument("--seed", type=int, help="random seed for the faults (default: a new one each time)")
     add_plot(parser, "the calls and faults over time")
     parser.add_argument("--keep", action="store_true", help="keep the nodes' files also where all is well")
     parser.add_argument(
-        "--broken", metavar="RULE", default="", choices=("", *BREAKABLE),
-        help="let all nodes break this rule, to see that it is found: " + ", ".join(BREAKABLE),
+        "--broken", metavar="RULE", default="", choices=("", *SUPPORTED_MUTANTS),
+        help="let all nodes break this rule, to see that it is found: " + ", ".join(SUPPORTED_MUTANTS),
     )  # fmt: skip
 
 
 def run_command(options: argparse.Namespace) -> int:
     """Run the fault test. Return 1 if a guarantee was violated or the cluster did not start."""
     seed = random.SystemRandom().randrange(1_000_000) if options.seed is None else options.seed
-    folder = Path(tempfile.mkdtemp(prefix="glassraft-faults-"))
-    run = Run(folder, options.nodes, seed, options.minutes * 60, options.broken)
-    print(f"seed {seed}, {options.nodes} nodes, files in {folder}", file=sys.stderr)
+    directory = Path(tempfile.mkdtemp(prefix="glassraft-faults-"))
+    run = NemesisRun(directory, options.nodes, seed, options.minutes * 60, options.broken)
+    print(f"seed {seed}, {options.nodes} nodes, files in {directory}", file=sys.stderr)
     try:
-        run.play()
-        console.print_line("\n".join([table(run.faults, run.load.calls), *_said(run, folder)]))
+        run.execute()
+        console.print_line(
+            "\n".join([format_fault_table(run.faults, run.load.requests), *_summary_lines(run, directory)])
+        )
         if options.plot:
-            draw(run.faults, run.load.calls, options.plot)
+            plot_timeline(run.faults, run.load.requests, options.plot)
             console.print_line(f"wrote {options.plot}")
     except (GlassraftError, OSError) as error:
-        print(f"faults: {error}; the nodes' files are in {folder}", file=sys.stderr)
+        print(f"faults: {error}; the nodes' files are in {directory}", file=sys.stderr)
         return 1
     except KeyboardInterrupt:
-        print(f"faults: interrupted; the nodes' files are in {folder}", file=sys.stderr)
-        return console.INTERRUPTED
+        print(f"faults: interrupted; the nodes' files are in {directory}", file=sys.stderr)
+        return console.EXIT_INTERRUPTED
     if not run.findings and not options.keep:
-        shutil.rmtree(folder, ignore_errors=True)
+        shutil.rmtree(directory, ignore_errors=True)
     return 1 if run.findings else 0
 
 
-def _said(run: Run, folder: Path) -> Iterator[str]:
-    promises = run.load.promises
-    answered = sum(call.is_answered for call in run.load.calls)
-    jobs = len(promises.acknowledged)
-    yield f"{len(run.load.calls):,} calls, {answered:,} of them answered; {jobs:,} jobs acknowledged"
+def _summary_lines(run: NemesisRun, directory: Path) -> Iterator[str]:
+    submissions = run.load.promises
+    answered = sum(call.succeeded for call in run.load.requests)
+    jobs = len(submissions.acknowledged)
+    yield f"{len(run.load.requests):,} calls, {answered:,} of them answered; {jobs:,} jobs acknowledged"
     if not run.findings:
         yield "every call is explained by some order, every acknowledged job has its effect once, all invariants held"
         return
     yield "BROKEN PROMISES:"
     for finding in sorted(run.findings, key=lambda finding: finding.at_s or float("inf")):
         yield str(finding)
-    yield f"To look at it: {command_line('python', 'visualizer.py', '--logs', folder / 'logs')}"
+    yield f"To look at it: {quote_command('python', 'visualizer.py', '--logs', directory / 'logs')}"

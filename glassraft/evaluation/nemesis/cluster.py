@@ -15,63 +15,72 @@ from glassraft.config import Config, NodeAddress
 from glassraft.errors import GlassraftError
 from glassraft.evaluation.harness.workers import WorkerProcesses
 from glassraft.evaluation.nemesis import fault_control
-from glassraft.evaluation.nemesis.fault_control import WELL, Conditions
-from glassraft.events.link_faults import CUT, WHOLE, LinkFault
+from glassraft.evaluation.nemesis.fault_control import HEALTHY_HOST, HostConditions
+from glassraft.events.link_faults import CUT, NO_FAULT, LinkFault
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import Exit, Supervisor, find_leader
-from glassraft.supervisor.admin_client import make_leader, members_of, remove_server, set_links
-from glassraft.supervisor.local_cluster import PORT_IN_USE, LocalCluster, free_ports
+from glassraft.supervisor.admin_client import fetch_members, remove_server, set_links, transfer_leadership
+from glassraft.supervisor.local_cluster import EXIT_PORT_IN_USE, LocalCluster, find_free_ports
 
-BACK_S: Final = 180.0
+RECOVERY_TIMEOUT_S: Final = 180.0
 """Seconds allowed for a healed node to serve again, or for a new node to become a voter.
 
 On a busy host, starting a process alone can take most of a minute.
 """
 
-CALL_S: Final = 10.0
-LOOK_S: Final = 0.2
-DISK_FAILED: Final = 4
+RPC_TIMEOUT_S: Final = 10.0
+POLL_INTERVAL_S: Final = 0.2
+EXIT_DISK_FAILED: Final = 4
 """Exit status of node.py after a disk failure."""
-WORKERS: Final = 2
+WORKER_COUNT: Final = 2
 
-SETTINGS: Final = {"allow_faults": True, "disk": {}}
+CLUSTER_SETTINGS: Final = {"allow_faults": True, "disk": {}}
 
-Pair = tuple[int, int]
+LinkDirection = tuple[int, int]
 """One direction of a link, as (sender, receiver)."""
 
 
-class Trouble(GlassraftError):
+class RecoveryTimeout(GlassraftError):
     """A node or the cluster did not recover in time, although nothing should have prevented it."""
 
 
-class Arena:
+class FaultTestbed:
     """A context manager that runs a cluster and its workers for fault injection. Their files are kept on exit."""
 
-    def __init__(self, nodes: int, folder: Path, rule: str = "", tell: Callable[[str], None] = print) -> None:
+    def __init__(
+        self, nodes: int, directory: Path, rule: str = "", on_crash: Callable[[str], None] = print
+    ) -> None:
         """`rule` names a mutant that all nodes run. `on_crash` receives a message if a node exits unexpectedly."""
         self.cluster = LocalCluster(
             nodes,
-            folder=folder,
-            settings=SETTINGS,
-            supervise=lambda config: Supervisor(config, node_command=self._command, on_exit=self._ended),
+            directory=directory,
+            settings=CLUSTER_SETTINGS,
+            make_supervisor=lambda config: Supervisor(
+                config, node_command=self._build_node_command, on_exit=self._on_node_exit
+            ),
         )
         self.members = set(range(1, nodes + 1))
-        self._folder, self._founders, self._rule, self._tell = folder, nodes, rule, tell
+        self._directory, self._initial_node_count, self._mutant_name, self._on_crash = (
+            directory,
+            nodes,
+            rule,
+            on_crash,
+        )
         self._lock = threading.Lock()
-        self._harmed: set[int] = set()
-        self._machines: dict[int, Conditions] = {}
-        self._linking = threading.Lock()
-        self._ways: dict[Pair, list[LinkFault]] = defaultdict(list)
+        self._reserved_nodes: set[int] = set()
+        self._host_conditions: dict[int, HostConditions] = {}
+        self._link_lock = threading.Lock()
+        self._link_faults: dict[LinkDirection, list[LinkFault]] = defaultdict(list)
 
     def __enter__(self) -> Self:
         with contextlib.ExitStack() as stack:
             stack.enter_context(self.cluster)
-            self.workers = stack.enter_context(WorkerProcesses(self.cluster, WORKERS, ("--slots", "2")))
-            self._open = stack.pop_all()
+            self.workers = stack.enter_context(WorkerProcesses(self.cluster, WORKER_COUNT, ("--slots", "2")))
+            self._exit_stack = stack.pop_all()
         return self
 
     def __exit__(self, *_: object) -> None:
-        self._open.close()
+        self._exit_stack.close()
 
     # Current members
 
@@ -82,20 +91,20 @@ class Arena:
         return self.cluster.config.with_members({id: addresses[id] for id in sorted(self.members)})
 
     @contextlib.contextmanager
-    def victim(self, aim: float) -> Iterator[int]:
+    def reserve_victim(self, target: float) -> Iterator[int]:
         """Reserve a member for one exclusive fault. If `target` is below 0.5, prefer the leader."""
         leader = find_leader(self.config)
         with self._lock:
-            free = sorted(self.members - self._harmed)
-            chosen = free[int(aim * len(free))]
-            if aim < 0.5 and leader is not None and leader.id in free:
+            free = sorted(self.members - self._reserved_nodes)
+            chosen = free[int(target * len(free))]
+            if target < 0.5 and leader is not None and leader.id in free:
                 chosen = leader.id
-            self._harmed.add(chosen)
+            self._reserved_nodes.add(chosen)
         try:
             yield chosen
         finally:
             with self._lock:
-                self._harmed.discard(chosen)
+                self._reserved_nodes.discard(chosen)
 
     # Processes
 
@@ -103,144 +112,162 @@ class Arena:
         """Kill the node's process without a clean shutdown."""
         self.cluster.supervisor.kill(node)
 
-    def bring_back(self, node: int) -> None:
+    def restore_node(self, node: int) -> None:
         """Start the node if it is down, and wait until it serves requests. Raise `RecoveryTimeout` if it does not."""
-        supervisor, deadline = self.cluster.supervisor, time.monotonic() + BACK_S
-        while not (supervisor.node(node).alive and supervisor.wait_ready(node, LOOK_S)):
+        supervisor, deadline = self.cluster.supervisor, time.monotonic() + RECOVERY_TIMEOUT_S
+        while not (supervisor.node(node).alive and supervisor.wait_ready(node, POLL_INTERVAL_S)):
             if time.monotonic() > deadline:
-                raise Trouble(f"n{node} does not serve {BACK_S:g} s after it was started")
+                raise RecoveryTimeout(f"n{node} does not serve {RECOVERY_TIMEOUT_S:g} s after it was started")
             if not supervisor.node(node).alive:
                 supervisor.start(node)
 
-    def see_it_end(self, node: int) -> None:
+    def wait_for_exit(self, node: int) -> None:
         """Wait for the node to exit, which a node with a failed disk does at its next write."""
-        self.cluster.supervisor.node(node).wait_gone(BACK_S)
+        self.cluster.supervisor.node(node).wait_gone(RECOVERY_TIMEOUT_S)
 
     @contextlib.contextmanager
-    def machine(self, node: int, **conditions: Any) -> Iterator[None]:
+    def override_host_conditions(self, node: int, **conditions: Any) -> Iterator[None]:
         """Override fields of the node's `HostConditions` for the duration of the block."""
-        self._change_machine(node, conditions)
+        self._update_host_conditions(node, conditions)
         yield
-        self._change_machine(node, {name: getattr(WELL, name) for name in conditions})
+        self._update_host_conditions(node, {name: getattr(HEALTHY_HOST, name) for name in conditions})
 
-    def _change_machine(self, node: int, conditions: Mapping[str, Any]) -> None:
+    def _update_host_conditions(self, node: int, conditions: Mapping[str, Any]) -> None:
         with self._lock:
-            self._machines[node] = self._machines.get(node, WELL)._replace(**conditions)
-            fault_control.tell(self._control(node), self._machines[node])
+            self._host_conditions[node] = self._host_conditions.get(node, HEALTHY_HOST)._replace(**conditions)
+            fault_control.write_conditions(self._control_file_path(node), self._host_conditions[node])
 
-    def _control(self, node: int) -> Path:
-        return self._folder / f"machine-{node}.json"
+    def _control_file_path(self, node: int) -> Path:
+        return self._directory / f"machine-{node}.json"
 
-    def _command(self, node: int) -> Sequence[str]:
-        program = "glassraft.evaluation.nemesis.faulty_node"
+    def _build_node_command(self, node: int) -> Sequence[str]:
+        module = "glassraft.evaluation.nemesis.faulty_node"
         config = self.cluster.supervisor.config
-        command = [sys.executable, "-m", program, str(self._control(node)), self._rule, "--id", str(node)]
+        command = [
+            sys.executable,
+            "-m",
+            module,
+            str(self._control_file_path(node)),
+            self._mutant_name,
+            "--id",
+            str(node),
+        ]
         command += ["--config", str(config.path), "--supervised"]
-        if node <= self._founders:
+        if node <= self._initial_node_count:
             return [*command, "--new-once"]
-        own, contact = config.node(node), config.node(self._contact())
+        own, contact = config.node(node), config.node(self._choose_contact_node())
         return [*command, "--join", str(contact), "--host", own.host, "--port", str(own.port)]
 
-    def _contact(self) -> int:
+    def _choose_contact_node(self) -> int:
         leader = find_leader(self.config)
         return leader.id if leader else min(self.members)
 
-    def _ended(self, end: Exit) -> None:
+    def _on_node_exit(self, exit_info: Exit) -> None:
         """Report a member's unexpected exit. A joining node may exit if its contact is down, and is restarted."""
-        is_member = end.name in {f"n{id}" for id in self.members}
-        if is_member and end.ending is None and end.returncode not in (PORT_IN_USE, DISK_FAILED):
-            self._tell(f"{end.name} ended by itself: {end.reason}")
+        is_member = exit_info.name in {f"n{id}" for id in self.members}
+        if (
+            is_member
+            and exit_info.ending is None
+            and exit_info.returncode not in (EXIT_PORT_IN_USE, EXIT_DISK_FAILED)
+        ):
+            self._on_crash(f"{exit_info.name} ended by itself: {exit_info.reason}")
 
     # Membership changes
 
-    def add(self) -> None:
+    def add_member(self) -> None:
         """Start a new server, and wait until it is a voter."""
-        contact, [port] = self._contact(), free_ports(1)
+        contact, [port] = self._choose_contact_node(), find_free_ports(1)
         with self._lock:
             id = max(self.cluster.supervisor.config.members()) + 1
             self.cluster.supervisor.join(NodeAddress(id, "127.0.0.1", port), contact)
-        deadline = time.monotonic() + BACK_S
-        while not self._votes(id):
+        deadline = time.monotonic() + RECOVERY_TIMEOUT_S
+        while not self._is_voter(id):
             if time.monotonic() > deadline:
-                raise Trouble(f"n{id} is no member {BACK_S:g} s after it was started to join")
+                raise RecoveryTimeout(
+                    f"n{id} is no member {RECOVERY_TIMEOUT_S:g} s after it was started to join"
+                )
             if not self.cluster.supervisor.node(id).alive:
                 self.cluster.supervisor.start(id)
-            time.sleep(LOOK_S)
+            time.sleep(POLL_INTERVAL_S)
         with self._lock:
             self.members = self.members | {id}
 
-    def _votes(self, id: int) -> bool:
-        with self._calls() as calls, contextlib.suppress(GlassraftError):
-            return members_of(calls)[1].get(id, ("", False))[1]
+    def _is_voter(self, id: int) -> bool:
+        with self._connect_to_leader() as client, contextlib.suppress(GlassraftError):
+            return fetch_members(client)[1].get(id, ("", False))[1]
         return False
 
-    def remove(self, node: int) -> None:
+    def remove_member(self, node: int) -> None:
         """Remove the node from the cluster and stop its process."""
-        with self._calls() as calls:
-            remove_server(calls, node, BACK_S)
+        with self._connect_to_leader() as client:
+            remove_server(client, node, RECOVERY_TIMEOUT_S)
         with self._lock:
             self.members = self.members - {node}
         self.cluster.supervisor.stop(node)
 
-    def hand_over(self) -> None:
+    def transfer_leadership(self) -> None:
         """Request a leadership transfer. Errors are ignored, because other faults can legitimately prevent it."""
-        with self._calls() as calls, contextlib.suppress(GlassraftError):
-            make_leader(calls)
+        with self._connect_to_leader() as client, contextlib.suppress(GlassraftError):
+            transfer_leadership(client)
 
     @contextlib.contextmanager
-    def _calls(self) -> Iterator[LeaderClient]:
-        with contextlib.closing(LeaderClient([*self.config.addresses().values()], timeout_s=CALL_S)) as calls:
-            yield calls
+    def _connect_to_leader(self) -> Iterator[LeaderClient]:
+        with contextlib.closing(
+            LeaderClient([*self.config.addresses().values()], timeout_s=RPC_TIMEOUT_S)
+        ) as client:
+            yield client
 
     # Links
 
-    def all_links(self) -> list[Pair]:
+    def all_links(self) -> list[LinkDirection]:
         """Return both directions of the link between every two members."""
         return list(permutations(sorted(self.members), 2))
 
-    def links_of(self, node: int) -> tuple[list[Pair], list[Pair]]:
+    def node_links(self, node: int) -> tuple[list[LinkDirection], list[LinkDirection]]:
         """Return the node's outbound and inbound links to all other members."""
         others = sorted(self.members - {node})
         return [(node, other) for other in others], [(other, node) for other in others]
 
     @contextlib.contextmanager
-    def disturbed(self, pairs: Iterable[Pair], way: LinkFault) -> Iterator[None]:
+    def inject_link_fault(self, pairs: Iterable[LinkDirection], fault: LinkFault) -> Iterator[None]:
         """Add `fault` to these link directions for the duration of the block, on top of their other faults."""
         pairs = list(pairs)
-        self._disturb(pairs, lambda ways: ways.append(way))
+        self._update_link_faults(pairs, lambda faults: faults.append(fault))
         yield
-        self._disturb(pairs, lambda ways: ways.remove(way))
+        self._update_link_faults(pairs, lambda faults: faults.remove(fault))
 
-    def _disturb(self, pairs: Sequence[Pair], change: Callable[[list[LinkFault]], None]) -> None:
-        by_way: dict[LinkFault, list[Pair]] = defaultdict(list)
-        with self._linking:
+    def _update_link_faults(
+        self, pairs: Sequence[LinkDirection], change: Callable[[list[LinkFault]], None]
+    ) -> None:
+        by_fault: dict[LinkFault, list[LinkDirection]] = defaultdict(list)
+        with self._link_lock:
             for pair in pairs:
-                change(self._ways[pair])
-                by_way[in_force(self._ways[pair])].append(pair)
-            for way, alike in by_way.items():
-                self._set_links(alike, way)
+                change(self._link_faults[pair])
+                by_fault[combine_link_faults(self._link_faults[pair])].append(pair)
+            for fault, directions in by_fault.items():
+                self._set_links(directions, fault)
 
-    def _set_links(self, pairs: Sequence[Pair], way: LinkFault) -> None:
+    def _set_links(self, pairs: Sequence[LinkDirection], fault: LinkFault) -> None:
         """Apply `fault` to these link directions. Retry on errors, so that a paused node gets it when it resumes."""
-        ask = partial(set_links, cut=way.is_cut, one_way=True)
-        if not way.is_cut:
-            ask = partial(ask, delay_ms=way.delay_ms, loss=way.loss)
-        deadline = time.monotonic() + BACK_S
+        send = partial(set_links, cut=fault.is_cut, one_way=True)
+        if not fault.is_cut:
+            send = partial(send, delay_ms=fault.delay_ms, loss=fault.loss)
+        deadline = time.monotonic() + RECOVERY_TIMEOUT_S
         while True:
             try:
-                return ask(self.cluster.supervisor.config.addresses(), pairs)
+                return send(self.cluster.supervisor.config.addresses(), pairs)
             except GlassraftError:
                 if time.monotonic() > deadline:
                     raise
-            time.sleep(LOOK_S)
+            time.sleep(POLL_INTERVAL_S)
 
 
-def in_force(ways: Sequence[LinkFault]) -> LinkFault:
+def combine_link_faults(faults: Sequence[LinkFault]) -> LinkFault:
     """Combine the faults on one link direction: a cut prevails, delays add up, and the highest loss applies."""
-    if CUT in ways:
+    if CUT in faults:
         return CUT
     return (
-        LinkFault(sum(way.delay_ms for way in ways), max((way.loss for way in ways), default=0))
-        if ways
-        else WHOLE
+        LinkFault(sum(fault.delay_ms for fault in faults), max((fault.loss for fault in faults), default=0))
+        if faults
+        else NO_FAULT
     )

@@ -7,12 +7,12 @@ from pathlib import Path
 from typing import Final, Literal, NamedTuple
 
 GIB: Final = 1024**3
-LOOK_EVERY_S: Final = 0.02
+POLL_INTERVAL_S: Final = 0.02
 
-Failure = Literal["", "full", "fsync"]
+DiskFailureMode = Literal["", "full", "fsync"]
 
 
-class Conditions(NamedTuple):
+class HostConditions(NamedTuple):
     """The simulated state of a node's clock and disk. The defaults describe a healthy host."""
 
     ahead_ms: int = 0
@@ -20,60 +20,60 @@ class Conditions(NamedTuple):
     rate: float = 1.0
     """Speed of the node's clocks, in seconds per real second."""
     free_bytes: int = 100 * GIB
-    failure: Failure = ""
+    failure: DiskFailureMode = ""
     """How writes fail: "full" for a full disk, "fsync" for a failed sync, or "" if they succeed."""
 
 
-WELL: Final = Conditions()
+HEALTHY_HOST: Final = HostConditions()
 
 
-def tell(path: Path, conditions: Conditions) -> None:
+def write_conditions(path: Path, conditions: HostConditions) -> None:
     """Atomically replace a node's control file, so that the node never reads a partial update."""
-    new = path.with_suffix(".new")
-    new.write_text(json.dumps(conditions), encoding="utf-8")
-    os.replace(new, path)
+    temporary = path.with_suffix(".new")
+    temporary.write_text(json.dumps(conditions), encoding="utf-8")
+    os.replace(temporary, path)
 
 
-class Control:
+class ControlFileReader:
     """A node's reader of its fault control file. Any thread may use it."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
-        self._look_at = 0.0
-        self._conditions = WELL
+        self._next_poll_at = 0.0
+        self._conditions = HEALTHY_HOST
 
     @property
-    def conditions(self) -> Conditions:
+    def conditions(self) -> HostConditions:
         """The conditions in the control file as last polled, or `HEALTHY_HOST` if the file does not exist."""
         now = time.monotonic()
-        if now >= self._look_at:
-            self._look_at = now + LOOK_EVERY_S
+        if now >= self._next_poll_at:
+            self._next_poll_at = now + POLL_INTERVAL_S
             if self._path.exists():
-                self._conditions = Conditions(*json.loads(self._path.read_text(encoding="utf-8")))
+                self._conditions = HostConditions(*json.loads(self._path.read_text(encoding="utf-8")))
         return self._conditions
 
 
 class SkewedClock:
     """A node clock with injected drift and offset. It jumps only when `ahead_ms` changes."""
 
-    def __init__(self, control: Control) -> None:
+    def __init__(self, control: ControlFileReader) -> None:
         self._control = control
         self._rate = 1.0
-        self._gained_s = 0.0
+        self._base_drift_s = 0.0
         """Seconds of drift accumulated up to the time `_since`."""
         self._since = time.monotonic()
 
     def monotonic(self) -> float:
         """Return the monotonic time in seconds, including the drift."""
-        return time.monotonic() + self._gained()
+        return time.monotonic() + self._compute_drift_s()
 
     def wall_ms(self) -> int:
         """Return the UTC time in milliseconds, including the drift and the offset."""
-        return int((time.time() + self._gained()) * 1000) + self._control.conditions.ahead_ms
+        return int((time.time() + self._compute_drift_s()) * 1000) + self._control.conditions.ahead_ms
 
-    def _gained(self) -> float:
+    def _compute_drift_s(self) -> float:
         now, rate = time.monotonic(), self._control.conditions.rate
-        gained_s = self._gained_s + (now - self._since) * (self._rate - 1)
+        drift_s = self._base_drift_s + (now - self._since) * (self._rate - 1)
         if rate != self._rate:
-            self._rate, self._gained_s, self._since = rate, gained_s, now
-        return gained_s
+            self._rate, self._base_drift_s, self._since = rate, drift_s, now
+        return drift_s

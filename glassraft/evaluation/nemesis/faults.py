@@ -4,164 +4,172 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import AbstractContextManager, contextmanager
 from typing import Final
 
-from glassraft.evaluation.nemesis.cluster import Arena
+from glassraft.evaluation.nemesis.cluster import FaultTestbed
 from glassraft.evaluation.nemesis.fault_control import GIB
-from glassraft.evaluation.nemesis.plan import Stroke
+from glassraft.evaluation.nemesis.plan import PlannedFault
 from glassraft.events.link_faults import CUT, LinkFault
 
-LITTLE_FREE: Final = GIB // 2
+LOW_DISK_FREE_BYTES: Final = GIB // 2
 """Free disk space in bytes on a nearly full disk. It is below a node's threshold for low disk space."""
 
-MOST_DELAY_MS: Final = 300
-MOST_LOSS: Final = 60
-MOST_AHEAD_MS: Final = 600_000
-MOST_DRIFT: Final = 0.1
+MAX_DELAY_MS: Final = 300
+MAX_LOSS_PERCENT: Final = 60
+MAX_CLOCK_OFFSET_MS: Final = 600_000
+MAX_CLOCK_DRIFT: Final = 0.1
 
-ToANode = Callable[[Arena, int, Stroke], AbstractContextManager[None]]
-ToTheCluster = Callable[[Arena, Stroke], AbstractContextManager[None]]
+NodeFaultInjector = Callable[[FaultTestbed, int, PlannedFault], AbstractContextManager[None]]
+ClusterFaultInjector = Callable[[FaultTestbed, PlannedFault], AbstractContextManager[None]]
 
 
 @contextmanager
-def _killed(arena: Arena, node: int, stroke: Stroke) -> Iterator[None]:
-    arena.kill(node)
+def _kill_node(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
+    testbed.kill(node)
     yield
 
 
 @contextmanager
-def _restarted(arena: Arena, node: int, stroke: Stroke) -> Iterator[None]:
-    arena.cluster.supervisor.stop(node)
+def _restart_node(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
+    testbed.cluster.supervisor.stop(node)
     yield
 
 
 @contextmanager
-def _paused(arena: Arena, node: int, stroke: Stroke) -> Iterator[None]:
-    arena.cluster.supervisor.pause(node)
+def _pause_node(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
+    testbed.cluster.supervisor.pause(node)
     yield
-    arena.cluster.supervisor.resume(node)
+    testbed.cluster.supervisor.resume(node)
 
 
 @contextmanager
-def _cut_off(arena: Arena, node: int, stroke: Stroke) -> Iterator[None]:
-    there, back = arena.links_of(node)
-    with arena.disturbed([*there, *back], CUT):
+def _isolate_node(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
+    outbound, inbound = testbed.node_links(node)
+    with testbed.inject_link_fault([*outbound, *inbound], CUT):
         yield
 
 
 @contextmanager
-def _cut_off_one_way(arena: Arena, node: int, stroke: Stroke) -> Iterator[None]:
-    there, back = arena.links_of(node)
-    with arena.disturbed(there if stroke.force < 0.5 else back, CUT):
+def _isolate_node_one_way(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
+    outbound, inbound = testbed.node_links(node)
+    with testbed.inject_link_fault(outbound if planned.severity < 0.5 else inbound, CUT):
         yield
 
 
 @contextmanager
-def _disk_nearly_full(arena: Arena, node: int, stroke: Stroke) -> Iterator[None]:
-    with arena.machine(node, free_bytes=LITTLE_FREE):
+def _inject_low_disk(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
+    with testbed.override_host_conditions(node, free_bytes=LOW_DISK_FREE_BYTES):
         yield
 
 
 @contextmanager
-def _disk_full(arena: Arena, node: int, stroke: Stroke) -> Iterator[None]:
-    with arena.machine(node, free_bytes=0, failure="full"):
+def _inject_full_disk(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
+    with testbed.override_host_conditions(node, free_bytes=0, failure="full"):
         yield
-        arena.see_it_end(node)
+        testbed.wait_for_exit(node)
 
 
 @contextmanager
-def _fsync_fails(arena: Arena, node: int, stroke: Stroke) -> Iterator[None]:
-    with arena.machine(node, failure="fsync"):
+def _inject_fsync_failure(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
+    with testbed.override_host_conditions(node, failure="fsync"):
         yield
-        arena.see_it_end(node)
+        testbed.wait_for_exit(node)
 
 
 @contextmanager
-def _slow_links(arena: Arena, node: int, stroke: Stroke) -> Iterator[None]:
-    there, back = arena.links_of(node)
-    with arena.disturbed([*there, *back], LinkFault(delay_ms=1 + int(MOST_DELAY_MS * stroke.force))):
-        yield
-
-
-@contextmanager
-def _lossy_links(arena: Arena, node: int, stroke: Stroke) -> Iterator[None]:
-    there, back = arena.links_of(node)
-    with arena.disturbed([*there, *back], LinkFault(loss=1 + int(MOST_LOSS * stroke.force))):
+def _delay_node_links(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
+    outbound, inbound = testbed.node_links(node)
+    with testbed.inject_link_fault(
+        [*outbound, *inbound], LinkFault(delay_ms=1 + int(MAX_DELAY_MS * planned.severity))
+    ):
         yield
 
 
 @contextmanager
-def _clock_wrong(arena: Arena, node: int, stroke: Stroke) -> Iterator[None]:
-    much = 2 * stroke.force - 1  # Positive is fast and ahead, negative is slow and behind.
-    with arena.machine(node, ahead_ms=int(MOST_AHEAD_MS * much), rate=1 + MOST_DRIFT * much):
+def _inject_message_loss(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
+    outbound, inbound = testbed.node_links(node)
+    with testbed.inject_link_fault(
+        [*outbound, *inbound], LinkFault(loss=1 + int(MAX_LOSS_PERCENT * planned.severity))
+    ):
         yield
 
 
 @contextmanager
-def _members_change(arena: Arena, node: int, stroke: Stroke) -> Iterator[None]:
-    arena.add()
+def _skew_clock(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
+    skew = 2 * planned.severity - 1  # Positive is fast and ahead, negative is slow and behind.
+    with testbed.override_host_conditions(
+        node, ahead_ms=int(MAX_CLOCK_OFFSET_MS * skew), rate=1 + MAX_CLOCK_DRIFT * skew
+    ):
+        yield
+
+
+@contextmanager
+def _replace_member(testbed: FaultTestbed, node: int, planned: PlannedFault) -> Iterator[None]:
+    testbed.add_member()
     yield
-    arena.remove(node)
+    testbed.remove_member(node)
 
 
 @contextmanager
-def _slow_network(arena: Arena, stroke: Stroke) -> Iterator[None]:
-    with arena.disturbed(arena.all_links(), LinkFault(delay_ms=1 + int(MOST_DELAY_MS * stroke.force))):
+def _delay_all_links(testbed: FaultTestbed, planned: PlannedFault) -> Iterator[None]:
+    with testbed.inject_link_fault(
+        testbed.all_links(), LinkFault(delay_ms=1 + int(MAX_DELAY_MS * planned.severity))
+    ):
         yield
 
 
 @contextmanager
-def _lead_handed_over(arena: Arena, stroke: Stroke) -> Iterator[None]:
-    arena.hand_over()
+def _transfer_leadership(testbed: FaultTestbed, planned: PlannedFault) -> Iterator[None]:
+    testbed.transfer_leadership()
     yield
 
 
 @contextmanager
-def _worker_killed(arena: Arena, stroke: Stroke) -> Iterator[None]:
-    workers = arena.workers.numbers
-    arena.workers.kill_and_restart(workers[int(stroke.aim * len(workers))])
+def _kill_worker(testbed: FaultTestbed, planned: PlannedFault) -> Iterator[None]:
+    workers = testbed.workers.numbers
+    testbed.workers.kill_and_restart(workers[int(planned.target * len(workers))])
     yield
 
 
-TO_A_NODE: Final[Mapping[str, ToANode]] = {
-    "killed": _killed,
-    "restarted": _restarted,
-    "paused": _paused,
-    "cut off": _cut_off,
-    "cut off one way": _cut_off_one_way,
-    "disk nearly full": _disk_nearly_full,
-    "disk full": _disk_full,
-    "fsync fails": _fsync_fails,
-    "members change": _members_change,
+EXCLUSIVE_NODE_FAULTS: Final[Mapping[str, NodeFaultInjector]] = {
+    "killed": _kill_node,
+    "restarted": _restart_node,
+    "paused": _pause_node,
+    "cut off": _isolate_node,
+    "cut off one way": _isolate_node_one_way,
+    "disk nearly full": _inject_low_disk,
+    "disk full": _inject_full_disk,
+    "fsync fails": _inject_fsync_failure,
+    "members change": _replace_member,
 }
 """The faults that reserve their node, so that no other such fault affects it at the same time."""
 
-TO_A_NODE_BESIDE: Final[Mapping[str, ToANode]] = {
-    "slow links": _slow_links,
-    "lossy links": _lossy_links,
-    "clock wrong": _clock_wrong,
+OVERLAPPING_NODE_FAULTS: Final[Mapping[str, NodeFaultInjector]] = {
+    "slow links": _delay_node_links,
+    "lossy links": _inject_message_loss,
+    "clock wrong": _skew_clock,
 }
 """The faults that may affect a node at the same time as any other fault."""
 
-TO_THE_CLUSTER: Final[Mapping[str, ToTheCluster]] = {
-    "slow network": _slow_network,
-    "lead handed over": _lead_handed_over,
-    "worker killed": _worker_killed,
+CLUSTER_FAULTS: Final[Mapping[str, ClusterFaultInjector]] = {
+    "slow network": _delay_all_links,
+    "lead handed over": _transfer_leadership,
+    "worker killed": _kill_worker,
 }
 
 
 @contextmanager
-def fault(arena: Arena, stroke: Stroke) -> Iterator[str]:
+def inject_fault(testbed: FaultTestbed, planned: PlannedFault) -> Iterator[str]:
     """Inject a fault for the duration of the block, then heal it. Yield the victim's name, such as "n2", or ""."""
-    if stroke.kind in TO_THE_CLUSTER:
-        with TO_THE_CLUSTER[stroke.kind](arena, stroke):
+    if planned.kind in CLUSTER_FAULTS:
+        with CLUSTER_FAULTS[planned.kind](testbed, planned):
             yield ""
-    elif stroke.kind in TO_A_NODE_BESIDE:
-        members = sorted(arena.members)
-        node = members[int(stroke.aim * len(members))]
-        with TO_A_NODE_BESIDE[stroke.kind](arena, node, stroke):
+    elif planned.kind in OVERLAPPING_NODE_FAULTS:
+        members = sorted(testbed.members)
+        node = members[int(planned.target * len(members))]
+        with OVERLAPPING_NODE_FAULTS[planned.kind](testbed, node, planned):
             yield f"n{node}"
     else:
-        with arena.victim(stroke.aim) as node:
-            with TO_A_NODE[stroke.kind](arena, node, stroke):
+        with testbed.reserve_victim(planned.target) as node:
+            with EXCLUSIVE_NODE_FAULTS[planned.kind](testbed, node, planned):
                 yield f"n{node}"
-            if node in arena.members:
-                arena.bring_back(node)
+            if node in testbed.members:
+                testbed.restore_node(node)

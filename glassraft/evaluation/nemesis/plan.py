@@ -10,7 +10,7 @@ from typing import Final, NamedTuple
 
 from glassraft.supervisor.child import CAN_PAUSE
 
-HARMS: Final = (
+OUTAGE_FAULTS: Final = (
     "killed",
     "restarted",
     "paused",
@@ -22,10 +22,10 @@ HARMS: Final = (
 )
 """The kinds of fault that make one node unavailable while they last."""
 
-OFTENER: Final = ("paused", "cut off", "cut off one way")
+FREQUENT_OUTAGE_FAULTS: Final = ("paused", "cut off", "cut off one way")
 """Outages that are drawn twice as often: they need no restart, and may leave a deposed leader unaware."""
 
-NUISANCES: Final = (
+MINOR_FAULTS: Final = (
     "slow links",  # One node's links, so that it lags behind.
     "slow network",  # All links, so that elections overlap.
     "lossy links",
@@ -36,33 +36,37 @@ NUISANCES: Final = (
 )
 """The kinds of fault that do not make any node unavailable."""
 
-NUISANCE_HANDS: Final = 2
-SHORTEST_S, LONGEST_S = 0.5, 6.0
-MOST_REST_S: Final = 2.0
+MINOR_FAULT_SCHEDULES: Final = 2
+MIN_FAULT_DURATION_S, MAX_FAULT_DURATION_S = 0.5, 6.0
+MAX_FAULT_DELAY_S: Final = 2.0
 
 
-class Stroke(NamedTuple):
+class PlannedFault(NamedTuple):
     """One planned fault. `target` and `severity` are numbers from 0 to 1 that select its victim and its strength."""
 
-    rest_s: float
+    delay_s: float
     """Seconds to wait before the fault is injected."""
     kind: str
-    lasts_s: float
-    aim: float
-    force: float
+    duration_s: float
+    target: float
+    severity: float
 
 
-def hands(seed: int, nodes: int) -> Sequence[Iterator[Stroke]]:
+def make_fault_schedules(seed: int, nodes: int) -> Sequence[Iterator[PlannedFault]]:
     """Return the endless fault schedules that run concurrently. The same seed gives the same schedules."""
-    missing = (nodes - 1) // 2
-    harms = [kind for kind in (*HARMS, *OFTENER) if kind != "paused" or CAN_PAUSE]
-    kinds = [harms] * missing + [NUISANCES] * NUISANCE_HANDS
-    return [_strokes(Random(f"{seed} {number}"), each) for number, each in enumerate(kinds)]
+    max_failures = (nodes - 1) // 2
+    outages = [kind for kind in (*OUTAGE_FAULTS, *FREQUENT_OUTAGE_FAULTS) if kind != "paused" or CAN_PAUSE]
+    kinds = [outages] * max_failures + [MINOR_FAULTS] * MINOR_FAULT_SCHEDULES
+    return [_generate_faults(Random(f"{seed} {number}"), each) for number, each in enumerate(kinds)]
 
 
-def _strokes(chance: Random, kinds: Sequence[str]) -> Iterator[Stroke]:
+def _generate_faults(random: Random, kinds: Sequence[str]) -> Iterator[PlannedFault]:
     """Yield faults forever, in rounds that each contain all of `kinds` in a random order."""
     while True:
-        for kind in chance.sample(kinds, len(kinds)):
-            lasts_s = SHORTEST_S + (LONGEST_S - SHORTEST_S) * chance.random() ** 2
-            yield Stroke(chance.uniform(0, MOST_REST_S), kind, lasts_s, chance.random(), chance.random())
+        for kind in random.sample(kinds, len(kinds)):
+            duration_s = (
+                MIN_FAULT_DURATION_S + (MAX_FAULT_DURATION_S - MIN_FAULT_DURATION_S) * random.random() ** 2
+            )
+            yield PlannedFault(
+                random.uniform(0, MAX_FAULT_DELAY_S), kind, duration_s, random.random(), random.random()
+            )

@@ -20,4 +20,4 @@ class Register:
     def apply(self, state: int, operation: Operation) -> Iterable[int]:
         """Return the register's value after `operation`, or no value if the operation's result contradicts it."""
         after: int = operation.argument if operation.kind == WRITE else state
-        return (after,) if not operation.is_answered or operation.result == after else ()
+        return (after,) if not operation.has_response or operation.result == after else ()

@@ -5,24 +5,24 @@ from pathlib import Path
 from typing import Final, NamedTuple
 
 from glassraft.evaluation.harness import plots
-from glassraft.evaluation.nemesis.plan import HARMS, NUISANCES
+from glassraft.evaluation.nemesis.plan import MINOR_FAULTS, OUTAGE_FAULTS
 from glassraft.evaluation.nemesis.register_model import READ, WRITE
-from glassraft.evaluation.nemesis.workload import SUBMIT, Call
+from glassraft.evaluation.nemesis.workload import SUBMIT, RequestRecord
 
 
-class Happened(NamedTuple):
+class FaultRecord(NamedTuple):
     """One injected fault, from its injection until recovery. Times are in seconds since the run started."""
 
     kind: str
-    who: str
-    began: float
-    ended: float
+    victim: str
+    started_at: float
+    ended_at: float
 
     def __str__(self) -> str:
-        return f"{self.began:7.1f} to {self.ended:.1f} s  {self.who} {self.kind}"
+        return f"{self.started_at:7.1f} to {self.ended_at:.1f} s  {self.victim} {self.kind}"
 
 
-class Wait(NamedTuple):
+class ClientWait(NamedTuple):
     """The interval from a client's request to its next successful response, including any failed requests between."""
 
     client: str
@@ -30,75 +30,86 @@ class Wait(NamedTuple):
     until: float
 
 
-def waits(calls: Iterable[Call]) -> list[Wait]:
+def compute_client_waits(requests: Iterable[RequestRecord]) -> list[ClientWait]:
     """Return the waits of all clients. A client's final wait ends at its last failure if no response followed."""
     since: dict[str, float] = {}
     last: dict[str, float] = {}
-    found = []
-    for call in sorted(calls, key=lambda call: call.ended):
-        began = since.setdefault(call.client, call.began)
-        last[call.client] = call.ended
-        if call.is_answered:
-            found.append(Wait(call.client, began, call.ended))
-            del since[call.client]
-    return found + [Wait(client, began, last[client]) for client, began in since.items()]
+    results = []
+    for request in sorted(requests, key=lambda request: request.ended_at):
+        started_at = since.setdefault(request.client, request.started_at)
+        last[request.client] = request.ended_at
+        if request.succeeded:
+            results.append(ClientWait(request.client, started_at, request.ended_at))
+            del since[request.client]
+    return results + [ClientWait(client, started_at, last[client]) for client, started_at in since.items()]
 
 
-def longest_wait_s(seen: Iterable[Wait], began: float, ended: float) -> float:
+def longest_wait_s(client_waits: Iterable[ClientWait], started_at: float, ended_at: float) -> float:
     """Return the length of the longest wait that overlaps the given interval, or 0."""
     return max(
-        (wait.until - wait.since for wait in seen if wait.since < ended and wait.until > began), default=0.0
+        (
+            wait.until - wait.since
+            for wait in client_waits
+            if wait.since < ended_at and wait.until > started_at
+        ),
+        default=0.0,
     )
 
 
-def table(faults: Sequence[Happened], calls: Iterable[Call]) -> str:
+def format_fault_table(faults: Sequence[FaultRecord], requests: Iterable[RequestRecord]) -> str:
     """Format a table with the count and the longest client wait for each kind of fault, most frequent first."""
-    seen = waits(calls)
+    client_waits = compute_client_waits(requests)
     kinds = sorted({fault.kind for fault in faults})
     rows = []
     for kind in kinds:
-        times = [fault for fault in faults if fault.kind == kind]
-        longest = max(longest_wait_s(seen, fault.began, fault.ended) for fault in times)
-        rows.append((len(times), kind, longest))
-    head = f"{'what went wrong':<20}{'times':>7}{'longest wait of a client':>27}"
+        occurrences = [fault for fault in faults if fault.kind == kind]
+        longest = max(longest_wait_s(client_waits, fault.started_at, fault.ended_at) for fault in occurrences)
+        rows.append((len(occurrences), kind, longest))
+    header = f"{'what went wrong':<20}{'times':>7}{'longest wait of a client':>27}"
     lines = [f"{kind:<20}{count:>7}{longest:>25.2f} s" for count, kind, longest in sorted(rows, reverse=True)]
     return "\n".join(
-        [head, "-" * len(head), *lines, "(a wait counts for each fault that there was meanwhile)"]
+        [header, "-" * len(header), *lines, "(a wait counts for each fault that there was meanwhile)"]
     )
 
 
-COLOURS: Final = {READ: plots.BLUE, WRITE: plots.GREEN, SUBMIT: plots.GREY}
+REQUEST_COLOURS: Final = {READ: plots.BLUE, WRITE: plots.GREEN, SUBMIT: plots.GREY}
 
 
-def draw(faults: Sequence[Happened], calls: Sequence[Call], path: Path) -> None:
+def plot_timeline(faults: Sequence[FaultRecord], requests: Sequence[RequestRecord], path: Path) -> None:
     """Plot request latencies above the faults, and save a PNG. Raise `NoMatplotlib` if it is not installed."""
-    kinds = [kind for kind in (*HARMS, *NUISANCES) if any(fault.kind == kind for fault in faults)]
-    how = {"figsize": (12, 7), "sharex": True, "height_ratios": (1.2, 1)}
-    with plots.drawing(path, 2, 1, **how) as (_, (above, below)):
-        for kind, colour in COLOURS.items():
-            answered = [call for call in calls if call.kind == kind and call.is_answered]
-            times_ms = [(call.ended - call.began) * 1000 for call in answered]
-            above.plot([call.ended for call in answered], times_ms, ".", ms=2.5, color=colour, label=kind)
-        failed = [call for call in calls if not call.is_answered]
-        times_ms = [(call.ended - call.began) * 1000 for call in failed]
-        above.plot([call.ended for call in failed], times_ms, "x", ms=5, color=plots.PINK, label="no answer")
+    kinds = [kind for kind in (*OUTAGE_FAULTS, *MINOR_FAULTS) if any(fault.kind == kind for fault in faults)]
+    options = {"figsize": (12, 7), "sharex": True, "height_ratios": (1.2, 1)}
+    with plots.create_plot(path, 2, 1, **options) as (_, (above, below)):
+        for kind, colour in REQUEST_COLOURS.items():
+            successful = [request for request in requests if request.kind == kind and request.succeeded]
+            times_ms = [(request.ended_at - request.started_at) * 1000 for request in successful]
+            above.plot(
+                [request.ended_at for request in successful], times_ms, ".", ms=2.5, color=colour, label=kind
+            )
+        failed = [request for request in requests if not request.succeeded]
+        times_ms = [(request.ended_at - request.started_at) * 1000 for request in failed]
+        above.plot(
+            [request.ended_at for request in failed], times_ms, "x", ms=5, color=plots.PINK, label="no answer"
+        )
         above.set_yscale("log")
         above.yaxis.set_major_formatter(lambda value, _position: f"{value:g}")
         above.set_ylabel("milliseconds (log)")
         above.set_title("Calls: when each ended, and how long it took")
         above.legend(ncols=4, loc="lower right", bbox_to_anchor=(1, 1), borderaxespad=0.1)
         for row, kind in enumerate(kinds):
-            times = [fault for fault in faults if fault.kind == kind]
-            spans = [(fault.began, fault.ended - fault.began) for fault in times]
-            below.broken_barh(spans, (row - 0.35, 0.7), color=plots.ORANGE if kind in HARMS else plots.GREY)
-            if len(faults) <= MOST_NAMED:
-                for fault in times:
-                    below.text(fault.began, row, fault.who, fontsize=7, va="center", clip_on=True)
+            occurrences = [fault for fault in faults if fault.kind == kind]
+            spans = [(fault.started_at, fault.ended_at - fault.started_at) for fault in occurrences]
+            below.broken_barh(
+                spans, (row - 0.35, 0.7), color=plots.ORANGE if kind in OUTAGE_FAULTS else plots.GREY
+            )
+            if len(faults) <= MAX_LABELLED_FAULTS:
+                for fault in occurrences:
+                    below.text(fault.started_at, row, fault.victim, fontsize=7, va="center", clip_on=True)
         below.set_yticks(range(len(kinds)), kinds)
         below.invert_yaxis()
         below.set_xlabel("seconds")
         below.set_title("What went wrong, until all was well again")
 
 
-MOST_NAMED: Final = 60
+MAX_LABELLED_FAULTS: Final = 60
 """Maximum number of faults for which the plot labels the victims. More labels would overlap."""

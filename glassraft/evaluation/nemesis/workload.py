@@ -13,31 +13,31 @@ from typing import Any, Final, NamedTuple
 
 from glassraft.client.client import JobQueue
 from glassraft.errors import GlassraftError, OutcomeUnknown
-from glassraft.evaluation.harness.audit import Promises
-from glassraft.evaluation.harness.clients import Clients
-from glassraft.evaluation.harness.effect_store import RECORD
-from glassraft.evaluation.nemesis.cluster import Arena
+from glassraft.evaluation.harness.audit import SubmissionLog
+from glassraft.evaluation.harness.clients import ClientThreads
+from glassraft.evaluation.harness.effect_store import RECORD_EFFECT_TASK
+from glassraft.evaluation.nemesis.cluster import FaultTestbed
 from glassraft.evaluation.nemesis.register_model import READ, WRITE
 from glassraft.rpc.faults import Fault
 from glassraft.simulation.checks.linearizability import Operation
 
-READERS, STEADY, RESTLESS, SUBMITTERS = 2, 1, 2, 2
+READER_CLIENTS, STEADY_CLIENTS, ROAMING_CLIENTS, SUBMITTER_CLIENTS = 2, 1, 2, 2
 """Number of clients of each kind. Readers never write, so a deposed leader that cannot commit does not block them."""
 
-REGISTER_S: Final = 5.0
+REGISTER_LIFETIME_S: Final = 5.0
 """Seconds for which each register is used. Short histories keep the linearizability check fast."""
 
-TIMEOUT_S: Final = 4.0
+CLIENT_TIMEOUT_S: Final = 4.0
 """Client timeout in seconds. It is shorter than many faults, so that some requests have unknown outcomes."""
 
-MARGIN_S: Final = 1.0
+REQUEST_START_MARGIN_S: Final = 1.0
 """Seconds allowed between a client reading the clock and registering its request as in flight."""
 
-REGISTER_REST_S: Final = 0.03
-SUBMITTER_REST_S: Final = 0.15
-LEASE_S: Final = 3
-NEW_CLIENT: Final = 0.02
-NEW_RESTLESS_CLIENT: Final = 0.5
+REGISTER_PAUSE_S: Final = 0.03
+MEAN_SUBMIT_PAUSE_S: Final = 0.15
+JOB_LEASE_S: Final = 3
+RECONNECT_PROBABILITY: Final = 0.02
+ROAMING_RECONNECT_PROBABILITY: Final = 0.5
 """Probability that a roaming client reconnects to a random node after a request, forgetting the leader.
 
 As a result, some clients reach a new leader while others still use the old one.
@@ -46,106 +46,117 @@ As a result, some clients reach a new leader while others still use the old one.
 SUBMIT: Final = "submit"
 
 
-class Call(NamedTuple):
+class RequestRecord(NamedTuple):
     """One request as its client saw it. `succeeded` is False if it failed or its outcome is unknown."""
 
     client: str
     kind: str
-    began: float
-    ended: float
-    is_answered: bool
+    started_at: float
+    ended_at: float
+    succeeded: bool
 
 
-Use = Callable[[JobQueue, str, Random], float]
+ClientAction = Callable[[JobQueue, str, Random], float]
 """A function that sends one request as the named client, and returns the seconds to pause afterwards."""
 
 
-class Load:
+class Workload:
     """The clients of a run and their recorded history. Times are in seconds since the monotonic `started_at`."""
 
-    def __init__(self, arena: Arena, sink: str, seed: int, began: float) -> None:
-        self.promises = Promises()
-        self.registers: list[Operation] = []
-        self.calls: list[Call] = []
-        self._arena, self._sink, self._seed, self._began = arena, sink, seed, began
+    def __init__(self, testbed: FaultTestbed, sink: str, seed: int, started_at: float) -> None:
+        self.promises = SubmissionLog()
+        self.register_history: list[Operation] = []
+        self.requests: list[RequestRecord] = []
+        self._testbed, self._sink, self._seed, self._started_at = testbed, sink, seed, started_at
         self._stopped = threading.Event()
         self._lock = threading.Lock()
         self._last_value = self._last_mark = 0
-        self._under_way: dict[str, float] = {}
+        self._in_flight_since: dict[str, float] = {}
 
     @contextmanager
-    def going(self) -> Iterator[None]:
+    def run_clients(self) -> Iterator[None]:
         """Run the clients for the duration of the block."""
-        use = partial(self._use_register, (READ, WRITE))
-        kinds: list[tuple[Use, float]] = [(partial(self._use_register, (READ,)), NEW_CLIENT)] * READERS
-        kinds += [(use, NEW_CLIENT)] * STEADY + [(use, NEW_RESTLESS_CLIENT)] * RESTLESS
-        kinds += [(self._submit, NEW_CLIENT)] * SUBMITTERS
-        clients = Clients(len(kinds), enumerate(kinds, 1), lambda each: self._go_on(each[0], *each[1]))
+        read_or_write = partial(self._read_or_write_register, (READ, WRITE))
+        kinds: list[tuple[ClientAction, float]] = [
+            (partial(self._read_or_write_register, (READ,)), RECONNECT_PROBABILITY)
+        ] * READER_CLIENTS
+        kinds += [(read_or_write, RECONNECT_PROBABILITY)] * STEADY_CLIENTS + [
+            (read_or_write, ROAMING_RECONNECT_PROBABILITY)
+        ] * ROAMING_CLIENTS
+        kinds += [(self._submit_job, RECONNECT_PROBABILITY)] * SUBMITTER_CLIENTS
+        clients = ClientThreads(
+            len(kinds), enumerate(kinds, 1), lambda each: self._run_client(each[0], *each[1])
+        )
         try:
             yield
         finally:
             self._stopped.set()
             clients.join()
 
-    def _go_on(self, number: int, use: Use, renewal: float) -> None:
-        chance, name = Random(f"{self._seed} client {number}"), f"client {number}"
+    def _run_client(self, number: int, action: ClientAction, reconnect_probability: float) -> None:
+        random, name = Random(f"{self._seed} client {number}"), f"client {number}"
         while not self._stopped.is_set():
-            nodes = list(self._arena.config.addresses().values())
-            chance.shuffle(nodes)
-            with closing(JobQueue(nodes, timeout_s=TIMEOUT_S)) as queue:
-                while not self._stopped.wait(use(queue, name, chance)) and chance.random() > renewal:
+            nodes = list(self._testbed.config.addresses().values())
+            random.shuffle(nodes)
+            with closing(JobQueue(nodes, timeout_s=CLIENT_TIMEOUT_S)) as queue:
+                while (
+                    not self._stopped.wait(action(queue, name, random))
+                    and random.random() > reconnect_probability
+                ):
                     pass
 
-    def settled_until(self) -> float:
+    def history_complete_until(self) -> float:
         """Return a time such that every register operation that started before it has been recorded."""
-        return min([self._now() - MARGIN_S, *list(self._under_way.values())])
+        return min([self._now() - REQUEST_START_MARGIN_S, *list(self._in_flight_since.values())])
 
     def _now(self) -> float:
-        return time.monotonic() - self._began
+        return time.monotonic() - self._started_at
 
-    def _next(self, which: str) -> int:
+    def _increment_counter(self, attribute: str) -> int:
         with self._lock:
-            number: int = getattr(self, which) + 1
-            setattr(self, which, number)
+            number: int = getattr(self, attribute) + 1
+            setattr(self, attribute, number)
             return number
 
-    def _use_register(self, kinds: Sequence[str], queue: JobQueue, name: str, chance: Random) -> float:
+    def _read_or_write_register(
+        self, kinds: Sequence[str], queue: JobQueue, name: str, random: Random
+    ) -> float:
         """Read or write a register, and return the pause in seconds.
 
         An operation that definitely failed is left out of the history, so any effect of it counts as a violation.
         """
-        called_at = self._under_way[name] = self._now()
-        key = f"register-{int(called_at / REGISTER_S)}"
-        kind = chance.choice(kinds)
-        value = self._next("_last_value") if kind == WRITE else None
+        called_at = self._in_flight_since[name] = self._now()
+        key = f"register-{int(called_at / REGISTER_LIFETIME_S)}"
+        kind = random.choice(kinds)
+        value = self._increment_counter("_last_value") if kind == WRITE else None
         result, return_at, is_in_doubt = None, None, False
         try:
-            result = read(queue, key) if value is None else write(queue, key, value)
+            result = read_register(queue, key) if value is None else write_register(queue, key, value)
             return_at = self._now()
         except OutcomeUnknown:
             is_in_doubt = True
         except GlassraftError:
             pass
-        self.calls.append(Call(name, kind, called_at, self._now(), return_at is not None))
+        self.requests.append(RequestRecord(name, kind, called_at, self._now(), return_at is not None))
         if is_in_doubt or return_at is not None:
-            self.registers.append(Operation(name, called_at, return_at, kind, key, value, result))
-        self._under_way.pop(name)
-        return REGISTER_REST_S
+            self.register_history.append(Operation(name, called_at, return_at, kind, key, value, result))
+        self._in_flight_since.pop(name)
+        return REGISTER_PAUSE_S
 
-    def _submit(self, queue: JobQueue, name: str, chance: Random) -> float:
-        called_at, mark, job = self._now(), self._next("_last_mark"), None
+    def _submit_job(self, queue: JobQueue, name: str, random: Random) -> float:
+        called_at, mark, job = self._now(), self._increment_counter("_last_mark"), None
         try:
-            job = queue.submit(RECORD, self._sink, mark, lease=LEASE_S)
+            job = queue.submit(RECORD_EFFECT_TASK, self._sink, mark, lease=JOB_LEASE_S)
             self.promises.acknowledged[mark] = job
         except OutcomeUnknown:
             self.promises.unknown.add(mark)
         except GlassraftError:
-            self.promises.refused.add(mark)
-        self.calls.append(Call(name, SUBMIT, called_at, self._now(), job is not None))
-        return SUBMITTER_REST_S * 2 * chance.random()
+            self.promises.rejected.add(mark)
+        self.requests.append(RequestRecord(name, SUBMIT, called_at, self._now(), job is not None))
+        return MEAN_SUBMIT_PAUSE_S * 2 * random.random()
 
 
-def read(queue: JobQueue, key: str) -> int:
+def read_register(queue: JobQueue, key: str) -> int:
     """Return the register's value, or 0 if it has never been written."""
     try:
         settings: dict[str, Any] = queue.get_queue(key)["settings"]
@@ -156,6 +167,6 @@ def read(queue: JobQueue, key: str) -> int:
     return int(settings["max_running"])
 
 
-def write(queue: JobQueue, key: str, value: int) -> int:
+def write_register(queue: JobQueue, key: str, value: int) -> int:
     """Write the register, and return the value in the response."""
     return int(queue.set_queue(key, max_running=value)["max_running"])

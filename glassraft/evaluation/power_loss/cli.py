@@ -17,11 +17,11 @@ from glassraft.evaluation.harness.options import add_count, add_seed
 from glassraft.evaluation.power_loss import durability_checks, trials
 from glassraft.evaluation.power_loss.trials import Recordings, Trial
 from glassraft.simulation.world import sqlite_disks
-from glassraft.util.argparse_types import above_0
+from glassraft.util.argparse_types import positive_float
 from glassraft.util.progress_bar import Progress
 
 RUNS: Final = 3
-SECONDS: Final = 3.0
+DEFAULT_SIMULATED_S: Final = 3.0
 MAX_SECONDS: Final = 60.0
 """Maximum simulated seconds per run, because all of a run's writes are held in memory."""
 
@@ -31,9 +31,9 @@ MAX_REPORTED_VIOLATIONS: Final = 10
 """Maximum number of violations that are printed in full. Further ones are only counted."""
 
 
-def _up_to(maximum: float) -> Callable[[str], float]:
+def _make_bounded_float_parser(maximum: float) -> Callable[[str], float]:
     def parse(text: str) -> float:
-        if (number := above_0(text)) > maximum:
+        if (number := positive_float(text)) > maximum:
             raise argparse.ArgumentTypeError(f"at most {maximum:g}, not {text!r}")
         return number
 
@@ -43,53 +43,57 @@ def _up_to(maximum: float) -> Callable[[str], float]:
 def add_options(parser: argparse.ArgumentParser) -> None:
     add_count(parser, "--runs", RUNS, "clusters to record")
     add_seed(parser, "the first run; each further run adds 1")
-    seconds = f"simulated seconds per run (default {SECONDS:g})"
-    parser.add_argument("--seconds", type=_up_to(MAX_SECONDS), default=SECONDS, help=seconds)
+    seconds = f"simulated seconds per run (default {DEFAULT_SIMULATED_S:g})"
+    parser.add_argument(
+        "--seconds", type=_make_bounded_float_parser(MAX_SECONDS), default=DEFAULT_SIMULATED_S, help=seconds
+    )
     ways = "disk states to try after each step; 0.1 tries one after every tenth step (default 1)"
-    parser.add_argument("--ways", type=_up_to(MAX_DISK_STATES), default=1.0, help=ways)
+    parser.add_argument("--ways", type=_make_bounded_float_parser(MAX_DISK_STATES), default=1.0, help=ways)
     parser.add_argument("--keep", type=Path, metavar="FOLDER", help="keep the files of broken promises here")
 
 
 def run_command(options: argparse.Namespace) -> int:
-    durability_checks.short_logs()
-    tried, broken = 0, 0
-    folder = sqlite_disks.run_folder()
+    durability_checks.set_checkpoint_pages()
+    tried, violations = 0, 0
+    directory = sqlite_disks.create_run_directory()
     try:
         for seed in range(options.seed, options.seed + options.runs):
-            for trial in _play(seed, options, folder / f"{seed}"):
+            for trial in _run_seed(seed, options, directory / f"{seed}"):
                 tried += 1
-                if trial.broke:
-                    broken += 1
-                    _tell(f"seed {seed}, {trial}", broken, trial, options.keep)
+                if trial.violation:
+                    violations += 1
+                    _report_violation(f"seed {seed}, {trial}", violations, trial, options.keep)
     finally:
-        sqlite_disks.remove(folder)
-    verdict = f"{broken:,} times a node broke a promise" if broken else "each node went on as promised"
+        sqlite_disks.remove_run_directory(directory)
+    verdict = (
+        f"{violations:,} times a node broke a promise" if violations else "each node went on as promised"
+    )
     print(f"{tried:,} power failures: {verdict}")
-    return 1 if broken else 0
+    return 1 if violations else 0
 
 
-def _play(seed: int, options: argparse.Namespace, folder: Path) -> Iterator[Trial]:
+def _run_seed(seed: int, options: argparse.Namespace, directory: Path) -> Iterator[Trial]:
     """Record the workloads for one seed, and yield the result of each simulated power loss."""
-    folder.mkdir()
+    directory.mkdir()
     random = Random(seed)
-    cluster = trials.record_cluster(folder / "cluster", seed, options.seconds)
-    lives = trials.record_lives(folder / "lives", cluster, random)
-    node = trials.record_node(folder / "node")
+    cluster = trials.record_cluster(directory / "cluster", seed, options.seconds)
+    restarts = trials.record_restarts(directory / "lives", cluster, random)
+    node = trials.record_node(directory / "node")
     # Each restarted node continues alone with its own queue, so each forms its own group.
-    groups: list[Recordings] = [cluster, node, *({name: recording} for name, recording in lives.items())]
+    groups: list[Recordings] = [cluster, node, *({name: recording} for name, recording in restarts.items())]
     steps = sum(len(recording.steps) for group in groups for recording in group.values())
     with Progress(f"power failures of seed {seed}", round(steps * options.ways)) as progress:
         for group in groups:
-            for trial in trials.try_out(group, folder / "left", random, options.ways):
+            for trial in trials.run_trials(group, directory / "left", random, options.ways):
                 yield trial
                 progress.advance()
 
 
-def _tell(text: str, number: int, trial: Trial, keep: Path | None) -> None:
+def _report_violation(text: str, number: int, trial: Trial, keep: Path | None) -> None:
     """Print a violation. If `keep` is a directory, also save the surviving files there for inspection."""
     if number > MAX_REPORTED_VIOLATIONS:
         return
     if keep is not None:
-        trials.write(trial.moment, keep / f"{number}")
+        trials.write_surviving_files(trial.power_loss, keep / f"{number}")
         text = f"{text} ({keep / f'{number}'})"
     print(text)

@@ -16,10 +16,10 @@ SECTOR_BYTES: Final = 512
 PAGE_BYTES: Final = 4_096
 """Size in bytes of the pages that the operating system flushes to disk, in any order."""
 
-GRAINS: Final = (None, PAGE_BYTES, SECTOR_BYTES)
+LOSS_BLOCK_SIZES: Final = (None, PAGE_BYTES, SECTOR_BYTES)
 """The sizes of the units in which a file independently loses unsynced changes. None means the whole file."""
 
-LENGTH: Final = -1
+FILE_LENGTH_BLOCK: Final = -1
 """A pseudo block number that represents the length of a file."""
 
 
@@ -38,7 +38,7 @@ class Resize(NamedTuple):
     size: int
 
 
-class Link(NamedTuple):
+class CreateFile(NamedTuple):
     name: str
     file: int
 
@@ -57,7 +57,7 @@ class Remove(NamedTuple):
     name: str
 
 
-class Appear(NamedTuple):
+class CreateDirectory(NamedTuple):
     """The creation of the node's directory itself."""
 
 
@@ -65,22 +65,22 @@ class Sync(NamedTuple):
     """An fsync, which makes durable the changes to a file or directory that precede the timestamp `started_at`."""
 
     file: int
-    since: int
+    started_at: int
 
 
-NAMES: Final = 0
+NODE_DIRECTORY: Final = 0
 """A pseudo file number that represents the entries of the node's directory."""
 
-ABOVE: Final = -1
+PARENT_DIRECTORY: Final = -1
 """A pseudo file number that represents the parent directory, which holds the entry for the node's directory."""
 
-FIRST_FILES: Final = -2
+INITIAL_FILE_NUMBER: Final = -2
 """Number of the first file that exists initially. Further initial files count downwards from it."""
 
-BEFORE: Final = -1
+EARLIEST_TIMESTAMP: Final = -1
 """A timestamp that precedes every recorded step."""
 
-Change = Write | Resize | Link | Rename | Remove | Appear
+Change = Write | Resize | CreateFile | Rename | Remove | CreateDirectory
 
 
 @dataclass(slots=True)
@@ -91,31 +91,31 @@ class _File:
 
     def sync(self, since: int) -> None:
         while self.unsynced and self.unsynced[0][0] < since:
-            _change(self.synced, self.unsynced.pop(0)[1])
+            _apply_content_change(self.synced, self.unsynced.pop(0)[1])
 
-    def seen(self) -> bytes:
+    def visible_content(self) -> bytes:
         """Return the content that a process would read, including unsynced changes."""
         content = bytearray(self.synced)
         for _, change in self.unsynced:
-            _change(content, change)
+            _apply_content_change(content, change)
         return bytes(content)
 
-    def left(self, random: Random) -> bytes:
+    def sample_after_power_loss(self, random: Random) -> bytes:
         """Return a random content that the file could have after a power loss."""
         content = bytearray(self.synced)
-        grain, count = random.choice(GRAINS), len(self.unsynced)
-        if grain is None:
-            for _, change in self.unsynced[: _draw_moment(count, random)]:
-                _change(content, change)
+        block_size, count = random.choice(LOSS_BLOCK_SIZES), len(self.unsynced)
+        if block_size is None:
+            for _, change in self.unsynced[: _draw_surviving_count(count, random)]:
+                _apply_content_change(content, change)
             return bytes(content)
-        seen: dict[int, int] = {}
+        surviving: dict[int, int] = {}
         """Number of changes that survive in each block. The file's length counts as a block."""
         for number, (_, change) in enumerate(self.unsynced):
-            for place, piece in _pieces(change, grain):
-                if place not in seen:
-                    seen[place] = _draw_moment(count, random)
-                if number < seen[place]:
-                    _change(content, piece)
+            for block, piece in _split_into_blocks(change, block_size):
+                if block not in surviving:
+                    surviving[block] = _draw_surviving_count(count, random)
+                if number < surviving[block]:
+                    _apply_content_change(content, piece)
         return bytes(content)
 
 
@@ -123,86 +123,88 @@ class Disk:
     """A model of one directory with synced and unsynced changes. Timestamps are increasing integers."""
 
     def __init__(self, files: Mapping[str, bytes]) -> None:
-        self._names = {name: FIRST_FILES - number for number, name in enumerate(files)}
-        self._files = {file: _File(bytearray(files[name])) for name, file in self._names.items()}
-        self._unsynced_names: list[tuple[int, Link | Rename | Remove]] = []
-        self._appeared: int | None = None
+        self._synced_names = {name: INITIAL_FILE_NUMBER - number for number, name in enumerate(files)}
+        self._files = {file: _File(bytearray(files[name])) for name, file in self._synced_names.items()}
+        self._unsynced_names: list[tuple[int, CreateFile | Rename | Remove]] = []
+        self._unsynced_created_at: int | None = None
         """Timestamp of the directory's creation, or None once that is durable."""
 
     @property
-    def names(self) -> dict[str, int]:
+    def visible_names(self) -> dict[str, int]:
         """The file numbers by name as a process sees them, including unsynced directory changes."""
-        names = dict(self._names)
+        names = dict(self._synced_names)
         for _, change in self._unsynced_names:
-            _rename(names, change)
+            _apply_name_change(names, change)
         return names
 
-    def seen(self) -> dict[str, bytes]:
+    def visible_files(self) -> dict[str, bytes]:
         """Return the contents by file name as a process would read them, including unsynced changes."""
-        return {name: self._files[file].seen() for name, file in self.names.items()}
+        return {name: self._files[file].visible_content() for name, file in self.visible_names.items()}
 
     def copy(self) -> "Disk":
         """Return a copy for use by a later process, with all unsynced changes dated before that process's steps."""
         disk = deepcopy(self)
-        disk._unsynced_names = [(BEFORE, change) for _, change in self._unsynced_names]
-        disk._appeared = None if self._appeared is None else BEFORE
+        disk._unsynced_names = [(EARLIEST_TIMESTAMP, change) for _, change in self._unsynced_names]
+        disk._unsynced_created_at = None if self._unsynced_created_at is None else EARLIEST_TIMESTAMP
         for file in disk._files.values():
-            file.unsynced = [(BEFORE, change) for _, change in file.unsynced]
+            file.unsynced = [(EARLIEST_TIMESTAMP, change) for _, change in file.unsynced]
         return disk
 
-    def change(self, moment: int, change: Change) -> None:
+    def apply_change(self, timestamp: int, change: Change) -> None:
         """Apply a change, which a power loss may undo until it is synced."""
         if isinstance(change, Write | Resize):
-            self._files[change.file].unsynced.append((moment, change))
+            self._files[change.file].unsynced.append((timestamp, change))
             return
-        if isinstance(change, Appear):
-            self._appeared = moment
+        if isinstance(change, CreateDirectory):
+            self._unsynced_created_at = timestamp
             return
-        if isinstance(change, Link):
+        if isinstance(change, CreateFile):
             self._files[change.file] = _File()
-        self._unsynced_names.append((moment, change))
+        self._unsynced_names.append((timestamp, change))
 
     def sync(self, sync: Sync) -> None:
         """Make the changes that an fsync covers durable."""
-        if sync.file == ABOVE:
-            if self._appeared is not None and self._appeared < sync.since:
-                self._appeared = None
+        if sync.file == PARENT_DIRECTORY:
+            if self._unsynced_created_at is not None and self._unsynced_created_at < sync.started_at:
+                self._unsynced_created_at = None
             return
-        if sync.file != NAMES:
-            self._files[sync.file].sync(sync.since)
+        if sync.file != NODE_DIRECTORY:
+            self._files[sync.file].sync(sync.started_at)
             return
-        while self._unsynced_names and self._unsynced_names[0][0] < sync.since:
-            _rename(self._names, self._unsynced_names.pop(0)[1])
+        while self._unsynced_names and self._unsynced_names[0][0] < sync.started_at:
+            _apply_name_change(self._synced_names, self._unsynced_names.pop(0)[1])
 
-    def left(self, random: Random) -> dict[str, bytes]:
+    def sample_after_power_loss(self, random: Random) -> dict[str, bytes]:
         """Return the contents by file name for one randomly chosen outcome of a power loss."""
-        if self._appeared is not None and random.random() < 0.5:
+        if self._unsynced_created_at is not None and random.random() < 0.5:
             return {}
-        names, count = dict(self._names), len(self._unsynced_names)
-        in_order = _draw_moment(count, random) if random.random() < 0.5 else None
+        names, count = dict(self._synced_names), len(self._unsynced_names)
+        in_order = _draw_surviving_count(count, random) if random.random() < 0.5 else None
         for number, (_, change) in enumerate(self._unsynced_names):
             if number < in_order if in_order is not None else random.random() < 0.5:
-                _rename(names, change)
-        return {name: self._files[file].left(random) for name, file in sorted(names.items())}
+                _apply_name_change(names, change)
+        return {
+            name: self._files[file].sample_after_power_loss(random) for name, file in sorted(names.items())
+        }
 
 
-def _draw_moment(changes: int, random: Random) -> int:
+def _draw_surviving_count(changes: int, random: Random) -> int:
     """Return a random number of changes that survive: none, all, or any prefix."""
     return random.choice((0, changes, random.randint(0, changes)))
 
 
-def _pieces(change: Write | Resize, grain: int) -> Iterator[tuple[int, Write | Resize]]:
+def _split_into_blocks(change: Write | Resize, block_size: int) -> Iterator[tuple[int, Write | Resize]]:
     """Split a change at block boundaries, and yield (block number, partial change)."""
     if isinstance(change, Resize):
-        yield LENGTH, change
+        yield FILE_LENGTH_BLOCK, change
         return
     file, offset, data = change
-    for place in range(offset // grain, (offset + len(data) - 1) // grain + 1):
-        begin, end = max(offset, place * grain), (place + 1) * grain
-        yield place, Write(file, begin, data[begin - offset : end - offset])
+    for block in range(offset // block_size, (offset + len(data) - 1) // block_size + 1):
+        start, end = max(offset, block * block_size), (block + 1) * block_size
+        yield block, Write(file, start, data[start - offset : end - offset])
 
 
-def _change(content: bytearray, change: Write | Resize) -> None:
+def _apply_content_change(content: bytearray, change: Write | Resize) -> None:
     if isinstance(change, Resize):
         del content[change.size :]
         content.extend(bytes(change.size - len(content)))
@@ -211,7 +213,7 @@ def _change(content: bytearray, change: Write | Resize) -> None:
     content[change.offset : change.offset + len(change.data)] = change.data
 
 
-def _rename(names: dict[str, int], change: Link | Rename | Remove) -> None:
+def _apply_name_change(names: dict[str, int], change: CreateFile | Rename | Remove) -> None:
     if isinstance(change, Remove):
         names.pop(change.name, None)
         return

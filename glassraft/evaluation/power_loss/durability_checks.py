@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from pathlib import Path
 from typing import Final, NamedTuple
 
-from glassraft.evaluation.power_loss.strace import SAID
+from glassraft.evaluation.power_loss.strace import GUARANTEE_LOG_SUFFIX
 from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.raft.messages import Entry, LogPosition
 from glassraft.raft.ready import HardState
@@ -16,38 +16,40 @@ from glassraft.storage.node_files import NodeFiles
 
 CHECKPOINT_PAGES: Final = 50
 
-LENGTHENED_PAGES: Final = 100
+MIN_PREALLOCATED_WAL_PAGES: Final = 100
 """The smallest checkpoint size, in pages, at which a starting node preallocates the Raft file's write-ahead log."""
 
-NO_END: Final = 1 << 62
+MAX_LOG_INDEX: Final = 1 << 62
 """An index that is higher than that of any log entry."""
 
 
-def short_logs(pages: int = CHECKPOINT_PAGES) -> None:
+def set_checkpoint_pages(pages: int = CHECKPOINT_PAGES) -> None:
     """Make SQLite checkpoint its write-ahead logs every `pages` pages, so that even a short run has checkpoints."""
     raft_store.CHECKPOINT_PAGES = pages
     queue_store.CHECKPOINT_PAGES = pages
 
 
-class Place(NamedTuple):
+class NodePaths(NamedTuple):
     """The initial paths of a node's Raft file and queue file."""
 
     raft_file: Path
     queue_file: Path
 
 
-def place_of(folder: Path, identity: Identity) -> Place:
+def get_node_paths(directory: Path, identity: Identity) -> NodePaths:
     stem = f"node-{identity.node_id}"
-    return Place(folder / f"{stem}.raft.db", folder / f"{stem}.queue.db")
+    return NodePaths(directory / f"{stem}.raft.db", directory / f"{stem}.queue.db")
 
 
-def identity_of(node_id: int, servers: int, cluster: str = "") -> Identity:
+def make_identity(node_id: int, servers: int, cluster: str = "") -> Identity:
     """Return the identity of a node in the recorded cluster. `cluster` distinguishes the clusters that succeed it."""
     members = {id: f"sim:{id}" for id in range(1, servers + 1)}
     return Identity(f"{VERSION}-{cluster}", "simulation", node_id, members)
 
 
-def described(hard_state: HardState, base: LogPosition, queue_file: str, entries: Sequence[Entry]) -> str:
+def describe_state(
+    hard_state: HardState, base: LogPosition, queue_file: str, entries: Sequence[Entry]
+) -> str:
     """Summarise the term, vote, log and queue file name in a line that differs if any of them differs."""
     content = hashlib.sha256(repr([tuple(entry) for entry in entries]).encode()).hexdigest()[:16]
     return (
@@ -56,30 +58,30 @@ def described(hard_state: HardState, base: LogPosition, queue_file: str, entries
     )
 
 
-def found_in(files: NodeFiles) -> str:
+def describe_stored_state(files: NodeFiles) -> str:
     """Summarise the durable state in a node's open files, in the format of `describe_state`."""
     store = files.raft
-    return described(store.hard_state, store.base, store.queue_file, store.read(1, NO_END))
+    return describe_state(store.hard_state, store.base, store.queue_file, store.read(1, MAX_LOG_INDEX))
 
 
-class Teller:
+class GuaranteeLog:
     """An unbuffered log of a node's guarantees, written as they are made. Its first line identifies the node."""
 
-    def __init__(self, folder: Path, identity: Identity) -> None:
-        self._file = folder.with_name(f"{folder.name}{SAID}").open("wb", buffering=0)
-        self._say({"node": [identity.node_id, identity.cluster, dict(identity.members)]})
+    def __init__(self, directory: Path, identity: Identity) -> None:
+        self._file = directory.with_name(f"{directory.name}{GUARANTEE_LOG_SUFFIX}").open("wb", buffering=0)
+        self._write_record({"node": [identity.node_id, identity.cluster, dict(identity.members)]})
 
-    def durable(self, what: str) -> None:
+    def log_durable(self, state: str) -> None:
         """Log that a state, in the format of `describe_state`, is durable and may be revealed to other nodes."""
-        self._say({"durable": what})
+        self._write_record({"durable": state})
 
-    def applied(self, index: int, digest: str) -> None:
+    def log_applied(self, index: int, digest: str) -> None:
         """Log that the entries up to `index` are applied, so that their results may be sent to clients."""
-        self._say({"applied": [index, digest]})
+        self._write_record({"applied": [index, digest]})
 
-    def acknowledged(self, job: str) -> None:
+    def log_acknowledged(self, job: str) -> None:
         """Log that the submission of a job was acknowledged to a client."""
-        self._say({"job": job})
+        self._write_record({"job": job})
 
-    def _say(self, what: dict[str, object]) -> None:
-        self._file.write(json.dumps(what).encode() + b"\n")
+    def _write_record(self, record: dict[str, object]) -> None:
+        self._file.write(json.dumps(record).encode() + b"\n")

@@ -19,61 +19,75 @@ from glassraft.raft.ready import HardState
 from glassraft.storage import node_files, recovery
 from glassraft.storage.identity import Identity
 from glassraft.storage.node_files import NodeFiles
-from glassraft.storage.restoring import Copied
-from glassraft.storage.snapshot_file import SnapshotNames
+from glassraft.storage.restoring import StagedRestore
+from glassraft.storage.snapshot_file import SnapshotPaths
 
-AT_MS: Final = 1_800_000_000_000
+NEW_CLUSTER_TIME_MS: Final = 1_800_000_000_000
 """The fixed cluster time, in milliseconds, at which recovered and restored clusters start."""
 
 
-def start(
-    place: durability_checks.Place, identity: Identity, says: durability_checks.Teller, backup: Path
+def start_and_compact(
+    paths: durability_checks.NodePaths,
+    identity: Identity,
+    guarantees: durability_checks.GuaranteeLog,
+    backup: Path,
 ) -> None:
     """Open the node's files, append an entry in a new term, apply and compact the log, and close the files."""
-    with closing(node_files.open_files(place.raft_file, identity)) as files:
-        says.durable(durability_checks.found_in(files))
+    with closing(node_files.open_files(paths.raft_file, identity)) as files:
+        guarantees.log_durable(durability_checks.describe_stored_state(files))
         term, last = files.raft.hard_state.term + 1, files.log.last_index + 1
         files.raft.save(HardState(term, identity.node_id), None, [Entry(last, term, "noop", "")])
-        says.durable(durability_checks.found_in(files))
+        guarantees.log_durable(durability_checks.describe_stored_state(files))
         _apply_all(files, last)
-        says.applied(last, files.queue.machine.digest)
+        guarantees.log_applied(last, files.queue.machine.digest)
         files.queue.sync()
         files.raft.compact(LogPosition(term, last))
-        says.durable(durability_checks.found_in(files))
+        guarantees.log_durable(durability_checks.describe_stored_state(files))
 
 
-def start_again(
-    place: durability_checks.Place, identity: Identity, says: durability_checks.Teller, backup: Path
+def restart_after_kill(
+    paths: durability_checks.NodePaths,
+    identity: Identity,
+    guarantees: durability_checks.GuaranteeLog,
+    backup: Path,
 ) -> None:
     """Run `start_and_compact` after a kill, skipping preallocation of the write-ahead log so that opening writes
     nothing.
     """
-    durability_checks.short_logs(1)
+    durability_checks.set_checkpoint_pages(1)
     try:
-        start(place, identity, says, backup)
+        start_and_compact(paths, identity, guarantees, backup)
     finally:
-        durability_checks.short_logs(durability_checks.LENGTHENED_PAGES)
+        durability_checks.set_checkpoint_pages(durability_checks.MIN_PREALLOCATED_WAL_PAGES)
 
 
-def go_on_alone(
-    place: durability_checks.Place, identity: Identity, says: durability_checks.Teller, backup: Path
+def recover_as_single_node(
+    paths: durability_checks.NodePaths,
+    identity: Identity,
+    guarantees: durability_checks.GuaranteeLog,
+    backup: Path,
 ) -> None:
     """Turn a surviving node into a new single-node cluster, as node/recovery.py does after it has queried the peers."""
-    with closing(node_files.open_files(place.raft_file, identity)) as files:
-        says.durable(durability_checks.found_in(files))
+    with closing(node_files.open_files(paths.raft_file, identity)) as files:
+        guarantees.log_durable(durability_checks.describe_stored_state(files))
         _apply_all(files, files.log.last_index)
-        new = durability_checks.identity_of(identity.node_id, 1, "successor")
-        base, queue_file = recovery.copy_queue(files.queue.path, SnapshotNames(place.raft_file), new, AT_MS)
-        files.raft.go_on_alone(new, base, queue_file)
-    _say_what_is_there(place, identity, says)
+        new = durability_checks.make_identity(identity.node_id, 1, "successor")
+        base, queue_file = recovery.copy_queue(
+            files.queue.path, SnapshotPaths(paths.raft_file), new, NEW_CLUSTER_TIME_MS
+        )
+        files.raft.force_new_cluster(new, base, queue_file)
+    _log_stored_state(paths, identity, guarantees)
 
 
-def restore(
-    place: durability_checks.Place, identity: Identity, says: durability_checks.Teller, backup: Path
+def restore_from_backup(
+    paths: durability_checks.NodePaths,
+    identity: Identity,
+    guarantees: durability_checks.GuaranteeLog,
+    backup: Path,
 ) -> None:
     """Initialise a new node from a backup, as node/bootstrap_server.py does."""
-    Copied(backup, *place).finish(identity, AT_MS)
-    _say_what_is_there(place, identity, says)
+    StagedRestore(backup, *paths).finish(identity, NEW_CLUSTER_TIME_MS)
+    _log_stored_state(paths, identity, guarantees)
 
 
 def _apply_all(files: NodeFiles, last: int) -> None:
@@ -81,35 +95,37 @@ def _apply_all(files: NodeFiles, last: int) -> None:
     files.queue.commit()
 
 
-def _say_what_is_there(
-    place: durability_checks.Place, identity: Identity, says: durability_checks.Teller
+def _log_stored_state(
+    paths: durability_checks.NodePaths, identity: Identity, guarantees: durability_checks.GuaranteeLog
 ) -> None:
-    with closing(node_files.open_files(place.raft_file, replace(identity, cluster_id=""))) as files:
-        says.durable(durability_checks.found_in(files))
+    with closing(node_files.open_files(paths.raft_file, replace(identity, cluster_id=""))) as files:
+        guarantees.log_durable(durability_checks.describe_stored_state(files))
 
 
-NEW: Final = "is restored.n1.0"
+RESTORED_DIRECTORY: Final = "is restored.n1.0"
 """Name of the directory for the restored node. It is the only directory that does not exist beforehand."""
 
-LIVES: Final[
-    Mapping[str, Callable[[durability_checks.Place, Identity, durability_checks.Teller, Path], None]]
+LIFECYCLE_CASES: Final[
+    Mapping[
+        str, Callable[[durability_checks.NodePaths, Identity, durability_checks.GuaranteeLog, Path], None]
+    ]
 ] = {
-    "starts": start,
-    "starts again": start_again,
-    "goes on alone": go_on_alone,
-    "is restored": restore,
+    "starts": start_and_compact,
+    "starts again": restart_after_kill,
+    "goes on alone": recover_as_single_node,
+    "is restored": restore_from_backup,
 }
 
 
 def main(root: Path, servers: int, backup: Path) -> None:
     """Run the case of each node directory under `root`, one after another."""
-    for folder in [*sorted(root.iterdir()), root / NEW]:
-        life, node, _ = folder.name.split(".")
-        identity = durability_checks.identity_of(int(node.removeprefix("n")), servers)
-        place = durability_checks.place_of(folder, identity)
-        LIVES[life](place, identity, durability_checks.Teller(folder, identity), backup)
+    for directory in [*sorted(root.iterdir()), root / RESTORED_DIRECTORY]:
+        case, node, _ = directory.name.split(".")
+        identity = durability_checks.make_identity(int(node.removeprefix("n")), servers)
+        paths = durability_checks.get_node_paths(directory, identity)
+        LIFECYCLE_CASES[case](paths, identity, durability_checks.GuaranteeLog(directory, identity), backup)
 
 
 if __name__ == "__main__":
-    durability_checks.short_logs(durability_checks.LENGTHENED_PAGES)
+    durability_checks.set_checkpoint_pages(durability_checks.MIN_PREALLOCATED_WAL_PAGES)
     main(Path(sys.argv[1]), int(sys.argv[2]), Path(sys.argv[3]))

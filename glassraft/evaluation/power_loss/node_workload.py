@@ -20,40 +20,42 @@ from glassraft.config import load
 from glassraft.evaluation.power_loss import durability_checks
 from glassraft.storage.identity import Identity
 from glassraft.supervisor import wait_for_leader
-from glassraft.supervisor.local_cluster import KEEP_NOTHING_FREE, LEADER_TIMEOUT_S, free_ports
-from glassraft.util.paths import PROGRAMS
+from glassraft.supervisor.local_cluster import LEADER_TIMEOUT_S, NO_DISK_RESERVE, find_free_ports
+from glassraft.util.paths import SCRIPTS_DIR
 
-CLIENTS: Final = 4
-JOBS: Final = 60
+CLIENT_THREADS: Final = 4
+JOB_COUNT: Final = 60
 
-CLUSTER: Final = "recorded"
+CLUSTER_NAME: Final = "recorded"
 
 
-def main(folder: Path) -> None:
+def main(directory: Path) -> None:
     """Run the node and submit all jobs, then exit without a clean shutdown, as if the process were killed."""
-    beside = folder.with_name(f"{folder.name}-beside")
-    beside.mkdir()
-    (port,) = free_ports(1)
+    untracked = directory.with_name(f"{directory.name}-beside")
+    untracked.mkdir()
+    (port,) = find_free_ports(1)
     config = {
-        "cluster": CLUSTER,
+        "cluster": CLUSTER_NAME,
         "nodes": [{"id": 1, "host": "127.0.0.1", "port": port}],
-        "folders": {"data": f"{folder / 'n1'}", "logs": f"{beside}"},
-        "disk": KEEP_NOTHING_FREE,
+        "folders": {"data": f"{directory / 'n1'}", "logs": f"{untracked}"},
+        "disk": NO_DISK_RESERVE,
     }
-    file = beside / "config.json"
+    file = untracked / "config.json"
     file.write_text(json.dumps(config), encoding="utf-8")
-    says = durability_checks.Teller(folder / "n1", Identity("", CLUSTER, 1, {1: f"127.0.0.1:{port}"}))
-    threading.Thread(target=_submit_all, args=(file, says), daemon=True).start()
-    sys.path.insert(0, str(PROGRAMS))
+    guarantees = durability_checks.GuaranteeLog(
+        directory / "n1", Identity("", CLUSTER_NAME, 1, {1: f"127.0.0.1:{port}"})
+    )
+    threading.Thread(target=_submit_all, args=(file, guarantees), daemon=True).start()
+    sys.path.insert(0, str(SCRIPTS_DIR))
     sys.argv[1:] = ["--config", f"{file}", "--id", "1", "--new"]
     sys.exit(importlib.import_module("node").main())
 
 
-def _submit_all(config: Path, says: durability_checks.Teller) -> None:
+def _submit_all(config: Path, guarantees: durability_checks.GuaranteeLog) -> None:
     try:
         wait_for_leader(load(config), LEADER_TIMEOUT_S)
-        with JobQueue(config) as queue, ThreadPoolExecutor(CLIENTS) as clients:
-            for _ in clients.map(lambda number: _submit(queue, number, says), range(JOBS)):
+        with JobQueue(config) as queue, ThreadPoolExecutor(CLIENT_THREADS) as clients:
+            for _ in clients.map(lambda number: _submit(queue, number, guarantees), range(JOB_COUNT)):
                 pass
     except BaseException:
         traceback.print_exc()
@@ -61,10 +63,10 @@ def _submit_all(config: Path, says: durability_checks.Teller) -> None:
     os._exit(0)
 
 
-def _submit(queue: JobQueue, number: int, says: durability_checks.Teller) -> None:
-    says.acknowledged(queue.submit("nothing", number).id)
+def _submit(queue: JobQueue, number: int, guarantees: durability_checks.GuaranteeLog) -> None:
+    guarantees.log_acknowledged(queue.submit("nothing", number).id)
 
 
 if __name__ == "__main__":
-    durability_checks.short_logs()
+    durability_checks.set_checkpoint_pages()
     main(Path(sys.argv[1]))

@@ -25,14 +25,14 @@ from glassraft.simulation import settings
 from glassraft.simulation.faults import kinds, plan
 from glassraft.simulation.world import sqlite_disks
 from glassraft.simulation.world.clock import NodeClock
-from glassraft.simulation.world.components import REAL
+from glassraft.simulation.world.components import REAL_COMPONENTS
 from glassraft.simulation.world.node import Node
-from glassraft.simulation.world.raft_disk import Effect
-from glassraft.simulation.world.snapshots import OwnTime
+from glassraft.simulation.world.raft_disk import EffectHook
+from glassraft.simulation.world.snapshots import BackgroundTasks
 from glassraft.simulation.world.world import World
 from glassraft.storage.identity import Identity
 
-KINDS: Final = (
+FAULT_KINDS: Final = (
     kinds.Crash.draw,
     kinds.CutTurn.draw,
     kinds.Isolate.draw,
@@ -44,20 +44,20 @@ KINDS: Final = (
 """The faults to inject, chosen to exercise the log with elections, truncations, snapshots and membership changes."""
 
 
-class TellingDisk(sqlite_disks.FileDisk):
+class GuaranteeLoggingDisk(sqlite_disks.FileDisk):
     """A Raft disk that logs its state as a guarantee after each durable write. The state is taken from memory."""
 
-    def __init__(self, folder: Path, identity: Identity, effect: Effect) -> None:
-        self.says = durability_checks.Teller(folder, identity)
-        self.beside: list[Thread] = []
+    def __init__(self, directory: Path, identity: Identity, effect: EffectHook) -> None:
+        self.guarantees = durability_checks.GuaranteeLog(directory, identity)
+        self.background_threads: list[Thread] = []
         """The background threads that are running alongside the Ready loop."""
-        super().__init__(folder, identity, effect, lambda: False)
-        self._say()
+        super().__init__(directory, identity, effect, lambda: False)
+        self._log_durable_state()
 
-    def _say(self) -> None:
+    def _log_durable_state(self) -> None:
         contents = self.contents
-        self.says.durable(
-            durability_checks.described(
+        self.guarantees.log_durable(
+            durability_checks.describe_state(
                 contents.hard_state, contents.base, contents.queue_file, contents.entries
             )
         )
@@ -65,12 +65,12 @@ class TellingDisk(sqlite_disks.FileDisk):
     def open(self) -> Log:
         """Open the log, and declare durable whatever an interrupted process had saved last."""
         log = super().open()
-        self._say()
+        self._log_durable_state()
         return log
 
     def save(self, hard_state: HardState | None, truncate_from: int | None, entries: Sequence[Entry]) -> None:
         super().save(hard_state, truncate_from, entries)
-        self._say()
+        self._log_durable_state()
 
     def install(
         self,
@@ -82,31 +82,31 @@ class TellingDisk(sqlite_disks.FileDisk):
         configuration: str,
     ) -> None:
         super().install(hard_state, truncate_from, entries, installation, queue_file, configuration)
-        self._say()
+        self._log_durable_state()
 
     def compact(self, base: LogPosition) -> None:
         super().compact(base)
-        self._say()
+        self._log_durable_state()
 
     def stop(self, random: Random, *, power: bool) -> None:
         """Close the file cleanly. The effects of a power loss are simulated later, during replay."""
-        for thread in self.beside:
+        for thread in self.background_threads:
             thread.join()
-        self._unsynced_over = None
+        self._rollback_contents = None
         self.files.raft.close()
 
 
-class TellingQueue(sqlite_disks.FileQueue):
+class GuaranteeLoggingQueue(sqlite_disks.FileQueue):
     """A queue store that logs the state machine's digest as a guarantee after each applied entry."""
 
-    def __init__(self, disk: TellingDisk, effect: Effect) -> None:
+    def __init__(self, disk: GuaranteeLoggingDisk, effect: EffectHook) -> None:
         super().__init__(disk, effect)
-        self._says = disk.says
+        self._guarantees = disk.guarantees
 
     def apply(self, entries: Sequence[Entry]) -> list[Outcome]:
         """Apply the entries and log the digest. A simulated node passes one entry at a time."""
         outcomes = super().apply(entries)
-        self._says.applied(self.machine.applied_index, self.machine.digest)
+        self._guarantees.log_applied(self.machine.applied_index, self.machine.digest)
         return outcomes
 
     def sync(self) -> None:
@@ -120,63 +120,70 @@ class TellingQueue(sqlite_disks.FileQueue):
         self.connection.close()
 
 
-class BesideTurns(OwnTime):
+class ThreadedBackgroundWork(BackgroundTasks):
     """A runner of background work on real threads, so that the work overlaps the Ready loop as in a real node."""
 
-    def __init__(self, node: Node, disk: TellingDisk) -> None:
+    def __init__(self, node: Node, disk: GuaranteeLoggingDisk) -> None:
         super().__init__(node)
-        self._beside = disk.beside
+        self._threads = disk.background_threads
 
-    def _begin(self) -> None:
+    def _start_task(self) -> None:
         """Start the next task on a thread, which is joined when the simulation completes the task."""
-        work = self._waiting[0]
-        came: list[Input | None] = []
-        thread = Thread(target=lambda: came.append(work()))
+        work = self._tasks[0]
+        results: list[Input | None] = []
+        thread = Thread(target=lambda: results.append(work()))
 
-        def end() -> Input | None:
+        def join_thread() -> Input | None:
             thread.join()
-            self._beside.remove(thread)
-            return came[0]
+            self._threads.remove(thread)
+            return results[0]
 
-        self._waiting[0] = end
-        self._beside.append(thread)
+        self._tasks[0] = join_thread
+        self._threads.append(thread)
         thread.start()
-        super()._begin()
+        super()._start_task()
 
 
-class Snapshots(sqlite_disks.FileSnapshots):
+class ThreadedSnapshots(sqlite_disks.FileSnapshots):
     """The snapshot manager for one incarnation of a node, with its slow work on background threads."""
 
-    def __init__(self, node: Node, disk: TellingDisk, queue: TellingQueue) -> None:
+    def __init__(self, node: Node, disk: GuaranteeLoggingDisk, queue: GuaranteeLoggingQueue) -> None:
         super().__init__(node, disk, queue)
-        self._later = BesideTurns(node, disk).later
+        self._run_in_background = ThreadedBackgroundWork(node, disk).submit_task
 
 
-def make_node(folder: Path, world: World, id: int, clock: NodeClock, random: Random) -> Node:
+def make_node(directory: Path, world: World, id: int, clock: NodeClock, random: Random) -> Node:
     """Create a simulated node that logs its guarantees."""
 
     def effect(name: str) -> None:
-        node.effect(name)
+        node.before_effect(name)
 
-    disk = TellingDisk(folder / f"n{id}", durability_checks.identity_of(id, len(world.members)), effect)
-    queue = TellingQueue(disk, effect)
-    node = Node(world, id, clock, random, disk, queue, lambda node: Snapshots(node, disk, queue))
+    disk = GuaranteeLoggingDisk(
+        directory / f"n{id}", durability_checks.make_identity(id, len(world.host_ids)), effect
+    )
+    queue = GuaranteeLoggingQueue(disk, effect)
+    node = Node(world, id, clock, random, disk, queue, lambda node: ThreadedSnapshots(node, disk, queue))
     return node
 
 
-def play(folder: Path, seed: str, seconds: float) -> None:
+def run_simulation(directory: Path, seed: str, seconds: float) -> None:
     """Simulate a fault phase of `seconds` simulated seconds, followed by a recovery phase."""
     random = Random(seed)
-    drawn = replace(settings.draw(random, 3), client_widths=(4, 4), client_gap_s=0.05, client_loss=0.0)
-    world = World(seed, drawn, REAL, lambda *node: make_node(folder, *node))
-    (storm,) = plan.draw(random, (seconds,), KINDS, only=True)
-    world.play(storm.faults)
-    world.run(storm.lasts_s)
+    drawn = replace(
+        settings.draw_settings(random, 3),
+        client_concurrency=(4, 4),
+        client_interval_s=0.05,
+        client_loss_rate=0.0,
+    )
+    world = World(seed, drawn, REAL_COMPONENTS, lambda *node: make_node(directory, *node))
+    (phase,) = plan.draw_schedule(random, (seconds,), FAULT_KINDS, exclusive=True)
+    world.start_fault_phase(phase.faults)
+    world.run(phase.duration_s)
     world.heal()
     world.run(1.0)
 
 
 if __name__ == "__main__":
-    durability_checks.short_logs()
-    play(Path(sys.argv[1]), sys.argv[2], float(sys.argv[3]))
+    durability_checks.set_checkpoint_pages()
+    run_simulation(Path(sys.argv[1]), sys.argv[2], float(sys.argv[3]))
     os._exit(0)  # Exit without a clean shutdown, as if the nodes were killed.

@@ -19,12 +19,12 @@ from typing import Any, Final, NamedTuple
 
 from glassraft.errors import GlassraftError
 from glassraft.evaluation.power_loss.disk_model import (
-    ABOVE,
-    NAMES,
-    Appear,
+    NODE_DIRECTORY,
+    PARENT_DIRECTORY,
     Change,
+    CreateDirectory,
+    CreateFile,
     Disk,
-    Link,
     Remove,
     Rename,
     Resize,
@@ -32,50 +32,50 @@ from glassraft.evaluation.power_loss.disk_model import (
     Write,
 )
 
-SAID: Final = ".said"
+GUARANTEE_LOG_SUFFIX: Final = ".said"
 """Suffix of the file in which a node logs its guarantees, next to the node's directory."""
 
-NOT_KEPT: Final = "-shm"
+SHARED_MEMORY_SUFFIX: Final = "-shm"
 """Suffix of SQLite's shared-memory files. They are ignored, because SQLite rebuilds them on the first open."""
 
-CALLS: Final = (
+MODELLED_SYSCALLS: Final = (
     "open openat creat close lseek write pwrite64 ftruncate fsync fdatasync "
     "rename renameat renameat2 unlink unlinkat mkdir mkdirat"
 )
-NOT_READ: Final = "writev pwritev pwritev2 fallocate sendfile"
+UNSUPPORTED_SYSCALLS: Final = "writev pwritev pwritev2 fallocate sendfile"
 """System calls that modify files but are not modelled. A recording that uses one on a node's file is rejected."""
 
-LONGEST_STRING: Final = 1 << 24
+MAX_STRING_BYTES: Final = 1 << 24
 """Maximum length in bytes of a string argument in the trace. strace truncates longer ones."""
 
-UNFINISHED: Final = "<unfinished ...>"
-CALL: Final = re.compile(r"(\w+)\((.*)\) += (-?\d+)")
+UNFINISHED_MARKER: Final = "<unfinished ...>"
+SYSCALL_PATTERN: Final = re.compile(r"(\w+)\((.*)\) += (-?\d+)")
 
 NO_DISKS: Final[Mapping[str, Disk]] = MappingProxyType({})
 
 
-class NotRecorded(GlassraftError):
+class RecordingError(GlassraftError):
     """Recording failed: strace is missing or not permitted, or the process failed or used an unsupported call."""
 
 
-class Said(NamedTuple):
+class Guarantee(NamedTuple):
     """A guarantee that the recorded process logged, as a parsed JSON object."""
 
-    what: Any
+    data: Any
 
 
-class Step(NamedTuple):
+class RecordedStep(NamedTuple):
     """One recorded file operation or guarantee, with its logical timestamp (a line number in the trace)."""
 
-    moment: int
-    what: Change | Sync | Said
+    timestamp: int
+    operation: Change | Sync | Guarantee
 
 
-class Call(NamedTuple):
+class Syscall(NamedTuple):
     """A successful system call, with the trace lines at which it started and ended."""
 
-    began: int
-    ended: int
+    started_at: int
+    ended_at: int
     name: str
     arguments: Sequence[str]
     result: int
@@ -85,19 +85,19 @@ class Call(NamedTuple):
 class Recording:
     """The initial contents of one node's directory, and the steps that were recorded for it."""
 
-    beginning: Disk
-    steps: list[Step] = field(default_factory=list)
-    promised: str = ""
+    initial_disk: Disk
+    steps: list[RecordedStep] = field(default_factory=list)
+    initial_durable_state: str = ""
     """The last state that the node had declared durable before the recording started."""
 
-    def said(self, what: str) -> list[Any]:
+    def find_guarantees(self, key: str) -> list[Any]:
         """Return the values of all logged guarantees of the kind `key`, in order."""
-        said = (step.what.what for step in self.steps if isinstance(step.what, Said))
-        return [each[what] for each in said if what in each]
+        guarantees = (step.operation.data for step in self.steps if isinstance(step.operation, Guarantee))
+        return [each[key] for each in guarantees if key in each]
 
 
-def record(
-    program: Sequence[str], folder: Path, disks: Mapping[str, Disk] = NO_DISKS
+def record_process(
+    arguments: Sequence[str], directory: Path, disks: Mapping[str, Disk] = NO_DISKS
 ) -> dict[str, Recording]:
     """Run Python with `arguments` under strace, and return a recording for each subdirectory of `directory`.
 
@@ -105,174 +105,182 @@ def record(
     """
     strace = shutil.which("strace")
     if strace is None:
-        raise NotRecorded("this needs strace, which Linux has (Debian: apt-get install strace)")
-    folder.mkdir()
+        raise RecordingError("this needs strace, which Linux has (Debian: apt-get install strace)")
+    directory.mkdir()
     for name, disk in disks.items():
-        (folder / name).mkdir()
-        for file, content in disk.seen().items():
-            (folder / name / file).write_bytes(content)
-    trace = folder.with_name(f"{folder.name}.trace")
-    which = ",".join(f"?{name}" for name in f"{CALLS} {NOT_READ}".split())
-    options = f"-f --seccomp-bpf -xx -s {LONGEST_STRING} -e trace={which}".split()
-    command = [strace, *options, "-o", f"{trace}", sys.executable, *program]
-    ran = subprocess.run(command, capture_output=True, text=True)
-    if ran.returncode:
-        raise NotRecorded(f"{' '.join(program)} failed: {ran.stderr.strip()[-2_000:]}")
+        (directory / name).mkdir()
+        for file, content in disk.visible_files().items():
+            (directory / name / file).write_bytes(content)
+    trace = directory.with_name(f"{directory.name}.trace")
+    syscalls = ",".join(f"?{name}" for name in f"{MODELLED_SYSCALLS} {UNSUPPORTED_SYSCALLS}".split())
+    options = f"-f --seccomp-bpf -xx -s {MAX_STRING_BYTES} -e trace={syscalls}".split()
+    command = [strace, *options, "-o", f"{trace}", sys.executable, *arguments]
+    completed = subprocess.run(command, capture_output=True, text=True)
+    if completed.returncode:
+        raise RecordingError(f"{' '.join(arguments)} failed: {completed.stderr.strip()[-2_000:]}")
     try:
         with trace.open(encoding="ascii") as lines:
-            return read(lines, folder.resolve(), disks)
+            return parse_trace(lines, directory.resolve(), disks)
     finally:
         trace.unlink()
 
 
-def read(lines: Iterable[str], folder: Path, disks: Mapping[str, Disk] = NO_DISKS) -> dict[str, Recording]:
+def parse_trace(
+    lines: Iterable[str], directory: Path, disks: Mapping[str, Disk] = NO_DISKS
+) -> dict[str, Recording]:
     """Parse strace output into a recording per subdirectory of `directory`. `disks` gives the initial contents."""
-    reader = _Reader(folder, {name: Recording(disk) for name, disk in disks.items()})
-    for call in calls(lines):
-        reader.take(call)
+    reader = _RecordingBuilder(directory, {name: Recording(disk) for name, disk in disks.items()})
+    for call in parse_syscalls(lines):
+        reader.add_syscall(call)
     return reader.recordings
 
 
-def calls(lines: Iterable[str]) -> Iterator[Call]:
+def parse_syscalls(lines: Iterable[str]) -> Iterator[Syscall]:
     """Yield the successful system calls in strace output, in the order in which they completed.
 
     A `close` counts as complete when it starts, because another thread may reuse the descriptor from then on.
     """
     unfinished: dict[str, tuple[int, str]] = {}
-    for moment, line in enumerate(lines):
+    for timestamp, line in enumerate(lines):
         thread, _, text = line.rstrip().partition(" ")
-        text, began = text.lstrip(), moment
-        if text.endswith(UNFINISHED):
-            text = text.removesuffix(UNFINISHED).rstrip()
+        text, started_at = text.lstrip(), timestamp
+        if text.endswith(UNFINISHED_MARKER):
+            text = text.removesuffix(UNFINISHED_MARKER).rstrip()
             if not text.startswith("close("):
-                unfinished[thread] = (moment, text)
+                unfinished[thread] = (timestamp, text)
                 continue
             text += ") = 0"
         elif text.startswith("<... "):
             if thread not in unfinished:
                 continue
-            began, beginning = unfinished.pop(thread)
-            text = beginning + text.partition("resumed>")[2]
-        found = CALL.match(text)
+            started_at, prefix = unfinished.pop(thread)
+            text = prefix + text.partition("resumed>")[2]
+        found = SYSCALL_PATTERN.match(text)
         if found and int(found[3]) >= 0:
-            yield Call(began, moment, found[1], found[2].split(", "), int(found[3]))
+            yield Syscall(started_at, timestamp, found[1], found[2].split(", "), int(found[3]))
 
 
 @dataclass(slots=True)
-class _Open:
+class _Descriptor:
     """The target of a file descriptor: a file, a node's directory, the parent directory or a guarantee log."""
 
-    folder: str
+    directory: str
     file: int
-    tells: bool = False
+    is_guarantee_log: bool = False
     position: int = 0
 
 
 @dataclass(slots=True)
-class _Reader:
+class _RecordingBuilder:
     """A converter from system calls to recorded steps, which tracks the process's descriptors and file names."""
 
     root: Path
     recordings: dict[str, Recording]
-    _open: dict[int, _Open] = field(default_factory=dict)
-    _files: dict[tuple[str, str], int] = field(default_factory=dict)
+    _descriptors: dict[int, _Descriptor] = field(default_factory=dict)
+    _file_numbers: dict[tuple[str, str], int] = field(default_factory=dict)
     """File numbers by (directory name, file name)."""
-    _made: int = 0
+    _last_file_number: int = 0
 
     def __post_init__(self) -> None:
-        for folder, recording in self.recordings.items():
-            self._files |= {(folder, name): file for name, file in recording.beginning.names.items()}
-        self._made = max((0, *self._files.values()))
+        for directory, recording in self.recordings.items():
+            self._file_numbers |= {
+                (directory, name): file for name, file in recording.initial_disk.visible_names.items()
+            }
+        self._last_file_number = max((0, *self._file_numbers.values()))
 
-    def take(self, call: Call) -> None:
+    def add_syscall(self, call: Syscall) -> None:
         if call.name in ("open", "openat", "creat"):
-            self._opens(call)
+            self._handle_open(call)
         elif call.name.startswith(("rename", "unlink", "mkdir")):
-            self._names(call)
-        elif (opened := self._open.get(int(call.arguments[0]))) is not None:
-            self._uses(call, opened)
+            self._handle_directory_change(call)
+        elif (opened := self._descriptors.get(int(call.arguments[0]))) is not None:
+            self._handle_descriptor_call(call, opened)
 
-    def _opens(self, call: Call) -> None:
-        path, flags = _paths(call)[0], " ".join(call.arguments)
-        opened = self._what_is(path, call)
+    def _handle_open(self, call: Syscall) -> None:
+        path, flags = _parse_path_arguments(call)[0], " ".join(call.arguments)
+        opened = self._resolve_opened_path(path, call)
         if opened is None:
-            self._open.pop(call.result, None)
+            self._descriptors.pop(call.result, None)
             return
-        self._open[call.result] = opened
-        if "O_TRUNC" in flags and not opened.tells:
-            self._adds(call, opened.folder, Resize(opened.file, 0))
+        self._descriptors[call.result] = opened
+        if "O_TRUNC" in flags and not opened.is_guarantee_log:
+            self._append_step(call, opened.directory, Resize(opened.file, 0))
         if "O_APPEND" in flags:
-            raise NotRecorded(f"the program appends to {path}, which this does not read")
+            raise RecordingError(f"the program appends to {path}, which this does not read")
 
-    def _what_is(self, path: Path, call: Call) -> _Open | None:
+    def _resolve_opened_path(self, path: Path, call: Syscall) -> _Descriptor | None:
         if path == self.root:
-            return _Open("", ABOVE)
+            return _Descriptor("", PARENT_DIRECTORY)
         if path.parent == self.root:
-            return _Open(path.name.removesuffix(SAID), NAMES, tells=path.suffix == SAID)
-        place = self._place(path)
-        if place is None:
+            return _Descriptor(
+                path.name.removesuffix(GUARANTEE_LOG_SUFFIX),
+                NODE_DIRECTORY,
+                is_guarantee_log=path.suffix == GUARANTEE_LOG_SUFFIX,
+            )
+        location = self._split_tracked_path(path)
+        if location is None:
             return None
-        if place not in self._files:
-            self._made += 1
-            self._files[place] = self._made
-            self._adds(call, place[0], Link(place[1], self._made))
-        return _Open(place[0], self._files[place])
+        if location not in self._file_numbers:
+            self._last_file_number += 1
+            self._file_numbers[location] = self._last_file_number
+            self._append_step(call, location[0], CreateFile(location[1], self._last_file_number))
+        return _Descriptor(location[0], self._file_numbers[location])
 
-    def _names(self, call: Call) -> None:
-        paths = _paths(call)
+    def _handle_directory_change(self, call: Syscall) -> None:
+        paths = _parse_path_arguments(call)
         if call.name.startswith("mkdir"):
             if paths[0].parent == self.root:
-                self._adds(call, paths[0].name, Appear())
+                self._append_step(call, paths[0].name, CreateDirectory())
             return
-        place = self._place(paths[0])
-        if place is None:
+        location = self._split_tracked_path(paths[0])
+        if location is None:
             return
-        file = self._files.pop(place)
+        file = self._file_numbers.pop(location)
         if call.name.startswith("unlink"):
-            self._adds(call, place[0], Remove(place[1]))
+            self._append_step(call, location[0], Remove(location[1]))
             return
-        target = self._place(paths[1])
-        if target is None or target[0] != place[0]:
-            raise NotRecorded(f"the program moved {paths[0]} to another folder, which this does not read")
-        self._files[target] = file
-        self._adds(call, place[0], Rename(place[1], target[1], file))
+        target = self._split_tracked_path(paths[1])
+        if target is None or target[0] != location[0]:
+            raise RecordingError(f"the program moved {paths[0]} to another folder, which this does not read")
+        self._file_numbers[target] = file
+        self._append_step(call, location[0], Rename(location[1], target[1], file))
 
-    def _uses(self, call: Call, opened: _Open) -> None:
+    def _handle_descriptor_call(self, call: Syscall, opened: _Descriptor) -> None:
         arguments = call.arguments
         if call.name == "close":
-            del self._open[int(arguments[0])]
+            del self._descriptors[int(arguments[0])]
         elif call.name == "lseek":
             opened.position = call.result
-        elif call.name == "write" and opened.tells:
-            for line in _bytes(arguments[1]).splitlines():
-                self._adds(call, opened.folder, Said(json.loads(line)))
+        elif call.name == "write" and opened.is_guarantee_log:
+            for line in _decode_hex_string(arguments[1]).splitlines():
+                self._append_step(call, opened.directory, Guarantee(json.loads(line)))
         elif call.name in ("write", "pwrite64"):
             offset = int(arguments[3]) if call.name == "pwrite64" else opened.position
-            data = _bytes(arguments[1])[: call.result]
-            self._adds(call, opened.folder, Write(opened.file, offset, data))
+            data = _decode_hex_string(arguments[1])[: call.result]
+            self._append_step(call, opened.directory, Write(opened.file, offset, data))
             if call.name == "write":
                 opened.position += call.result
         elif call.name == "ftruncate":
-            self._adds(call, opened.folder, Resize(opened.file, int(arguments[1])))
+            self._append_step(call, opened.directory, Resize(opened.file, int(arguments[1])))
         elif call.name in ("fsync", "fdatasync"):
-            for folder in self.recordings if opened.file == ABOVE else (opened.folder,):
-                self._adds(call, folder, Sync(opened.file, call.began))
+            for directory in self.recordings if opened.file == PARENT_DIRECTORY else (opened.directory,):
+                self._append_step(call, directory, Sync(opened.file, call.started_at))
         else:
-            raise NotRecorded(f"the program changed a file by {call.name}, which this does not read")
+            raise RecordingError(f"the program changed a file by {call.name}, which this does not read")
 
-    def _adds(self, call: Call, folder: str, what: Change | Sync | Said) -> None:
-        recording = self.recordings.setdefault(folder, Recording(Disk({})))
-        recording.steps.append(Step(call.ended, what))
+    def _append_step(self, call: Syscall, directory: str, operation: Change | Sync | Guarantee) -> None:
+        recording = self.recordings.setdefault(directory, Recording(Disk({})))
+        recording.steps.append(RecordedStep(call.ended_at, operation))
 
-    def _place(self, path: Path) -> tuple[str, str] | None:
-        is_kept = path.parent.parent == self.root and not path.name.endswith(NOT_KEPT)
-        return (path.parent.name, path.name) if is_kept else None
-
-
-def _paths(call: Call) -> list[Path]:
-    return [Path(os.fsdecode(_bytes(text))) for text in call.arguments if text.startswith('"')]
+    def _split_tracked_path(self, path: Path) -> tuple[str, str] | None:
+        is_tracked = path.parent.parent == self.root and not path.name.endswith(SHARED_MEMORY_SUFFIX)
+        return (path.parent.name, path.name) if is_tracked else None
 
 
-def _bytes(text: str) -> bytes:
+def _parse_path_arguments(call: Syscall) -> list[Path]:
+    return [Path(os.fsdecode(_decode_hex_string(text))) for text in call.arguments if text.startswith('"')]
+
+
+def _decode_hex_string(text: str) -> bytes:
     """Decode a string argument that `strace -xx` printed in hexadecimal."""
     return bytes.fromhex(text.strip('"').replace("\\x", ""))

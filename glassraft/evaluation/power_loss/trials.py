@@ -11,14 +11,14 @@ from typing import Final, NamedTuple
 
 from glassraft.evaluation.power_loss import durability_checks, replay
 from glassraft.evaluation.power_loss.disk_model import Disk, Sync, Write
-from glassraft.evaluation.power_loss.replay import Broken, Moment
-from glassraft.evaluation.power_loss.strace import Recording, record
+from glassraft.evaluation.power_loss.replay import DurabilityViolation, PowerLoss
+from glassraft.evaluation.power_loss.strace import Recording, record_process
 from glassraft.jobqueue import backup_file
 from glassraft.storage import node_files, snapshot_file
 
-PROGRAMS: Final = "glassraft.evaluation.power_loss"
+WORKLOAD_PACKAGE: Final = "glassraft.evaluation.power_loss"
 
-STARTS: Final = 6
+RECORDED_RESTARTS: Final = 6
 """Number of a cluster's power losses after which the node's restart is itself recorded and tested."""
 
 
@@ -26,118 +26,131 @@ class Trial(NamedTuple):
     """One simulated power loss on one node, and the guarantee that the node violated, or "" if it recovered."""
 
     node: str
-    moment: Moment
-    broke: str
+    power_loss: PowerLoss
+    violation: str
 
     def __str__(self) -> str:
-        return f"{self.node}, after step {self.moment.step}: {self.broke}"
+        return f"{self.node}, after step {self.power_loss.step}: {self.violation}"
 
 
 Recordings = Mapping[str, Recording]
 """Recordings by the name of the node's directory."""
 
 
-def record_cluster(folder: Path, seed: int, seconds: float) -> Recordings:
+def record_cluster(directory: Path, seed: int, seconds: float) -> Recordings:
     """Record a cluster for `seconds` of simulated time, in a new directory. May raise `RecordingError`."""
-    return record(["-m", f"{PROGRAMS}.simulated_workload", f"{folder}", f"{seed}", f"{seconds}"], folder)
+    return record_process(
+        ["-m", f"{WORKLOAD_PACKAGE}.simulated_workload", f"{directory}", f"{seed}", f"{seconds}"], directory
+    )
 
 
-def record_node(folder: Path) -> Recordings:
+def record_node(directory: Path) -> Recordings:
     """Record a real node under load, in a new directory. May raise `RecordingError`."""
-    return record(["-m", f"{PROGRAMS}.node_workload", f"{folder}"], folder)
+    return record_process(["-m", f"{WORKLOAD_PACKAGE}.node_workload", f"{directory}"], directory)
 
 
-def record_lives(folder: Path, cluster: Recordings, random: Random) -> Recordings:
+def record_restarts(directory: Path, cluster: Recordings, random: Random) -> Recordings:
     """Record restarts of a recorded cluster's nodes, a recovery from a single node, and a restore from a backup.
 
     Some nodes restart after a power loss. Others restart after a kill, so they see unsynced data that can still
     be lost. May raise `RecordingError`.
     """
     failures = [
-        (name, moment)
+        (name, power_loss)
         for name, recording in cluster.items()
-        for moment in replay.moments(recording, random, STARTS * 5 / len(recording.steps))
-        if moment.promised.durable
+        for power_loss in replay.sample_power_losses(
+            recording, random, RECORDED_RESTARTS * 5 / len(recording.steps)
+        )
+        if power_loss.guaranteed.durable
     ]
     disks = {
-        f"starts.{name}.{number}": Disk(moment.left)
-        for number, (name, moment) in enumerate(random.sample(failures, min(STARTS, len(failures))))
+        f"starts.{name}.{number}": Disk(power_loss.surviving_files)
+        for number, (name, power_loss) in enumerate(
+            random.sample(failures, min(RECORDED_RESTARTS, len(failures)))
+        )
     }
     name, last = failures[-1]
-    disks[f"goes on alone.{name}.0"] = Disk(last.left)
+    disks[f"goes on alone.{name}.0"] = Disk(last.surviving_files)
     kills = {
-        f"starts again.{name}.{number}": kill for number, (name, kill) in enumerate(_kills(cluster, random))
+        f"starts again.{name}.{number}": kill
+        for number, (name, kill) in enumerate(_choose_kill_points(cluster, random))
     }
     disks |= {name: kill.disk for name, kill in kills.items()}
-    backup = folder.with_name("backup")
-    write(last, backup)
-    file = _back_up(backup, cluster[name])
-    lives = record(
-        ["-m", f"{PROGRAMS}.lifecycle_workload", f"{folder}", f"{len(cluster)}", f"{file}"], folder, disks
+    backup = directory.with_name("backup")
+    write_surviving_files(last, backup)
+    file = _create_backup(backup, cluster[name])
+    restarts = record_process(
+        ["-m", f"{WORKLOAD_PACKAGE}.lifecycle_workload", f"{directory}", f"{len(cluster)}", f"{file}"],
+        directory,
+        disks,
     )
-    for name, life in lives.items():
+    for name, restart in restarts.items():
         if name in kills:
-            lives[name] = replace(life, promised=kills[name].promised)
+            restarts[name] = replace(restart, initial_durable_state=kills[name].durable_state)
         elif name in disks:  # The state that the node first reports was already on its disk.
-            lives[name] = replace(life, promised=life.said("durable")[0])
-    return lives
+            restarts[name] = replace(restart, initial_durable_state=restart.find_guarantees("durable")[0])
+    return restarts
 
 
-class Kill(NamedTuple):
+class KillPoint(NamedTuple):
     """A node at the time it is killed: its disk, and the last state that it reported as durable."""
 
     disk: Disk
-    promised: str
+    durable_state: str
 
 
-def _kills(cluster: Recordings, random: Random) -> list[tuple[str, Kill]]:
+def _choose_kill_points(cluster: Recordings, random: Random) -> list[tuple[str, KillPoint]]:
     """Choose a kill for each node between a write and its sync, during a snapshot installation if there was one."""
     kills = []
     for name, recording in cluster.items():
-        promised = [promised for _, promised, _ in replay.play(recording)]
+        guaranteed = [guaranteed for _, guaranteed, _ in replay.replay_steps(recording)]
         unsynced = [
             number
             for number, (step, following) in enumerate(pairwise(recording.steps))
-            if promised[number].durable and isinstance(step.what, Write) and isinstance(following.what, Sync)
+            if guaranteed[number].durable
+            and isinstance(step.operation, Write)
+            and isinstance(following.operation, Sync)
         ]
         if not unsynced:
             continue
-        installing = [number for number in unsynced if promised[number].changes_queue_file]
+        installing = [number for number in unsynced if guaranteed[number].is_installing_snapshot]
         chosen = random.choice(installing[-1:] or unsynced)
-        disk = next(disk for number, _, disk in replay.play(recording) if number == chosen)
-        kills.append((name, Kill(disk.copy(), promised[chosen].durable)))
+        disk = next(disk for number, _, disk in replay.replay_steps(recording) if number == chosen)
+        kills.append((name, KillPoint(disk.copy(), guaranteed[chosen].durable)))
     return kills
 
 
-def write(moment: Moment, folder: Path) -> None:
+def write_surviving_files(power_loss: PowerLoss, directory: Path) -> None:
     """Write the files that survived a power loss into a new directory."""
-    folder.mkdir(parents=True)
-    for name, content in moment.left.items():
-        (folder / name).write_bytes(content)
+    directory.mkdir(parents=True)
+    for name, content in power_loss.surviving_files.items():
+        (directory / name).write_bytes(content)
 
 
-def _back_up(folder: Path, recording: Recording) -> Path:
+def _create_backup(directory: Path, recording: Recording) -> Path:
     """Create a backup of the node whose files are in `directory`, and return the backup's path."""
-    identity = replay.identity_in(recording)
-    copy = folder / "copy"
+    identity = replay.get_recorded_identity(recording)
+    copy = directory / "copy"
     with closing(
-        node_files.open_files(durability_checks.place_of(folder, identity).raft_file, identity)
+        node_files.open_files(durability_checks.get_node_paths(directory, identity).raft_file, identity)
     ) as files:
-        made = snapshot_file.make(files.queue.path, copy)
-    return backup_file.write(folder / "backup", [copy.read_bytes()], made.sha256, 0, "").path
+        made = snapshot_file.create(files.queue.path, copy)
+    return backup_file.write(directory / "backup", [copy.read_bytes()], made.sha256, 0, "").path
 
 
-def try_out(recordings: Recordings, folder: Path, random: Random, ways: float = 1.0) -> Iterator[Trial]:
+def run_trials(
+    recordings: Recordings, directory: Path, random: Random, samples_per_step: float = 1.0
+) -> Iterator[Trial]:
     """Check each node's recovery from power losses after every step. `directory` is scratch space for its files."""
-    digests = replay.digests_in(recordings.values())
+    digests = replay.collect_digests(recordings.values())
     for name, recording in recordings.items():
-        identity = replay.identity_in(recording)
-        for moment in replay.moments(recording, random, ways):
-            shutil.rmtree(folder, ignore_errors=True)
-            write(moment, folder)
+        identity = replay.get_recorded_identity(recording)
+        for power_loss in replay.sample_power_losses(recording, random, samples_per_step):
+            shutil.rmtree(directory, ignore_errors=True)
+            write_surviving_files(power_loss, directory)
             try:
-                replay.check(moment.promised, folder, identity, digests)
-            except Broken as broken:
-                yield Trial(name, moment, str(broken))
+                replay.check_recovery(power_loss.guaranteed, directory, identity, digests)
+            except DurabilityViolation as violation:
+                yield Trial(name, power_loss, str(violation))
             else:
-                yield Trial(name, moment, "")
+                yield Trial(name, power_loss, "")

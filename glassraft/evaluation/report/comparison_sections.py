@@ -6,16 +6,16 @@ from functools import partial
 from typing import Final
 
 from glassraft.evaluation.benchmarks import load_and_payload
-from glassraft.evaluation.benchmarks.machine_baseline import Floors
+from glassraft.evaluation.benchmarks.machine_baseline import HostBaseline
 from glassraft.evaluation.competitors import cli, workload
 from glassraft.evaluation.harness import plots
 from glassraft.evaluation.harness.plots import TITLES
 from glassraft.evaluation.harness.report_document import Section
-from glassraft.evaluation.harness.results import Result, Scenario, write_rows
-from glassraft.evaluation.report.section_runner import Part, Setting
-from glassraft.util.progress_bar import Advance
+from glassraft.evaluation.harness.results import RunResult, Scenario, write_csv_rows
+from glassraft.evaluation.report.section_runner import ReportPart, ReportSettings
+from glassraft.util.progress_bar import ProgressCallback
 
-ABOUT: Final[Mapping[Scenario, str]] = {
+SCENARIO_DESCRIPTIONS: Final[Mapping[Scenario, str]] = {
     "messages": "So many jobs are submitted, one a command. Here and in the next comparisons a commit takes from its "
     "entry's append on the leader to its commit there, and a call from its arrival to its answer, as the nodes' event "
     "files have it; times are in milliseconds. In the last run the leader is killed with -9 after a third "
@@ -31,79 +31,91 @@ ABOUT: Final[Mapping[Scenario, str]] = {
     "another one where a message with entries was under way as the job came, since a follower gets one at a time.",
 }
 
-TIMES: Final = ("commit p50", "p95", "p99", "call p50", "p95", "p99")
+LATENCY_COLUMNS: Final = ("commit p50", "p95", "p99", "call p50", "p95", "p99")
 """The headings of the latency columns, whose values are in milliseconds."""
 
-COLUMNS: Final = ("run", "jobs/s", *TIMES, "messages sent", "lost", "elections")
+COLUMNS: Final = ("run", "jobs/s", *LATENCY_COLUMNS, "messages sent", "lost", "elections")
 
-RUN_S: Final = 5.0
+EXPECTED_RUN_S: Final = 5.0
 
 
-def part(setting: Setting) -> Part:
+def build_scenarios_part(settings: ReportSettings) -> ReportPart:
     """Return the part that runs all load and payload scenarios, with one progress step per run."""
-    points = load_and_payload.points(setting.is_quick) + load_and_payload.more_points(setting.is_quick)
+    specs = load_and_payload.plan_basic_runs(settings.is_quick) + load_and_payload.plan_extra_runs(
+        settings.is_quick
+    )
 
-    def run(advance: Advance) -> Iterator[Section]:
-        for scenario in dict.fromkeys(point.scenario for point in points):
+    def run(advance: ProgressCallback) -> Iterator[Section]:
+        for scenario in dict.fromkeys(spec.scenario for spec in specs):
             results = []
-            for point in points:
-                if point.scenario == scenario:
-                    note = partial(_note, advance)
-                    results.append(load_and_payload.run(point, setting.nodes, setting.seed, note))
+            for spec in specs:
+                if spec.scenario == scenario:
+                    note = partial(_forward_note, advance)
+                    results.append(load_and_payload.run_benchmark(spec, settings.nodes, settings.seed, note))
                     advance()
-            picture = setting.draw(scenario, partial(plots.draw, results, scenario))
-            yield section(results, scenario)._replace(picture=picture)
-            yield multiples(results, setting.floors)
+            picture = settings.try_plot(scenario, partial(plots.plot_scenario, results, scenario))
+            yield build_scenario_section(results, scenario)._replace(plot_path=picture)
+            yield build_multiples_section(results, settings.baseline)
 
-    return Part("comparisons", len(points), (3.0 if setting.is_quick else RUN_S) * len(points), run)
+    return ReportPart(
+        "comparisons", len(specs), (3.0 if settings.is_quick else EXPECTED_RUN_S) * len(specs), run
+    )
 
 
-def _note(advance: Advance, steps: int = 1, note: str = "") -> None:
+def _forward_note(advance: ProgressCallback, steps: int = 1, note: str = "") -> None:
     """Forward a run's progress note without its steps, because the whole run counts as one step."""
     advance(0, note)
 
 
-def section(results: Sequence[Result], scenario: Scenario) -> Section:
+def build_scenario_section(results: Sequence[RunResult], scenario: Scenario) -> Section:
     """Return the section with the results of one scenario."""
-    its = [result for result in results if result.point.scenario == scenario]
+    matching = [result for result in results if result.spec.scenario == scenario]
     file = io.StringIO(newline="")
-    write_rows(its, file)
-    return Section(TITLES[scenario], ABOUT[scenario], (COLUMNS, *map(_row, its)), raw=file.getvalue())
-
-
-def multiples(results: Sequence[Result], floors: Floors) -> Section:
-    """Return a section that gives the runs' latencies as multiples of the host's baseline latencies."""
-    rows = [(str(result.point), *map(floors.multiples, _times(result))) for result in results]
+    write_csv_rows(matching, file)
     return Section(
-        "",
-        "These latencies as multiples of an fsync / a commit of SQLite / an empty call.",
-        (("run", *TIMES), *rows),
+        TITLES[scenario],
+        SCENARIO_DESCRIPTIONS[scenario],
+        (COLUMNS, *map(_format_row, matching)),
+        raw_data=file.getvalue(),
     )
 
 
-def _times(result: Result) -> Sequence[float]:
-    return (*result.numbers.commit_ms.levels, *result.numbers.call_ms.levels)
+def build_multiples_section(results: Sequence[RunResult], baseline: HostBaseline) -> Section:
+    """Return a section that gives the runs' latencies as multiples of the host's baseline latencies."""
+    rows = [
+        (str(result.spec), *map(baseline.format_multiples, _latency_percentiles(result)))
+        for result in results
+    ]
+    return Section(
+        "",
+        "These latencies as multiples of an fsync / a commit of SQLite / an empty call.",
+        (("run", *LATENCY_COLUMNS), *rows),
+    )
 
 
-def _row(result: Result) -> tuple[str, ...]:
-    numbers, total = result.numbers, result.total()
-    counts = (f"{total.sent:,}", f"{total.lost:,}", str(numbers.elections))
-    times = [f"{value:.2f}" for value in _times(result)]
-    return (str(result.point), f"{numbers.jobs_per_s:,.0f}", *times, *counts)
+def _latency_percentiles(result: RunResult) -> Sequence[float]:
+    return (*result.metrics.commit_ms.levels, *result.metrics.call_ms.levels)
 
 
-def parts(setting: Setting) -> Sequence[Part]:
+def _format_row(result: RunResult) -> tuple[str, ...]:
+    metrics, total = result.metrics, result.total_messages()
+    counts = (f"{total.sent:,}", f"{total.lost:,}", str(metrics.elections))
+    times = [f"{value:.2f}" for value in _latency_percentiles(result)]
+    return (str(result.spec), f"{metrics.jobs_per_s:,.0f}", *times, *counts)
+
+
+def build_competitor_parts(settings: ReportSettings) -> Sequence[ReportPart]:
     """Return a list with the part that measures the competitors, or an empty list if that was not requested."""
-    if not setting.with_peers:
+    if not settings.with_competitors:
         return []
-    peers = cli.installed()
-    rounds, amount = (1, workload.QUICK) if setting.is_quick else (cli.ROUNDS, workload.WHOLE)
+    competitors = cli.find_installed_competitors()
+    rounds, size = (1, workload.QUICK_ROUND) if settings.is_quick else (cli.ROUNDS, workload.FULL_ROUND)
 
-    def run(advance: Advance) -> Iterator[Section]:
-        found = cli.measure(peers, rounds, amount, advance)
-        table, *more = cli.sections(found, setting.floors)
-        yield table._replace(picture=setting.draw("peers", partial(cli.draw, found)))
+    def run(advance: ProgressCallback) -> Iterator[Section]:
+        results = cli.measure(competitors, rounds, size, advance)
+        table, *more = cli.build_sections(results, settings.baseline)
+        yield table._replace(plot_path=settings.try_plot("peers", partial(cli.plot_comparison, results)))
         yield from more
 
-    steps = rounds * len(peers)
-    return [Part("peers", steps, (10.0 if setting.is_quick else cli.ROUND_S) * steps, run)]
+    steps = rounds * len(competitors)
+    return [ReportPart("peers", steps, (10.0 if settings.is_quick else cli.EXPECTED_ROUND_S) * steps, run)]

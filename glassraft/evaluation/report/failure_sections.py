@@ -15,26 +15,26 @@ from glassraft.evaluation.benchmarks import (
     simulated_elections,
 )
 from glassraft.evaluation.harness.report_document import Section
-from glassraft.evaluation.report.section_runner import Part, Setting, raw
-from glassraft.util.progress_bar import Advance
+from glassraft.evaluation.report.section_runner import ReportPart, ReportSettings, format_raw_data
+from glassraft.util.progress_bar import ProgressCallback
 
-QUICK_SIMULATED, QUICK_REAL, QUICK_GAPS, QUICK_CALM_S, QUICK_JOBS = 10, 2, 1, 0.2, 1_000
+QUICK_SIMULATIONS, QUICK_ELECTIONS, QUICK_FAILOVERS, QUICK_STEADY_S, QUICK_JOBS = 10, 2, 1, 0.2, 1_000
 """The sizes of the failure benchmarks with `--quick`."""
 
 
-def parts(setting: Setting) -> Sequence[Part]:
+def build_parts(settings: ReportSettings) -> Sequence[ReportPart]:
     """Return the parts on failures, in order. A quick run omits the durability part, to start fewer clusters."""
-    each = [_elections(setting), _gaps(setting), _catching_up(setting)]
-    return each if setting.is_quick else [*each, _promises(setting)]
+    each = [_build_elections_part(settings), _build_failover_part(settings), _build_catch_up_part(settings)]
+    return each if settings.is_quick else [*each, _build_durability_part(settings)]
 
 
-SIMULATED: Final = (
+SIMULATED_ELECTIONS_TEXT: Final = (
     "Five servers in simulated time, whose leader crashes within a heartbeat, and how long they are without one: "
     "the paper's Figure 16. Timeouts that are too much alike end in one split vote after another; short ones are "
     "run out by the election itself. The other figures are the paper's own cluster's, whose disks and network are "
     "others."
 )
-REAL: Final = (
+REAL_ELECTIONS_TEXT: Final = (
     "The same with five real processes, whose leader is killed with -9; that nodes stand as soon as they see a process "
     "end is off. Ours differ from the paper's cluster: a node asks whether it could win before it stands (pre-vote), a "
     "leader without a majority steps down, and there are three heartbeats in the shortest timeout, not two. "
@@ -44,100 +44,107 @@ REAL: Final = (
 )
 
 
-def _elections(setting: Setting) -> Part:
-    trials = QUICK_REAL if setting.is_quick else real_elections.TRIALS
-    simulated = QUICK_SIMULATED if setting.is_quick else simulated_elections.TRIALS
-    lines = real_elections.LINES[1:2] if setting.is_quick else real_elections.LINES
-    halves_steps = sum(len(each) for _, each in simulated_elections.HALVES)
+def _build_elections_part(settings: ReportSettings) -> ReportPart:
+    trials = QUICK_ELECTIONS if settings.is_quick else real_elections.TRIALS
+    simulated = QUICK_SIMULATIONS if settings.is_quick else simulated_elections.TRIALS
+    ranges = real_elections.TIMEOUT_RANGES[1:2] if settings.is_quick else real_elections.TIMEOUT_RANGES
+    experiment_steps = sum(len(each) for _, each in simulated_elections.EXPERIMENTS)
 
-    def run(advance: Advance) -> Iterator[Section]:
-        halves = simulated_elections.measure_halves(simulated, advance)
-        (_, more_random), (_, longer) = halves
-        head, *rows = simulated_elections.rows(more_random)
+    def run(advance: ProgressCallback) -> Iterator[Section]:
+        experiments = simulated_elections.run_experiments(simulated, advance)
+        (_, more_random), (_, longer) = experiments
+        head, *rows = simulated_elections.table_rows(more_random)
         yield Section(
             "Elections, by their timeouts",
-            SIMULATED,
-            (head, *rows, *list(simulated_elections.rows(longer))[1:]),
-            setting.draw("elections", partial(simulated_elections.draw, halves)),
+            SIMULATED_ELECTIONS_TEXT,
+            (head, *rows, *list(simulated_elections.table_rows(longer))[1:]),
+            settings.try_plot("elections", partial(simulated_elections.plot_experiments, experiments)),
         )
-        real = real_elections.measure(lines, trials, advance)
-        alike = simulated_elections.measure(lines, simulated, advance, as_ours=True)
-        plain = {line: times for _, half in halves for line, times in half.items()}
+        real = real_elections.measure(ranges, trials, advance)
+        with_extensions = simulated_elections.measure(ranges, simulated, advance, with_extensions=True)
+        plain = {line: times for _, half in experiments for line, times in half.items()}
         yield Section(
             "Elections of real processes",
-            REAL,
-            (*real_elections.rows(real, alike, plain),),
-            setting.draw("real-elections", partial(real_elections.draw, real, alike)),
-            raw({f"{line}, ms": [1000 * each for each in times] for line, times in real.items()}),
+            REAL_ELECTIONS_TEXT,
+            (*real_elections.table_rows(real, with_extensions, plain),),
+            settings.try_plot(
+                "real-elections", partial(real_elections.plot_elections, real, with_extensions)
+            ),
+            format_raw_data({f"{line}, ms": [1000 * each for each in times] for line, times in real.items()}),
         )
 
-    expected_s = 8.0 if setting.is_quick else 60.0 + 1.5 * trials * len(lines)
-    return Part("elections", halves_steps + (trials + 1) * len(lines), expected_s, run)
+    expected_s = 8.0 if settings.is_quick else 60.0 + 1.5 * trials * len(ranges)
+    return ReportPart("elections", experiment_steps + (trials + 1) * len(ranges), expected_s, run)
 
 
-def _gaps(setting: Setting) -> Part:
-    trials = QUICK_GAPS if setting.is_quick else failover.TRIALS
-    calm_s = QUICK_CALM_S if setting.is_quick else failover.CALM_S
-    faults = failover.POSSIBLE
+def _build_failover_part(settings: ReportSettings) -> ReportPart:
+    trials = QUICK_FAILOVERS if settings.is_quick else failover.TRIALS
+    steady_s = QUICK_STEADY_S if settings.is_quick else failover.STEADY_LOAD_S
+    faults = failover.SUPPORTED_FAULTS
 
-    def run(advance: Advance) -> Iterator[Section]:
-        found = failover.measure(faults, trials, advance, calm_s)
+    def run(advance: ProgressCallback) -> Iterator[Section]:
+        results = failover.measure(faults, trials, advance, steady_s)
         silences = {
-            f"{fault}, silence, ms": [1000 * gap.silence_s for gap in found[fault]] for fault in faults
+            f"{fault}, silence, ms": [1000 * gap.longest_gap_s for gap in results[fault]] for fault in faults
         }
         columns = ("silence: median", "worst", "longest call: median", "worst", "ordinary call")
         rows: list[Sequence[str]] = [("the leader is", "trials", *columns)]
-        for fault, each in found.items():
+        for fault, each in results.items():
             silence, longest, ordinary = ([1000 * gap[at] for gap in each] for at in range(3))
             levels = (statistics.median(silence), max(silence), statistics.median(longest), max(longest))
-            calm = f"{statistics.median(ordinary):.1f} ms"
-            rows.append((fault, str(len(each)), *(f"{level:,.0f} ms" for level in levels), calm))
+            normal = f"{statistics.median(ordinary):.1f} ms"
+            rows.append((fault, str(len(each)), *(f"{level:,.0f} ms" for level in levels), normal))
         yield Section(
             "A leader goes under its clients",
             f"Three nodes with the default settings, and {failover.CLIENTS} clients that submit one job "
             "after another. The silence is the longest time in which nobody is answered. No submission failed.",
             rows,
-            setting.draw("gaps", partial(failover.draw, found)),
-            raw(silences),
+            settings.try_plot("gaps", partial(failover.plot_failovers, results)),
+            format_raw_data(silences),
         )
 
-    return Part("leaders that go", trials * len(faults), 3.0 * trials * len(faults), run)
+    return ReportPart("leaders that go", trials * len(faults), 3.0 * trials * len(faults), run)
 
 
-def _catching_up(setting: Setting) -> Part:
-    jobs = QUICK_JOBS if setting.is_quick else catch_up.JOBS
+def _build_catch_up_part(settings: ReportSettings) -> ReportPart:
+    jobs = QUICK_JOBS if settings.is_quick else catch_up.JOBS
 
-    def run(advance: Advance) -> Iterator[Section]:
-        found = {by: catch_up.measure(by, jobs, advance, is_quick=setting.is_quick) for by in catch_up.KEPT}
+    def run(advance: ProgressCallback) -> Iterator[Section]:
+        results = {
+            by: catch_up.measure(by, jobs, advance, is_quick=settings.is_quick)
+            for by in catch_up.LIMITS_BY_METHOD
+        }
         yield Section(
             "A node that was down catches up",
             "A follower is killed, the others go on under load, and it is started again, while as many jobs come in as "
             "the cluster takes. It comes back by a snapshot where the others have compacted their logs beyond what it "
             "has, and by the log where they kept it. It has caught up when it has all that was committed at its start, "
-            f"and nearly all that was since (within {catch_up.NEAR_ENTRIES} entries).",
-            catch_up.rows(found),
+            f"and nearly all that was since (within {catch_up.MAX_LAG_ENTRIES} entries).",
+            catch_up.table_rows(results),
         )
 
-    return Part("catching up", jobs * len(catch_up.KEPT), 15.0 if setting.is_quick else 100.0, run)
+    return ReportPart(
+        "catching up", jobs * len(catch_up.LIMITS_BY_METHOD), 15.0 if settings.is_quick else 100.0, run
+    )
 
 
-def _promises(setting: Setting) -> Part:
-    rounds, down_s = kill_loop.ROUNDS, outage.DOWN_S
+def _build_durability_part(settings: ReportSettings) -> ReportPart:
+    rounds, down_s = kill_loop.ROUNDS, outage.OUTAGE_DURATION_S
 
-    def run(advance: Advance) -> Iterator[Section]:
-        began = time.monotonic()
-        run, audit = kill_loop.run(rounds, kill_loop.NODES, setting.seed, advance)
-        told = kill_loop.summary(run, audit, time.monotonic() - began).splitlines()
-        jobs = outage.run(down_s, advance)
-        kept = sum(map(outage.healthy, jobs))
-        told.append(
-            f"all nodes killed and down for {down_s:g} s under {len(jobs)} running jobs: {kept} succeeded in their "
+    def run(advance: ProgressCallback) -> Iterator[Section]:
+        started_at = time.monotonic()
+        run, audit = kill_loop.run_benchmark(rounds, kill_loop.NODES, settings.seed, advance)
+        summary = kill_loop.format_summary(run, audit, time.monotonic() - started_at).splitlines()
+        jobs = outage.run_benchmark(down_s, advance)
+        survived = sum(map(outage.succeeded_on_first_attempt, jobs))
+        summary.append(
+            f"all nodes killed and down for {down_s:g} s under {len(jobs)} running jobs: {survived} succeeded in their "
             "first attempt"
         )
         yield Section(
             "What became of the jobs",
             f"{kill_loop.NODES} nodes, of which one after another is killed while jobs are submitted.",
-            [("",), *((line,) for line in told)],
+            [("",), *((line,) for line in summary)],
         )
 
-    return Part("promises", rounds + round(down_s), 2.0 * rounds + 1.3 * down_s, run)
+    return ReportPart("promises", rounds + round(down_s), 2.0 * rounds + 1.3 * down_s, run)

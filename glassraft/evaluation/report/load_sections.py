@@ -9,93 +9,109 @@ from typing import Final
 from glassraft.evaluation.benchmarks import end_to_end, gui_overhead, latency, settings_overhead, soak
 from glassraft.evaluation.harness.analysis import percentiles
 from glassraft.evaluation.harness.report_document import Section
-from glassraft.evaluation.report.section_runner import Part, Setting, raw
-from glassraft.util.progress_bar import Advance
+from glassraft.evaluation.report.section_runner import ReportPart, ReportSettings, format_raw_data
+from glassraft.util.progress_bar import ProgressCallback
 
-QUICK_JOBS: Final = end_to_end.BATCH
+QUICK_JOBS: Final = end_to_end.BATCH_SIZE
 
 
-def parts(setting: Setting) -> Sequence[Part]:
+def build_parts(settings: ReportSettings) -> Sequence[ReportPart]:
     """Return the parts on fault-free operation, in order."""
-    return [_cycle(setting), _costs(setting), _watching(setting), _steady(setting)]
+    return [
+        _build_end_to_end_part(settings),
+        _build_settings_overhead_part(settings),
+        _build_gui_overhead_part(settings),
+        _build_soak_part(settings),
+    ]
 
 
-def _workers(setting: Setting) -> int:
-    return 1 if setting.is_quick else end_to_end.WORKERS
+def _worker_count(settings: ReportSettings) -> int:
+    return 1 if settings.is_quick else end_to_end.WORKERS
 
 
-def _cycle(setting: Setting) -> Part:
+def _build_end_to_end_part(settings: ReportSettings) -> ReportPart:
     runs, jobs, singles = (
-        (1, QUICK_JOBS, 10) if setting.is_quick else (end_to_end.RUNS, end_to_end.JOBS, end_to_end.SINGLE)
+        (1, QUICK_JOBS, 10)
+        if settings.is_quick
+        else (end_to_end.RUNS, end_to_end.JOBS, end_to_end.START_DELAY_SAMPLES)
     )
-    workers = _workers(setting)
+    workers = _worker_count(settings)
 
-    def run(advance: Advance) -> Iterator[Section]:
-        rates = end_to_end.jobs_a_second(runs, jobs, advance, workers)
-        starts = end_to_end.start_times_ms(singles, advance, workers)
+    def run(advance: ProgressCallback) -> Iterator[Section]:
+        rates = end_to_end.measure_throughput(runs, jobs, advance, workers)
+        starts = end_to_end.measure_start_delays_ms(singles, advance, workers)
         levels = percentiles(starts).levels
         rows = [
             ("", "median", "p95", "p99"),
             ("jobs a second, submitted, taken and completed", f"{statistics.median(rates):,.0f}", "", ""),
             ("from submission to start, nothing else going on", *(f"{level:.1f} ms" for level in levels)),
-            ("as multiples of the floors", *map(setting.floors.multiples, levels)),
+            ("as multiples of the floors", *map(settings.baseline.format_multiples, levels)),
         ]
         yield Section(
             "The whole life of a job",
             f"Workers: {workers}, and jobs that do nothing.",
             rows,
-            raw=raw({"jobs a second": rates, "until started, ms": starts}),
+            raw_data=format_raw_data({"jobs a second": rates, "until started, ms": starts}),
         )
 
-    return Part("lives of jobs", runs * jobs + singles, 12.0 if setting.is_quick else 30.0, run)
+    return ReportPart("lives of jobs", runs * jobs + singles, 12.0 if settings.is_quick else 30.0, run)
 
 
-def _costs(setting: Setting) -> Part:
-    runs = 1 if setting.is_quick else settings_overhead.RUNS
+def _build_settings_overhead_part(settings: ReportSettings) -> ReportPart:
+    runs = 1 if settings.is_quick else settings_overhead.RUNS
 
-    def run(advance: Advance) -> Iterator[Section]:
-        amount = latency.QUICK if setting.is_quick else settings_overhead.SHORT
-        found = settings_overhead.measure(runs, advance, amount)
+    def run(advance: ProgressCallback) -> Iterator[Section]:
+        size = latency.QUICK_RUN if settings.is_quick else settings_overhead.SHORT_RUN
+        results = settings_overhead.measure(runs, advance, size)
         yield Section(
             "What some settings cost",
             f"Three nodes each, in short runs by turns; medians of {runs}. The ratios are to the first line.",
-            (*settings_overhead.rows(found),),
+            (*settings_overhead.table_rows(results),),
         )
         rows: list[Sequence[str]] = [("", "p50", "", "p95", "", "p99", "")]
-        for name, each in found.items():
-            cells = ((f"{ms:.2f} ms", setting.floors.multiples(ms)) for ms in each.sequential_ms.levels)
+        for name, each in results.items():
+            cells = (
+                (f"{ms:.2f} ms", settings.baseline.format_multiples(ms)) for ms in each.sequential_ms.levels
+            )
             rows.append((name, *chain.from_iterable(cells)))
         text = (
             "One client's latencies, with their multiples of an fsync / a commit of SQLite / an empty call."
         )
         yield Section("", text, rows)
 
-    return Part("costs", settings_overhead.steps(runs), 15.0 + 3.0 * runs, run)
+    return ReportPart("costs", settings_overhead.count_progress_steps(runs), 15.0 + 3.0 * runs, run)
 
 
-def _watching(setting: Setting) -> Part:
-    if not gui_overhead.can_watch():
+def _build_gui_overhead_part(settings: ReportSettings) -> ReportPart:
+    if not gui_overhead.can_open_gui():
         left_out = Section("What a window costs", "Left out: that takes Linux, Tk and a display.")
-        return Part("watching", 0, 0.0, lambda _: iter([left_out]))
-    pace = gui_overhead.QUICK if setting.is_quick else gui_overhead.USUAL
+        return ReportPart("watching", 0, 0.0, lambda _: iter([left_out]))
+    plan = gui_overhead.QUICK_PLAN if settings.is_quick else gui_overhead.FULL_PLAN
 
-    def run(advance: Advance) -> Iterator[Section]:
-        yield gui_overhead.section(pace, advance)
+    def run(advance: ProgressCallback) -> Iterator[Section]:
+        yield gui_overhead.measure_all_modes(plan, advance)
 
-    return Part("watching", gui_overhead.steps(pace.turns), gui_overhead.steps(1) * pace.takes_s, run)
+    return ReportPart(
+        "watching",
+        gui_overhead.count_progress_steps(plan.intervals),
+        gui_overhead.count_progress_steps(1) * plan.total_duration_s,
+        run,
+    )
 
 
-def _steady(setting: Setting) -> Part:
-    def run(advance: Advance) -> Iterator[Section]:
-        measured = soak.measure(setting.steady_min, advance, _workers(setting))
+def _build_soak_part(settings: ReportSettings) -> ReportPart:
+    def run(advance: ProgressCallback) -> Iterator[Section]:
+        measured = soak.measure(settings.soak_minutes, advance, _worker_count(settings))
         yield Section(
             "The same load for long",
-            f"{soak.CLIENTS} clients submit {soak.BATCH} jobs at a time and wait until the workers have done them, "
-            f"for {setting.steady_min:g} minutes. {soak.told(measured)} Once a queue has 100,000 finished jobs that "
+            f"{soak.CLIENTS} clients submit {soak.BATCH_SIZE} jobs at a time and wait until the workers "
+            "have done them, "
+            f"for {settings.soak_minutes:g} minutes. "
+            f"{soak.format_summary(measured)} Once a queue has 100,000 finished jobs that "
             "are ten minutes old, each job that ends has one of them removed.",
-            soak.rows(measured.slices),
-            setting.draw("steady", partial(soak.draw, measured.slices)),
+            soak.table_rows(measured.samples),
+            settings.try_plot("steady", partial(soak.plot_samples, measured.samples)),
         )
 
-    steps = soak.steps(setting.steady_min)
-    return Part("steady load", steps, steps + 10.0, run)
+    steps = soak.count_progress_steps(settings.soak_minutes)
+    return ReportPart("steady load", steps, steps + 10.0, run)

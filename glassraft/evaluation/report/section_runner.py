@@ -8,13 +8,13 @@ from collections.abc import Callable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
 
-from glassraft.evaluation.benchmarks.machine_baseline import Floors
+from glassraft.evaluation.benchmarks.machine_baseline import HostBaseline
 from glassraft.evaluation.harness import plots
 from glassraft.evaluation.harness.report_document import Section
-from glassraft.util.progress_bar import Advance
+from glassraft.util.progress_bar import ProgressCallback
 
 
-class Setting(NamedTuple):
+class ReportSettings(NamedTuple):
     """The command-line options and the host baseline that all parts of the report use."""
 
     out: Path
@@ -22,11 +22,11 @@ class Setting(NamedTuple):
     is_quick: bool
     nodes: int
     seed: int
-    steady_min: float
-    with_peers: bool
-    floors: Floors
+    soak_minutes: float
+    with_competitors: bool
+    baseline: HostBaseline
 
-    def draw(self, name: str, draw: Callable[[Path], None]) -> Path | None:
+    def try_plot(self, name: str, draw: Callable[[Path], None]) -> Path | None:
         """Draw the plot `name` and return its path, or print the error and return None. Plots are optional."""
         path = self.out / f"{name}.png"
         try:
@@ -37,16 +37,16 @@ class Setting(NamedTuple):
         return path
 
 
-class Part(NamedTuple):
+class ReportPart(NamedTuple):
     """A group of report sections: its progress steps, its expected duration and the function that measures it."""
 
     title: str
     steps: int
     expected_s: float
-    run: Callable[[Advance], Iterator[Section]]
+    run: Callable[[ProgressCallback], Iterator[Section]]
 
 
-def raw(figures: Mapping[str, Sequence[float]], digits: int = 1) -> str:
+def format_raw_data(figures: Mapping[str, Sequence[float]], digits: int = 1) -> str:
     """Format raw measurements with one line per series."""
     return "\n".join(
         f"{name}: {' '.join(f'{figure:.{digits}f}' for figure in each)}" for name, each in figures.items()

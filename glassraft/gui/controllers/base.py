@@ -7,10 +7,10 @@ from typing import Literal, NoReturn, Protocol
 from glassraft.errors import GlassraftError
 from glassraft.explanation import Answer
 
-CLICK_TIMEOUT_S = 5.0
+ACTION_TIMEOUT_S = 5.0
 """Seconds for which a user action searches for a leader before it fails."""
 
-NodeChange = Literal["kill", "restart", "pause", "resume", "make_leader", "remove"]
+NodeOperation = Literal["kill", "restart", "pause", "resume", "make_leader", "remove"]
 """An operation on one node.
 
 "kill", "pause" and "resume" send SIGKILL, SIGSTOP and SIGCONT; a paused node keeps its connections open.
@@ -18,7 +18,7 @@ NodeChange = Literal["kill", "restart", "pause", "resume", "make_leader", "remov
 its process running.
 """
 
-Action = NodeChange | Literal["submit", "set_links", "disturb_links", "add_node", "why"]
+Action = NodeOperation | Literal["submit", "set_links", "disturb_links", "add_node", "why"]
 """An operation that `Controls.can_perform` can check.
 
 "set_links" cuts or heals links, "disturb_links" adds delay or loss, and "why" asks why a job is waiting.
@@ -35,7 +35,7 @@ class Controls(Protocol):
     window's thread and must return immediately.
     """
 
-    def change(self, what: NodeChange, id: int) -> None:
+    def change_node(self, operation: NodeOperation, id: int) -> None:
         """Kill, restart, pause, resume or remove a node, or transfer leadership to it."""
 
     def add_node(self) -> str:
@@ -49,13 +49,13 @@ class Controls(Protocol):
         With `one_way`, only messages from the first node of each link to the second are affected.
         """
 
-    def submit_samples(self) -> str | None:
+    def submit_sample_jobs(self) -> str | None:
         """Submit some sample jobs, and return a short status message or None."""
 
     def why(self, job: str) -> Answer:
         """Return the leader's explanation of why a job is waiting."""
 
-    def can(self, action: Action, id: int) -> tuple[bool, str]:
+    def can_perform(self, action: Action, id: int) -> tuple[bool, str]:
         """Return whether an action is currently possible, and the reason if not. `id` is 0 if it concerns no node."""
 
     def log_path(self, id: int) -> Path | None:
@@ -69,36 +69,36 @@ class ReadOnlyControls:
     """
 
     def __init__(
-        self, reason: str, folder: Path | None = None, why: Callable[[str], Answer] | None = None
+        self, reason: str, directory: Path | None = None, why: Callable[[str], Answer] | None = None
     ) -> None:
         self._reason = reason
-        self._why = why
-        self._folder = folder
+        self._explain_job = why
+        self._directory = directory
 
-    def change(self, what: NodeChange, id: int) -> None:
-        self._refuse()
+    def change_node(self, operation: NodeOperation, id: int) -> None:
+        self._reject()
 
     def add_node(self) -> str:
-        self._refuse()
+        self._reject()
 
     def set_links(
         self, links: Sequence[Link], *, cut: bool, one_way: bool = False, delay_ms: int = 0, loss: int = 0
     ) -> None:
-        self._refuse()
+        self._reject()
 
-    def submit_samples(self) -> str | None:
-        self._refuse()
+    def submit_sample_jobs(self) -> str | None:
+        self._reject()
 
     def why(self, job: str) -> Answer:
-        if self._why is None:
+        if self._explain_job is None:
             raise GlassraftError(f"nobody can be asked: {self._reason}")
-        return self._why(job)
+        return self._explain_job(job)
 
-    def can(self, action: Action, id: int) -> tuple[bool, str]:
-        return action == "why" and self._why is not None, self._reason
+    def can_perform(self, action: Action, id: int) -> tuple[bool, str]:
+        return action == "why" and self._explain_job is not None, self._reason
 
     def log_path(self, id: int) -> Path | None:
-        return self._folder / f"node-{id}.jsonl" if self._folder else None
+        return self._directory / f"node-{id}.jsonl" if self._directory else None
 
-    def _refuse(self) -> NoReturn:
+    def _reject(self) -> NoReturn:
         raise GlassraftError(f"this window cannot do that: {self._reason}")

@@ -10,70 +10,88 @@ from types import MappingProxyType
 from typing import Any, Final, NamedTuple
 
 from glassraft.gui.controllers.actions import (
-    CONNECT,
-    CUT,
+    ISOLATE_NODE,
     KILL,
     MAKE_LEADER,
     OPEN_LOG,
     PAUSE,
+    RECONNECT_NODE,
     REMOVE,
     RESTART,
     RESUME,
     NodeAction,
 )
 
-Act = Callable[[Any], None]
+KeyHandler = Callable[[Any], None]
 """A key handler, which receives the window."""
 
 
-class Key(NamedTuple):
+class KeyBinding(NamedTuple):
     """A binding for one key or a group of related keys, with its label and description for the help overlay."""
 
-    cap: str
-    words: str
-    acts: Mapping[str, Act] = MappingProxyType({})
+    label: str
+    description: str
+    handlers: Mapping[str, KeyHandler] = MappingProxyType({})
     """The handler for each Tk key name. The name of a printable key is its lower-case character."""
-    node: Sequence[NodeAction] = ()
+    node_actions: Sequence[NodeAction] = ()
     """Actions on the selected node, used instead of `handlers`. The first possible one runs."""
-    only_now: bool = False
+    present_only: bool = False
     """Whether the key is disabled while the past is shown."""
 
 
-def _choose(id: int) -> Act:
-    return lambda window: window.choose(id)
+def _make_select_handler(id: int) -> KeyHandler:
+    return lambda window: window.select_node(id)
 
 
-def _step(by: int, *, turns: bool = False) -> Act:
-    return lambda window: window.travel(partial(window.playback.step, by, turns=turns))
+def _make_step_handler(by: int, *, major_only: bool = False) -> KeyHandler:
+    return lambda window: window.navigate(partial(window.playback.step, by, major_only=major_only))
 
 
-def _show_messages(window: Any) -> None:
+def _show_messages_tab(window: Any) -> None:
     window.view.tab = "messages"
 
 
-KEYS: Final = (
-    Key("1 … 9", "choose a node", {str(id): _choose(id) for id in range(1, 10)}),
-    Key("K", "kill the chosen node (SIGKILL)", node=(KILL,), only_now=True),
-    Key("R", "start it again", node=(RESTART,), only_now=True),
-    Key("P", "pause it (SIGSTOP), or let it go on", node=(PAUSE, RESUME), only_now=True),
-    Key("L", "hand the lead to it", node=(MAKE_LEADER,), only_now=True),
-    Key("X", "let the cluster go on without it", node=(REMOVE,), only_now=True),
-    Key("C", "cut it off from all others, or connect it", node=(CUT, CONNECT), only_now=True),
-    Key("O", "open its log file", node=(OPEN_LOG,)),
-    Key("H", "heal: make all links whole", {"h": lambda window: window.runner.heal()}, only_now=True),
-    Key("S", "submit sample jobs", {"s": lambda window: window.runner.submit()}, only_now=True),
-    Key("A", "add a node", {"a": lambda window: window.runner.add_node()}, only_now=True),
-    Key("Y", "ask why the chosen node does not lead", {"y": lambda window: window.ask_about_chosen()}),
-    Key("E", "see only what the chosen node can know", {"e": lambda window: window.see_as_chosen()}),
-    Key("T", "try from here: a simulated cluster goes on", {"t": lambda window: window.try_out()}),
-    Key("M", "lessons: see it happen, then say why", {"m": lambda window: window.learn()}),
-    Key(
+KEY_BINDINGS: Final = (
+    KeyBinding("1 … 9", "choose a node", {str(id): _make_select_handler(id) for id in range(1, 10)}),
+    KeyBinding("K", "kill the chosen node (SIGKILL)", node_actions=(KILL,), present_only=True),
+    KeyBinding("R", "start it again", node_actions=(RESTART,), present_only=True),
+    KeyBinding("P", "pause it (SIGSTOP), or let it go on", node_actions=(PAUSE, RESUME), present_only=True),
+    KeyBinding("L", "hand the lead to it", node_actions=(MAKE_LEADER,), present_only=True),
+    KeyBinding("X", "let the cluster go on without it", node_actions=(REMOVE,), present_only=True),
+    KeyBinding(
+        "C",
+        "cut it off from all others, or connect it",
+        node_actions=(ISOLATE_NODE, RECONNECT_NODE),
+        present_only=True,
+    ),
+    KeyBinding("O", "open its log file", node_actions=(OPEN_LOG,)),
+    KeyBinding(
+        "H",
+        "heal: make all links whole",
+        {"h": lambda window: window.runner.heal_all_links()},
+        present_only=True,
+    ),
+    KeyBinding(
+        "S", "submit sample jobs", {"s": lambda window: window.runner.submit_sample_jobs()}, present_only=True
+    ),
+    KeyBinding("A", "add a node", {"a": lambda window: window.runner.add_node()}, present_only=True),
+    KeyBinding(
+        "Y", "ask why the chosen node does not lead", {"y": lambda window: window.explain_selected_node()}
+    ),
+    KeyBinding(
+        "E", "see only what the chosen node can know", {"e": lambda window: window.toggle_node_perspective()}
+    ),
+    KeyBinding(
+        "T", "try from here: a simulated cluster goes on", {"t": lambda window: window.open_playground()}
+    ),
+    KeyBinding("M", "lessons: see it happen, then say why", {"m": lambda window: window.open_course()}),
+    KeyBinding(
         "← →",
         "the tab before, the tab after",
-        {"Left": lambda window: window.turn_tab(-1), "Right": lambda window: window.turn_tab(1)},
+        {"Left": lambda window: window.cycle_tab(-1), "Right": lambda window: window.cycle_tab(1)},
     ),
-    Key("V", "messages over time: who told whom", {"v": _show_messages}),
-    Key(
+    KeyBinding("V", "messages over time: who told whom", {"v": _show_messages_tab}),
+    KeyBinding(
         "↑ ↓",
         "scroll the list; End: its end",
         {
@@ -85,21 +103,27 @@ KEYS: Final = (
             "End": lambda window: window.scroll(-len(window.model.sentences)),
         },
     ),
-    Key("Space", "stop time, or let it go on", {" ": lambda window: window.travel(window.playback.hold)}),
-    Key(",", "one thing back", {",": _step(-1)}),
-    Key(".", "one thing on", {".": _step(1)}),
-    Key("[", "to the last turn of events", {"[": _step(-1, turns=True)}),
-    Key("]", "to the next turn of events", {"]": _step(1, turns=True)}),
-    Key("N", "now: back to live", {"n": lambda window: window.travel(window.playback.to_present)}),
-    Key("I", "save what is shown as a picture", {"i": lambda window: window.save_picture()}),
-    Key("D", "dark or light", {"d": lambda window: window.change_theme()}),
-    Key("?", "this list", {"?": lambda window: window.open_keys()}),
-    Key("Esc", "close; let the chosen node go", {"Escape": lambda window: window.choose(None)}),
+    KeyBinding(
+        "Space",
+        "stop time, or let it go on",
+        {" ": lambda window: window.navigate(window.playback.toggle_pause)},
+    ),
+    KeyBinding(",", "one thing back", {",": _make_step_handler(-1)}),
+    KeyBinding(".", "one thing on", {".": _make_step_handler(1)}),
+    KeyBinding("[", "to the last turn of events", {"[": _make_step_handler(-1, major_only=True)}),
+    KeyBinding("]", "to the next turn of events", {"]": _make_step_handler(1, major_only=True)}),
+    KeyBinding(
+        "N", "now: back to live", {"n": lambda window: window.navigate(window.playback.go_to_present)}
+    ),
+    KeyBinding("I", "save what is shown as a picture", {"i": lambda window: window.save_screenshot()}),
+    KeyBinding("D", "dark or light", {"d": lambda window: window.toggle_theme()}),
+    KeyBinding("?", "this list", {"?": lambda window: window.show_key_help()}),
+    KeyBinding("Esc", "close; let the chosen node go", {"Escape": lambda window: window.select_node(None)}),
 )
 
 
-def named(keys: Sequence[Key]) -> Mapping[str, Key]:
-    return {name: key for key in keys for name in key.acts or (key.cap.lower(),)}
+def index_by_key_name(keys: Sequence[KeyBinding]) -> Mapping[str, KeyBinding]:
+    return {name: key for key in keys for name in key.handlers or (key.label.lower(),)}
 
 
-NAMED: Final = named(KEYS)
+BINDINGS_BY_NAME: Final = index_by_key_name(KEY_BINDINGS)

@@ -3,17 +3,17 @@
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 
-from glassraft.auth.credentials import own_access
+from glassraft.auth.credentials import load_user_credentials
 from glassraft.client.client import JobQueue
 from glassraft.errors import GlassraftError
-from glassraft.gui.controllers.base import CLICK_TIMEOUT_S, Action, Link, NodeChange
-from glassraft.node.preflight import is_used
+from glassraft.gui.controllers.base import ACTION_TIMEOUT_S, Action, Link, NodeOperation
+from glassraft.node.preflight import is_port_in_use
 from glassraft.rpc.leader_client import LeaderClient
 from glassraft.supervisor import Supervisor
-from glassraft.supervisor.admin_client import make_leader, remove_server, set_links
+from glassraft.supervisor.admin_client import remove_server, set_links, transfer_leadership
 from glassraft.supervisor.supervisor import Action as ProcessAction
 
-SAMPLES = [
+SAMPLE_JOBS = [
     ("primes", [1, 200_000]),
     ("word_count", [__file__]),
     ("pi", [300_000]),
@@ -24,10 +24,10 @@ SAMPLES = [
     ("nap", [1.0]),
 ]
 """The jobs that the "Submit jobs" button submits: one for each sample task in `jobs.py`."""
-NAPS = [("nap", [2.0])] * 12
+SLEEP_JOBS = [("nap", [2.0])] * 12
 """Extra sleeping jobs for the "Submit jobs" button, which give the user time to kill a leader while jobs run."""
 
-WITH_PROCESSES: Mapping[Action, ProcessAction] = {
+REQUIRED_PROCESS_ACTIONS: Mapping[Action, ProcessAction] = {
     "kill": "kill",
     "restart": "start",
     "pause": "pause",
@@ -42,26 +42,26 @@ class ProcessControls:
 
     def __init__(self, supervisor: Supervisor) -> None:
         self._supervisor = supervisor
-        self._access = own_access(supervisor.config)
+        self._access = load_user_credentials(supervisor.config)
         addresses = list(supervisor.config.addresses().values())
-        self._calls = LeaderClient(addresses, timeout_s=CLICK_TIMEOUT_S, access=self._access)
-        self._queue = JobQueue(self._calls)
+        self._client = LeaderClient(addresses, timeout_s=ACTION_TIMEOUT_S, access=self._access)
+        self._queue = JobQueue(self._client)
         self.close = self._queue.close
         self.why = self._queue.why
         self.log_path = supervisor.config.log_file
 
-    def can(self, action: Action, id: int) -> tuple[bool, str]:
+    def can_perform(self, action: Action, id: int) -> tuple[bool, str]:
         if action in ("set_links", "disturb_links"):
             return self._supervisor.config.allow_faults, "config.json does not say allow_faults"
-        if action not in WITH_PROCESSES:
+        if action not in REQUIRED_PROCESS_ACTIONS:
             return True, ""
         if id not in self._supervisor.config.members():
             return action == "make_leader", "it was started elsewhere"
-        possible = self._supervisor.can(WITH_PROCESSES[action], id)
+        possible = self._supervisor.can(REQUIRED_PROCESS_ACTIONS[action], id)
         return bool(possible), possible.reason
 
-    def change(self, what: NodeChange, id: int) -> None:
-        match what:
+    def change_node(self, operation: NodeOperation, id: int) -> None:
+        match operation:
             case "kill":
                 self._supervisor.kill(id)
             case "restart":
@@ -71,9 +71,9 @@ class ProcessControls:
             case "resume":
                 self._supervisor.resume(id)
             case "make_leader":
-                make_leader(self._calls, id)
+                transfer_leadership(self._client, id)
             case "remove":
-                remove_server(self._calls, id, CLICK_TIMEOUT_S)
+                remove_server(self._client, id, ACTION_TIMEOUT_S)
 
     def add_node(self) -> str:
         """Start a server on this host that joins the cluster, and return a status message."""
@@ -83,7 +83,7 @@ class ProcessControls:
             raise GlassraftError("no node runs that could take it in")
         node = config.with_nodes(len(config.nodes) + 1).nodes[-1]
         # Skip IDs whose files remain from a removed node, and ports that are in use.
-        while config.raft_file(node.id).exists() or is_used(node):
+        while config.raft_file(node.id).exists() or is_port_in_use(node):
             node = replace(node, id=node.id + 1, port=node.port + 1)
         self._supervisor.join(node, running[0])
         return f"{node.name} was started, and votes once it has caught up"
@@ -96,6 +96,6 @@ class ProcessControls:
             addresses, links, cut=cut, one_way=one_way, delay_ms=delay_ms, loss=loss, access=self._access
         )
 
-    def submit_samples(self) -> str:
-        jobs = self._queue.submit_many([*SAMPLES, *NAPS])
+    def submit_sample_jobs(self) -> str:
+        jobs = self._queue.submit_many([*SAMPLE_JOBS, *SLEEP_JOBS])
         return f"{len(jobs)} sample jobs submitted"

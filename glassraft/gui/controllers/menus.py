@@ -4,62 +4,84 @@ from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from typing import NamedTuple
 
-from glassraft.gui.controllers.actions import CUT_LINK, CUT_ONE_WAY, DISTURB, MAKE_WHOLE, ActionRunner
-from glassraft.gui.controllers.keys import KEYS, Key
+from glassraft.gui.controllers.actions import (
+    CUT_LINK,
+    CUT_ONE_WAY,
+    DEGRADE_LINK_ACTIONS,
+    HEAL_LINK,
+    ActionRunner,
+)
+from glassraft.gui.controllers.keys import KEY_BINDINGS, KeyBinding
 
 
-class Entry(NamedTuple):
+class MenuItem(NamedTuple):
     """A menu item and its callback. The item is disabled if `reason` is not empty."""
 
     label: str
-    act: Callable[[], None] | None = None
+    callback: Callable[[], None] | None = None
     key: str = ""
     reason: str = ""
 
 
-def of_node(id: int, runner: ActionRunner) -> Sequence[Entry]:
+def node_action_items(id: int, runner: ActionRunner) -> Sequence[MenuItem]:
     """Return a menu item for each action on a node. Unavailable actions are disabled, with a reason."""
-    entries = []
-    for key in KEYS:
-        for what in key.node:
-            able, reason = runner.can(what, id)
-            why = "" if able else reason or "not now"
-            entries.append(Entry(f"{what.words} n{id}", partial(runner.do, what, id), key.cap, why))
-    return entries
+    items = []
+    for key in KEY_BINDINGS:
+        for action in key.node_actions:
+            allowed, reason = runner.can_run_on_node(action, id)
+            disabled_reason = "" if allowed else reason or "not now"
+            items.append(
+                MenuItem(
+                    f"{action.label} n{id}",
+                    partial(runner.run_on_node, action, id),
+                    key.label,
+                    disabled_reason,
+                )
+            )
+    return items
 
 
-def of_sight(id: int, question: str, press: Callable[[str], None]) -> Sequence[Entry]:
+def node_inspection_items(id: int, question: str, press: Callable[[str], None]) -> Sequence[MenuItem]:
     """Return the menu items that inspect a node. They are also available while the past is shown."""
     return [
-        Entry(question, partial(press, "y"), "Y"),
-        Entry(f"See what n{id} can know", partial(press, "e"), "E"),
+        MenuItem(question, partial(press, "y"), "Y"),
+        MenuItem(f"See what n{id} can know", partial(press, "e"), "E"),
     ]
 
 
-def of_message(words: str, arguments: str, acts: Mapping[str, Callable[[], None]]) -> Sequence[Entry]:
+def message_items(
+    description: str, arguments: str, actions: Mapping[str, Callable[[], None]]
+) -> Sequence[MenuItem]:
     """Return the menu of a held playground message: its description and arguments, followed by `actions`."""
-    what, _, said = words.partition(": ")
+    title, _, detail = description.partition(": ")
     return [
-        Entry(what, reason=said),
-        Entry("with", reason=arguments),
-        *(Entry(label, act) for label, act in acts.items()),
+        MenuItem(title, reason=detail),
+        MenuItem("with", reason=arguments),
+        *(MenuItem(label, callback) for label, callback in actions.items()),
     ]
 
 
-def of_keys(keys: Sequence[Key], press: Callable[[str], None]) -> Sequence[Entry]:
+def header_overflow_items(keys: Sequence[KeyBinding], press: Callable[[str], None]) -> Sequence[MenuItem]:
     """Return menu items for the header buttons that do not fit into the window."""
-    return [Entry(key.words.capitalize(), partial(press, key.cap.lower()), key.cap) for key in keys]
+    return [
+        MenuItem(key.description.capitalize(), partial(press, key.label.lower()), key.label) for key in keys
+    ]
 
 
-def of_link(one: int, other: int, runner: ActionRunner) -> Sequence[Entry]:
+def link_action_items(one: int, other: int, runner: ActionRunner) -> Sequence[MenuItem]:
     """Return a menu item for each action on a link. Unavailable actions are disabled, with a reason."""
-    whats = [(one, other, what) for what in (CUT_LINK, CUT_ONE_WAY, *DISTURB, MAKE_WHOLE)]
-    whats.insert(2, (other, one, CUT_ONE_WAY))
-    entries = []
-    for src, dst, what in whats:
-        able, reason = runner.can_change(src, dst, what)
-        act = partial(runner.change_link, src, dst, what)
-        entries.append(
-            Entry(what.words.format(f"n{src}", f"n{dst}"), act, "", "" if able else reason or "not now")
+    choices = [(one, other, action) for action in (CUT_LINK, CUT_ONE_WAY, *DEGRADE_LINK_ACTIONS, HEAL_LINK)]
+    choices.insert(2, (other, one, CUT_ONE_WAY))
+    items = []
+    for src, dst, action in choices:
+        allowed, reason = runner.can_change_link(src, dst, action)
+        callback = partial(runner.change_link, src, dst, action)
+        items.append(
+            MenuItem(
+                action.label.format(f"n{src}", f"n{dst}"),
+                callback,
+                "",
+                "" if allowed else reason or "not now",
+            )
         )
-    return entries
+    return items

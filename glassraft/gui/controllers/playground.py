@@ -9,30 +9,30 @@ from string import ascii_lowercase
 from glassraft.errors import GlassraftError
 from glassraft.explanation import Answer
 from glassraft.gui.controllers.actions import ActionRunner
-from glassraft.gui.controllers.base import Action, Link, NodeChange
+from glassraft.gui.controllers.base import Action, Link, NodeOperation
 from glassraft.gui.state.model import Model
 from glassraft.playground.playground import Playground
 
-WORDS = {"kill": "crash", "restart": "restart", "pause": "pause", "resume": "resume"}
+SCENARIO_COMMANDS = {"kill": "crash", "restart": "restart", "pause": "pause", "resume": "resume"}
 """The scenario command for each operation on a node's process."""
 
 
-class AtOnce(ActionRunner):
+class SynchronousActionRunner(ActionRunner):
     """An `ActionRunner` that runs actions on the calling thread, because simulated actions finish immediately."""
 
-    def _start(self, what: str, run: Callable[[], None]) -> None:
+    def _dispatch(self, description: str, run: Callable[[], None]) -> None:
         run()
 
 
 class PlaygroundControls:
     """Controls that act on the simulated nodes of a playground."""
 
-    def __init__(self, playground: Playground, look: Callable[[], Model]) -> None:
+    def __init__(self, playground: Playground, get_model: Callable[[], Model]) -> None:
         """Create the controls. `get_model` returns the model that the window currently shows."""
-        self._playground, self._look = playground, look
+        self._playground, self._get_model = playground, get_model
 
-    def can(self, action: Action, id: int) -> tuple[bool, str]:
-        state = self._playground.here.states.get(id)
+    def can_perform(self, action: Action, id: int) -> tuple[bool, str]:
+        state = self._playground.current.process_states.get(id)
         match action:
             case "disturb_links":
                 return False, "here each message waits for you"
@@ -46,45 +46,45 @@ class PlaygroundControls:
                 return state == "refusing", "it runs"
             case "resume":
                 return state == "silent", "it is not paused"
-            case "make_leader" | "remove" if self._look().leader is None:
+            case "make_leader" | "remove" if self._get_model().leader is None:
                 return False, "nobody leads"
         return True, ""
 
-    def change(self, what: NodeChange, id: int) -> None:
-        match what:
+    def change_node(self, operation: NodeOperation, id: int) -> None:
+        match operation:
             case "make_leader":
-                self._playground.act(f"transfer n{self._leader()} n{id}")
+                self._playground.run_holding_messages(f"transfer n{self._leader_id()} n{id}")
             case "remove":
-                self._playground.act(f"remove n{self._leader()} n{id}")
+                self._playground.run_holding_messages(f"remove n{self._leader_id()} n{id}")
             case _:
-                self._playground.act(f"{WORDS[what]} n{id}")
+                self._playground.run_holding_messages(f"{SCENARIO_COMMANDS[operation]} n{id}")
 
     def add_node(self) -> str:
         """Start a simulated host, ask the leader to add it to the cluster, and return a status message."""
-        id = len(self._playground.here.states) + 1
-        self._playground.act("machine", f"add n{self._leader()} n{id}")
+        id = len(self._playground.current.process_states) + 1
+        self._playground.run_holding_messages("machine", f"add n{self._leader_id()} n{id}")
         return f"n{id} was started, and votes once it has caught up"
 
     def set_links(
         self, links: Sequence[Link], *, cut: bool, one_way: bool = False, delay_ms: int = 0, loss: int = 0
     ) -> None:
         """Cut or heal links. A playground does not support `delay_ms` and `loss`, so they are ignored."""
-        between = "->" if cut and one_way else "|"
-        self._playground.act(
-            *(f"{'cut' if cut else 'heal'} n{one} {between} n{other}" for one, other in links)
+        separator = "->" if cut and one_way else "|"
+        self._playground.run_holding_messages(
+            *(f"{'cut' if cut else 'heal'} n{one} {separator} n{other}" for one, other in links)
         )
 
-    def submit_samples(self) -> str:
+    def submit_sample_jobs(self) -> str:
         """Submit one job to the leader, and return a status message."""
-        return self.submit(self._leader())
+        return self.submit_job(self._leader_id())
 
-    def submit(self, id: int) -> str:
+    def submit_job(self, id: int) -> str:
         """Submit a job with an unused name to the given node, and return a status message."""
-        script = " ".join(line.partition("#")[0] for line in self._playground.lines())
+        script = " ".join(line.partition("#")[0] for line in self._playground.script_lines())
         taken = {*re.findall(r"\w+", script)}
         names = chain(ascii_lowercase, (f"job{number}" for number in count(27)))
         job = next(name for name in names if name not in taken)
-        self._playground.act(f"propose n{id} {job}")
+        self._playground.run_holding_messages(f"propose n{id} {job}")
         return f"job {job} was submitted to n{id}"
 
     def why(self, job: str) -> Answer:
@@ -94,9 +94,9 @@ class PlaygroundControls:
     def log_path(self, id: int) -> Path | None:
         return None
 
-    def _leader(self) -> int:
+    def _leader_id(self) -> int:
         """Return the ID of the leader with the highest term. Raises `GlassraftError` if no node is the leader."""
-        leader = self._look().leader
+        leader = self._get_model().leader
         if leader is None:
             raise GlassraftError("nobody leads: let a node's timer run out, and the votes arrive")
         return leader.id

@@ -9,19 +9,19 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import NamedTuple
 
-WISHED = (1360, 860)
-MINIMUM = (1024, 640)
+DEFAULT_WINDOW_SIZE = (1360, 860)
+MIN_WINDOW_SIZE = (1024, 640)
 
-MARGIN = 16
-GAP = 11
-HEADER = 56
+WINDOW_MARGIN = 16
+PANEL_GAP = 11
+HEADER_HEIGHT = 56
 
-MAX_COLUMNS = 36
+MAX_LOG_COLUMNS = 36
 
-LOG_ROW, LOG_ROW_LOW = 27.0, 21.0
+LOG_ROW_HEIGHT, COMPACT_LOG_ROW_HEIGHT = 27.0, 21.0
 """Height of a node's row in a lesson's log grid. Windows lower than `COMPACT_HEIGHT` use the compact value."""
 
-ROOMY = 740.0
+COMPACT_HEIGHT = 740.0
 
 
 class Box(NamedTuple):
@@ -40,27 +40,27 @@ class Box(NamedTuple):
     def height(self) -> float:
         return self.y1 - self.y0
 
-    def holds(self, x: float, y: float) -> bool:
+    def contains(self, x: float, y: float) -> bool:
         return self.x0 <= x < self.x1 and self.y0 <= y < self.y1
 
 
-class Stretch(NamedTuple):
+class Segment(NamedTuple):
     """A line segment that can be clicked within `tolerance` pixels on either side."""
 
     x0: float
     y0: float
     x1: float
     y1: float
-    reach: float
+    tolerance: float
 
-    def holds(self, x: float, y: float) -> bool:
-        across, down = self.x1 - self.x0, self.y1 - self.y0
-        along = ((x - self.x0) * across + (y - self.y0) * down) / (across**2 + down**2 or 1.0)
-        share = min(1.0, max(0.0, along))
-        return math.hypot(x - self.x0 - share * across, y - self.y0 - share * down) <= self.reach
+    def contains(self, x: float, y: float) -> bool:
+        dx, dy = self.x1 - self.x0, self.y1 - self.y0
+        along = ((x - self.x0) * dx + (y - self.y0) * dy) / (dx**2 + dy**2 or 1.0)
+        fraction = min(1.0, max(0.0, along))
+        return math.hypot(x - self.x0 - fraction * dx, y - self.y0 - fraction * dy) <= self.tolerance
 
 
-class Around(NamedTuple):
+class Annulus(NamedTuple):
     """The region between two concentric circles with the radii `inner` and `outer`."""
 
     x: float
@@ -68,78 +68,82 @@ class Around(NamedTuple):
     inner: float
     outer: float
 
-    def holds(self, x: float, y: float) -> bool:
+    def contains(self, x: float, y: float) -> bool:
         return self.inner <= math.hypot(x - self.x, y - self.y) <= self.outer
 
 
-def beside(what: Box, width: float, height: float, room: Box) -> tuple[float, float]:
+def position_popup(anchor: Box, width: float, height: float, bounds: Box) -> tuple[float, float]:
     """Return the top-left corner for a popup that lies next to `anchor` and within `bounds`.
 
     Try right, below, left and above, in that order. The popup covers `anchor` only if it fits on no side.
     """
-    left = min(max(what.x0, room.x0), room.x1 - width)
-    top = min(max(what.y0, room.y0), room.y1 - height)
-    places = (
-        (what.x1, top, what.x1 + width <= room.x1),
-        (left, what.y1, what.y1 + height <= room.y1),
-        (what.x0 - width, top, what.x0 - width >= room.x0),
-        (left, what.y0 - height, what.y0 - height >= room.y0),
+    left = min(max(anchor.x0, bounds.x0), bounds.x1 - width)
+    top = min(max(anchor.y0, bounds.y0), bounds.y1 - height)
+    candidates = (
+        (anchor.x1, top, anchor.x1 + width <= bounds.x1),
+        (left, anchor.y1, anchor.y1 + height <= bounds.y1),
+        (anchor.x0 - width, top, anchor.x0 - width >= bounds.x0),
+        (left, anchor.y0 - height, anchor.y0 - height >= bounds.y0),
     )
-    return next(((x, y) for x, y, fits in places if fits), (left, top))
+    return next(((x, y) for x, y, fits in candidates if fits), (left, top))
 
 
-def encloses(line: Sequence[tuple[float, float]], x: float, y: float) -> bool:
+def polygon_contains(vertices: Sequence[tuple[float, float]], x: float, y: float) -> bool:
     """Return whether the polygon with these vertices contains the point, by the even-odd rule."""
     is_inside = False
-    for (x0, y0), (x1, y1) in zip(line, (*line[1:], *line[:1]), strict=True):
+    for (x0, y0), (x1, y1) in zip(vertices, (*vertices[1:], *vertices[:1]), strict=True):
         if (y0 > y) != (y1 > y) and x < x0 + (x1 - x0) * (y - y0) / (y1 - y0):
             is_inside = not is_inside
     return is_inside
 
 
-PANELS = ("header", "cluster", "logs", "tabs", "time")
+PANEL_NAMES = ("header", "cluster", "logs", "tabs", "time")
 
 
-def panels(width: float, height: float, nodes: int) -> dict[str, Box]:
+def layout_panels(width: float, height: float, nodes: int) -> dict[str, Box]:
     """Return the box of each of the five panels, by name, for the given window size and number of nodes."""
-    width, height = max(width, MINIMUM[0]), max(height, MINIMUM[1])
-    right, bottom = width - MARGIN, height - MARGIN
+    width, height = max(width, MIN_WINDOW_SIZE[0]), max(height, MIN_WINDOW_SIZE[1])
+    right, bottom = width - WINDOW_MARGIN, height - WINDOW_MARGIN
     time_top = bottom - min(72 + 27 * max(nodes, 2), max(150, round(height * 0.24)))
-    split = MARGIN + round((right - MARGIN - GAP) * 0.532)
-    main_bottom = time_top - GAP
-    main_height = main_bottom - HEADER
-    logs_bottom = HEADER + min(76 + 42 * max(nodes, 2), round(main_height * (0.5 if nodes <= 5 else 0.54)))
+    split = WINDOW_MARGIN + round((right - WINDOW_MARGIN - PANEL_GAP) * 0.532)
+    main_bottom = time_top - PANEL_GAP
+    main_height = main_bottom - HEADER_HEIGHT
+    logs_bottom = HEADER_HEIGHT + min(
+        76 + 42 * max(nodes, 2), round(main_height * (0.5 if nodes <= 5 else 0.54))
+    )
     return {
-        "header": Box(0, 0, width, HEADER),
-        "cluster": Box(MARGIN, HEADER, split, main_bottom),
-        "logs": Box(split + GAP, HEADER, right, logs_bottom),
-        "tabs": Box(split + GAP, logs_bottom + GAP, right, main_bottom),
-        "time": Box(MARGIN, time_top, right, bottom),
+        "header": Box(0, 0, width, HEADER_HEIGHT),
+        "cluster": Box(WINDOW_MARGIN, HEADER_HEIGHT, split, main_bottom),
+        "logs": Box(split + PANEL_GAP, HEADER_HEIGHT, right, logs_bottom),
+        "tabs": Box(split + PANEL_GAP, logs_bottom + PANEL_GAP, right, main_bottom),
+        "time": Box(WINDOW_MARGIN, time_top, right, bottom),
     }
 
 
-def lesson_panels(width: float, height: float, nodes: int, *, lowest: float = 112.0) -> dict[str, Box]:
+def layout_lesson_panels(
+    width: float, height: float, nodes: int, *, max_time_height: float = 112.0
+) -> dict[str, Box]:
     """Return the panel boxes of a lesson window, which enlarges the tabs panel to fit the lesson's text.
 
     The logs panel shrinks, and the time panel is at most `max_time_height` pixels high.
     """
-    boxes = panels(width, height, nodes)
+    boxes = layout_panels(width, height, nodes)
     top, bottom = boxes["time"].y0, boxes["time"].y1
-    time_top = max(top, bottom - lowest)
+    time_top = max(top, bottom - max_time_height)
     logs = boxes["logs"]
-    row = LOG_ROW if height >= ROOMY else LOG_ROW_LOW
-    logs_bottom = min(logs.y1, HEADER + 80 + row * max(nodes, 2))
+    row = LOG_ROW_HEIGHT if height >= COMPACT_HEIGHT else COMPACT_LOG_ROW_HEIGHT
+    logs_bottom = min(logs.y1, HEADER_HEIGHT + 80 + row * max(nodes, 2))
     return {
         "header": boxes["header"],
-        "cluster": boxes["cluster"]._replace(y1=time_top - GAP),
+        "cluster": boxes["cluster"]._replace(y1=time_top - PANEL_GAP),
         "logs": logs._replace(y1=logs_bottom),
-        "tabs": boxes["tabs"]._replace(y0=logs_bottom + GAP, y1=time_top - GAP),
+        "tabs": boxes["tabs"]._replace(y0=logs_bottom + PANEL_GAP, y1=time_top - PANEL_GAP),
         "time": boxes["time"]._replace(y0=time_top),
     }
 
 
 @dataclass(frozen=True, slots=True)
-class Ring:
+class RingLayout:
     """Positions of the nodes in the cluster panel: the first at 12 o'clock, the others clockwise."""
 
     centres: dict[int, tuple[float, float]]
@@ -151,102 +155,105 @@ class Ring:
         return self.node_radius + max(6.0, self.node_radius * 0.18)
 
     @property
-    def caption_drop(self) -> float:
+    def caption_offset(self) -> float:
         """Vertical distance from a node's centre to the centre of its caption."""
         return self.timer_radius + 14
 
     @property
-    def small(self) -> bool:
+    def is_compact(self) -> bool:
         """Whether the nodes are too small for the regular fonts."""
         return self.node_radius < 34
 
 
-def ring(width: float, height: float, ids: tuple[int, ...]) -> Ring:
+def layout_ring(width: float, height: float, ids: tuple[int, ...]) -> RingLayout:
     """Arrange the given nodes on a ring that fits a cluster panel of the given size."""
     count = max(len(ids), 1)
     top, bottom = 40.0, height - 44.0  # Leave space for the title and the legend.
-    shares = [
-        (-math.cos(2 * math.pi * at / count), math.sin(2 * math.pi * at / count)) for at in range(count)
+    directions = [
+        (-math.cos(2 * math.pi * i / count), math.sin(2 * math.pi * i / count)) for i in range(count)
     ]
-    highest, lowest = min(share[0] for share in shares), max(share[0] for share in shares)
-    room = bottom - top
-    node = max(22.0, min(60.0, room * 0.088, 480.0 / count))
-    reach = node + max(6.0, node * 0.18)
-    above, below = reach + 14, reach + 24  # Space for a crown and for a caption.
+    highest, lowest = (
+        min(direction[0] for direction in directions),
+        max(direction[0] for direction in directions),
+    )
+    available = bottom - top
+    radius = max(22.0, min(60.0, available * 0.088, 480.0 / count))
+    outer_radius = radius + max(6.0, radius * 0.18)
+    above, below = outer_radius + 14, outer_radius + 24  # Space for a crown and for a caption.
     spread = max(lowest - highest, 0.001)
-    vertical = max(20.0, (room - above - below) / spread) if count > 1 else 0.0
-    horizontal_room = width / 2 - reach - 34
-    vertical = min(vertical, 400.0, horizontal_room)
-    horizontal = min(horizontal_room, vertical * (1.0 if count <= 5 else 1.6))
+    vertical = max(20.0, (available - above - below) / spread) if count > 1 else 0.0
+    max_horizontal = width / 2 - outer_radius - 34
+    vertical = min(vertical, 400.0, max_horizontal)
+    horizontal = min(max_horizontal, vertical * (1.0 if count <= 5 else 1.6))
     used = vertical * spread + above + below if count > 1 else above + below
-    centre_y = top + (room - used) / 2 + above - vertical * highest
-    return Ring(
+    centre_y = top + (available - used) / 2 + above - vertical * highest
+    return RingLayout(
         {
             id: (width / 2 + horizontal * across, centre_y + vertical * down)
-            for id, (down, across) in zip(ids, shares, strict=False)
+            for id, (down, across) in zip(ids, directions, strict=False)
         },
-        node,
+        radius,
     )
 
 
 @dataclass(frozen=True, slots=True)
-class Grid:
+class LogGrid:
     """Geometry of the log grid, which has one row per node and one column per log index."""
 
     left: float
     top: float
-    pitch: float
-    cell: float
+    row_pitch: float
+    cell_size: float
     columns: int
 
     @property
-    def step(self) -> float:
+    def column_pitch(self) -> float:
         """Horizontal distance from one column to the next."""
-        return self.cell + 2
+        return self.cell_size + 2
 
-    def column(self, at: int) -> float:
+    def column_x(self, column: int) -> float:
         """Return the x coordinate of a column's left edge."""
-        return self.left + at * self.step
+        return self.left + column * self.column_pitch
 
-    def row(self, at: int) -> float:
+    def row_y(self, row: int) -> float:
         """Return the y coordinate of the top edge of a row's cells."""
-        return self.top + at * self.pitch
+        return self.top + row * self.row_pitch
 
 
-def grid(width: float, height: float, rows: int) -> Grid:
+def layout_log_grid(width: float, height: float, rows: int) -> LogGrid:
     """Lay out the log grid for a panel of the given size, with one row per node."""
     top, bottom = 49.0, height - 32.0
     pitch = min(42.0, (bottom - top) / max(rows, 1))
     cell = float(int(max(11.0, min(28.0, pitch * 0.7))))
     left = 73.0
     columns = int((width - left - 44) / (cell + 2))
-    return Grid(left, top, pitch, cell, max(4, min(MAX_COLUMNS, columns)))
+    return LogGrid(left, top, pitch, cell, max(4, min(MAX_LOG_COLUMNS, columns)))
 
 
 @dataclass(frozen=True, slots=True)
-class Strip:
+class TimelineLayout:
     """Geometry of the timeline: one horizontal lane per row, above a time axis."""
 
     left: float
     right: float
     top: float
     rows: int
-    pitch: float
-    lane: float
-    axis: float
+    row_pitch: float
+    lane_height: float
+    axis_y: float
 
-    def lane_middle(self, row: int) -> float:
-        return self.top + row * self.pitch + self.pitch / 2
+    def lane_centre_y(self, row: int) -> float:
+        return self.top + row * self.row_pitch + self.row_pitch / 2
 
-    def x(self, time: float, start: float, end: float) -> float:
+    def time_to_x(self, time: float, start: float, end: float) -> float:
         """Return the x coordinate of `time` on an axis from `start` to `end`, clamped to the timeline's edges."""
-        share = (time - start) / max(end - start, 1e-9)
-        return self.left + (self.right - self.left) * min(1.0, max(0.0, share))
+        fraction = (time - start) / max(end - start, 1e-9)
+        return self.left + (self.right - self.left) * min(1.0, max(0.0, fraction))
 
 
-def strip(width: float, height: float, rows: int) -> Strip:
+def layout_timeline(width: float, height: float, rows: int) -> TimelineLayout:
     """Lay out a timeline with `rows` lanes in a panel of the given size."""
     top, axis = 42.0, height - 13.0
     pitch = min(27.0, (axis - 14 - top) / max(rows, 1))
     lane = max(5.0, min(10.0, pitch * 0.45))
-    return Strip(80.0, width - 24.0, top, rows, pitch, lane, axis)
+    return TimelineLayout(80.0, width - 24.0, top, rows, pitch, lane, axis)

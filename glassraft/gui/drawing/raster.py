@@ -18,24 +18,24 @@ Colour = tuple[int, int, int]
 class Raster:
     """An RGBA pixel buffer in which partly covered pixels are blended with a fixed background colour."""
 
-    def __init__(self, width: int, height: int, ground: str) -> None:
+    def __init__(self, width: int, height: int, background: str) -> None:
         self.width, self.height = width, height
-        self._ground = rgb(ground)
+        self._background = parse_rgb(background)
         self._pixels: list[bytearray] = [bytearray(width * 4) for _ in range(height)]
 
-    def lay(self, x: int, y: int, colour: Colour, cover: float) -> None:
+    def blend_pixel(self, x: int, y: int, colour: Colour, coverage: float) -> None:
         """Blend a colour into one pixel, of which it covers the fraction `coverage` (0 to 1)."""
-        if cover <= 0.004 or not (0 <= x < self.width and 0 <= y < self.height):
+        if coverage <= 0.004 or not (0 <= x < self.width and 0 <= y < self.height):
             return
-        row, at = self._pixels[y], x * 4
-        below = row[at : at + 3] if row[at + 3] else self._ground
-        cover = min(cover, 1.0)
-        row[at] = round(below[0] + (colour[0] - below[0]) * cover)
-        row[at + 1] = round(below[1] + (colour[1] - below[1]) * cover)
-        row[at + 2] = round(below[2] + (colour[2] - below[2]) * cover)
-        row[at + 3] = 255
+        row, offset = self._pixels[y], x * 4
+        below = row[offset : offset + 3] if row[offset + 3] else self._background
+        coverage = min(coverage, 1.0)
+        row[offset] = round(below[0] + (colour[0] - below[0]) * coverage)
+        row[offset + 1] = round(below[1] + (colour[1] - below[1]) * coverage)
+        row[offset + 2] = round(below[2] + (colour[2] - below[2]) * coverage)
+        row[offset + 3] = 255
 
-    def run(self, x0: int, x1: int, y: int, colour: Colour) -> None:
+    def fill_span(self, x0: int, x1: int, y: int, colour: Colour) -> None:
         """Fill the pixels of row `y` from `x0` up to, but not including, `x1`."""
         x0, x1 = max(0, x0), min(self.width, x1)
         if x1 > x0 and 0 <= y < self.height:
@@ -46,158 +46,164 @@ class Raster:
         for y, row in enumerate(other._pixels[: self.height - top]):
             self._pixels[top + y][left * 4 : left * 4 + len(row)] = row
 
-    def png(self) -> bytes:
+    def to_png(self) -> bytes:
         raw = b"".join(b"\0" + row for row in self._pixels)
         header = struct.pack(">IIBBBBB", self.width, self.height, 8, 6, 0, 0, 0)
         return (
             b"\x89PNG\r\n\x1a\n"
-            + _chunk(b"IHDR", header)
-            + _chunk(b"IDAT", zlib.compress(raw, 1))
-            + _chunk(b"IEND", b"")
+            + _png_chunk(b"IHDR", header)
+            + _png_chunk(b"IDAT", zlib.compress(raw, 1))
+            + _png_chunk(b"IEND", b"")
         )
 
 
-def _chunk(name: bytes, data: bytes) -> bytes:
+def _png_chunk(name: bytes, data: bytes) -> bytes:
     return struct.pack(">I", len(data)) + name + data + struct.pack(">I", zlib.crc32(name + data))
 
 
 @cache
-def rgb(colour: str) -> Colour:
+def parse_rgb(colour: str) -> Colour:
     """Return the red, green and blue components of a "#RRGGBB" string."""
     return int(colour[1:3], 16), int(colour[3:5], 16), int(colour[5:7], 16)
 
 
-def circle(
+def render_circle(
     r: float,
     fill: str,
     outline: str,
     width: float,
-    ground: str,
+    background: str,
     dash: tuple[float, float] | None = None,
     hatch: str = "",
 ) -> bytes:
     """Render a disc with an outline centred on its edge, as a square PNG of `circle_image_size` pixels."""
-    size = circle_size(r, width)
-    raster, middle = Raster(size, size, ground), size / 2
+    size = circle_image_size(r, width)
+    raster, centre = Raster(size, size, background), size / 2
     inner = r - width / 2 if outline else r
     if fill:
-        _disc(raster, middle, inner + (0.5 if outline else 0.0), rgb(fill))
+        _paint_disc(raster, centre, inner + (0.5 if outline else 0.0), parse_rgb(fill))
         if hatch:
-            _hatch(raster, middle, inner, rgb(hatch))
+            _paint_hatching(raster, centre, inner, parse_rgb(hatch))
     if outline:
-        _ring(raster, middle, r, width, rgb(outline), _dashes(r, dash))
-    return raster.png()
+        _paint_ring(raster, centre, r, width, parse_rgb(outline), _dash_coverage(r, dash))
+    return raster.to_png()
 
 
-def circle_size(r: float, width: float) -> int:
+def circle_image_size(r: float, width: float) -> int:
     """Return the side length of a circle's image, which is even so that the centre lies between pixels."""
     return 2 * math.ceil(r + width / 2 + 1)
 
 
-def _disc(raster: Raster, middle: float, r: float, colour: Colour) -> None:
+def _paint_disc(raster: Raster, centre: float, r: float, colour: Colour) -> None:
     for y in range(raster.height):
-        dy = y + 0.5 - middle
+        dy = y + 0.5 - centre
         if abs(dy) > r + 1:
             continue
         whole = math.sqrt(max(0.0, (r - 1) ** 2 - dy * dy)) if abs(dy) < r - 1 else 0.0
-        left, right = math.ceil(middle - whole), math.floor(middle + whole)
+        left, right = math.ceil(centre - whole), math.floor(centre + whole)
         if whole > 0:
-            raster.run(left, right, y, colour)
+            raster.fill_span(left, right, y, colour)
         else:
-            left = right = round(middle)
+            left = right = round(centre)
         edge = math.ceil(math.sqrt(max(0.0, (r + 1) ** 2 - dy * dy)))
-        for x in (*range(int(middle) - edge, left), *range(right, int(middle) + edge)):
-            raster.lay(x, y, colour, r - math.hypot(x + 0.5 - middle, dy) + 0.5)
+        for x in (*range(int(centre) - edge, left), *range(right, int(centre) + edge)):
+            raster.blend_pixel(x, y, colour, r - math.hypot(x + 0.5 - centre, dy) + 0.5)
 
 
-def _hatch(raster: Raster, middle: float, r: float, colour: Colour) -> None:
+def _paint_hatching(raster: Raster, centre: float, r: float, colour: Colour) -> None:
     """Hatch a disc with diagonal lines that are seven pixels apart."""
     for y in range(raster.height):
         for x in range(raster.width):
-            dx, dy = x + 0.5 - middle, y + 0.5 - middle
+            dx, dy = x + 0.5 - centre, y + 0.5 - centre
             inside = r - math.hypot(dx, dy) + 0.5
             if inside > 0:
                 off = abs((dx + dy) / math.sqrt(2) % 7.0 - 3.5)
-                raster.lay(x, y, colour, min(1.0, inside) * min(1.0, max(0.0, 1.35 - off)))
+                raster.blend_pixel(x, y, colour, min(1.0, inside) * min(1.0, max(0.0, 1.35 - off)))
 
 
-Along = Callable[[float], float]
+CoverageByAngle = Callable[[float], float]
 """A function that maps an angle (radians clockwise from 12 o'clock) to a ring's coverage there, from 0 to 1."""
 
 
-def _dashes(r: float, dash: tuple[float, float] | None) -> Along | None:
+def _dash_coverage(r: float, dash: tuple[float, float] | None) -> CoverageByAngle | None:
     if dash is None:
         return None
-    around = 2 * math.pi * r
-    count = max(4, round(around / (dash[0] + dash[1])))
-    period, on = around / count, around / count * dash[0] / (dash[0] + dash[1])
+    circumference = 2 * math.pi * r
+    count = max(4, round(circumference / (dash[0] + dash[1])))
+    period, on = circumference / count, circumference / count * dash[0] / (dash[0] + dash[1])
 
-    def along(angle: float) -> float:
-        at = angle * r % period
-        return min(1.0, max(0.0, min(at, on - at) + 0.5)) if at < on + 0.5 else max(0.0, at - period + 0.5)
+    def coverage_at(angle: float) -> float:
+        position = angle * r % period
+        return (
+            min(1.0, max(0.0, min(position, on - position) + 0.5))
+            if position < on + 0.5
+            else max(0.0, position - period + 0.5)
+        )
 
-    return along
+    return coverage_at
 
 
-def _ring(raster: Raster, middle: float, r: float, width: float, colour: Colour, along: Along | None) -> None:
+def _paint_ring(
+    raster: Raster, centre: float, r: float, width: float, colour: Colour, pattern: CoverageByAngle | None
+) -> None:
     half = width / 2
-    for x, y, cover, angle in _ring_pixels(raster.width, middle, r, half):
-        raster.lay(x, y, colour, cover if along is None else cover * along(angle))
+    for x, y, coverage, angle in _ring_pixels(raster.width, centre, r, half):
+        raster.blend_pixel(x, y, colour, coverage if pattern is None else coverage * pattern(angle))
 
 
 @cache
 def _ring_pixels(
-    size: int, middle: float, r: float, half: float
+    size: int, centre: float, r: float, half: float
 ) -> tuple[tuple[int, int, float, float], ...]:
     """Return (x, y, coverage, angle) for every pixel that a ring touches."""
-    found = []
+    pixels = []
     outer, inner = r + half + 1, max(0.0, r - half - 1)
     for y in range(size):
-        dy = y + 0.5 - middle
+        dy = y + 0.5 - centre
         if abs(dy) > outer:
             continue
         reach = math.ceil(math.sqrt(outer**2 - dy * dy))
         hole = int(math.sqrt(inner**2 - dy * dy)) - 1 if abs(dy) < inner else -1
-        for x in range(int(middle) - reach, int(middle) + reach + 1):
-            dx = x + 0.5 - middle
+        for x in range(int(centre) - reach, int(centre) + reach + 1):
+            dx = x + 0.5 - centre
             if abs(dx) < hole:
                 continue
-            cover = half - abs(math.hypot(dx, dy) - r) + 0.5
-            if cover > 0:
-                found.append((x, y, min(1.0, cover), math.atan2(dx, -dy) % (2 * math.pi)))
-    return tuple(found)
+            coverage = half - abs(math.hypot(dx, dy) - r) + 0.5
+            if coverage > 0:
+                pixels.append((x, y, min(1.0, coverage), math.atan2(dx, -dy) % (2 * math.pi)))
+    return tuple(pixels)
 
 
-def arc(r: float, width: float, share: float, colour: str, ground: str) -> bytes:
+def render_arc(r: float, width: float, fraction: float, colour: str, background: str) -> bytes:
     """Render `fraction` of a ring, clockwise from 12 o'clock, as a square PNG of `circle_image_size` pixels."""
-    size = circle_size(r, width)
-    raster, end = Raster(size, size, ground), share * 2 * math.pi
-    ink = rgb(colour)
-    for x, y, cover, angle in _ring_pixels(size, size / 2, r, width / 2):
-        if share >= 1:
-            raster.lay(x, y, ink, cover)
+    size = circle_image_size(r, width)
+    raster, end = Raster(size, size, background), fraction * 2 * math.pi
+    ink = parse_rgb(colour)
+    for x, y, coverage, angle in _ring_pixels(size, size / 2, r, width / 2):
+        if fraction >= 1:
+            raster.blend_pixel(x, y, ink, coverage)
         elif angle * r < end * r + 0.5:
-            raster.lay(x, y, ink, cover * min(1.0, (end - angle) * r + 0.5))
-    return raster.png()
+            raster.blend_pixel(x, y, ink, coverage * min(1.0, (end - angle) * r + 0.5))
+    return raster.to_png()
 
 
-def polygon(
-    corners: Sequence[Point], fill: str, outline: str, width: float, ground: str
+def render_polygon(
+    corners: Sequence[Point], fill: str, outline: str, width: float, background: str
 ) -> tuple[bytes, int, int]:
     """Render a polygon with an inset outline. Return the PNG and the x and y of the polygon's origin in it."""
     left, top = math.floor(min(x for x, _ in corners)) - 1, math.floor(min(y for _, y in corners)) - 1
     right, bottom = math.ceil(max(x for x, _ in corners)) + 1, math.ceil(max(y for _, y in corners)) + 1
-    raster = Raster(right - left, bottom - top, ground)
+    raster = Raster(right - left, bottom - top, background)
     moved = [(x - left, y - top) for x, y in corners]
     if outline:
-        fill_curves(raster, [moved], rgb(outline))
-        moved = shrunk(moved, width)
+        fill_contours(raster, [moved], parse_rgb(outline))
+        moved = inset_polygon(moved, width)
     if fill:
-        fill_curves(raster, [moved], rgb(fill))
-    return raster.png(), -left, -top
+        fill_contours(raster, [moved], parse_rgb(fill))
+    return raster.to_png(), -left, -top
 
 
-def shrunk(corners: Sequence[Point], width: float) -> list[Point]:
+def inset_polygon(corners: Sequence[Point], width: float) -> list[Point]:
     """Scale a convex polygon towards its centre so that its nearest edge moves inwards by `width`."""
     mx, my = sum(x for x, _ in corners) / len(corners), sum(y for _, y in corners) / len(corners)
     pairs = zip(corners, [*corners[1:], corners[0]], strict=True)
@@ -205,18 +211,18 @@ def shrunk(corners: Sequence[Point], width: float) -> list[Point]:
         abs((x1 - x0) * (y0 - my) - (x0 - mx) * (y1 - y0)) / math.hypot(x1 - x0, y1 - y0)
         for (x0, y0), (x1, y1) in pairs
     )
-    keep = max(0.0, 1 - width / nearest)
-    return [(mx + (x - mx) * keep, my + (y - my) * keep) for x, y in corners]
+    scale = max(0.0, 1 - width / nearest)
+    return [(mx + (x - mx) * scale, my + (y - my) * scale) for x, y in corners]
 
 
-_LINES = 5
+_SCAN_LINES_PER_PIXEL = 5
 """Number of scan lines per pixel row. Coverage along each scan line is computed exactly."""
 
 
-def fill_curves(raster: Raster, curves: Sequence[Sequence[Point]], colour: Colour) -> None:
+def fill_contours(raster: Raster, contours: Sequence[Sequence[Point]], colour: Colour) -> None:
     """Fill closed contours by the non-zero winding rule: a nested contour that winds the other way is a hole."""
     edges = []
-    for corners in curves:
+    for corners in contours:
         pairs = zip(corners, (*corners[1:], corners[0]), strict=True)
         edges += [(x0, y0, x1, y1) for (x0, y0), (x1, y1) in pairs if y0 != y1]
     if not edges:
@@ -225,52 +231,52 @@ def fill_curves(raster: Raster, curves: Sequence[Sequence[Point]], colour: Colou
     for y in range(max(0, math.floor(min(heights))), min(raster.height, math.ceil(max(heights)))):
         near = [edge for edge in edges if min(edge[1], edge[3]) < y + 1 and max(edge[1], edge[3]) > y]
         changes: dict[int, float] = {}
-        for line in range(_LINES):
-            _cross(near, y + (line + 0.5) / _LINES, raster.width, changes)
-        cover, since = 0.0, 0
+        for line in range(_SCAN_LINES_PER_PIXEL):
+            _accumulate_scan_line(near, y + (line + 0.5) / _SCAN_LINES_PER_PIXEL, raster.width, changes)
+        coverage, span_start = 0.0, 0
         for x in sorted(changes):
-            if cover > 0.996:
-                raster.run(since, x, y, colour)
-            elif cover > 0.004:
-                for each in range(since, x):
-                    raster.lay(each, y, colour, cover)
-            cover, since = cover + changes[x], x
+            if coverage > 0.996:
+                raster.fill_span(span_start, x, y, colour)
+            elif coverage > 0.004:
+                for column in range(span_start, x):
+                    raster.blend_pixel(column, y, colour, coverage)
+            coverage, span_start = coverage + changes[x], x
 
 
-def _cross(
-    edges: Sequence[tuple[float, float, float, float]], at: float, width: int, changes: dict[int, float]
+def _accumulate_scan_line(
+    edges: Sequence[tuple[float, float, float, float]], y: float, width: int, changes: dict[int, float]
 ) -> None:
     """Add one scan line's changes in coverage to `changes`, keyed by the pixel at which each takes effect."""
-    cuts = sorted(
-        (x0 + (at - y0) * (x1 - x0) / (y1 - y0), 1 if y0 < y1 else -1)
+    crossings = sorted(
+        (x0 + (y - y0) * (x1 - x0) / (y1 - y0), 1 if y0 < y1 else -1)
         for x0, y0, x1, y1 in edges
-        if min(y0, y1) <= at < max(y0, y1)
+        if min(y0, y1) <= y < max(y0, y1)
     )
     winding = 0
-    for x, turn in cuts:
-        was, winding = winding, winding + turn
-        if not was or not winding:  # An outer edge covers only part of its pixel.
-            share = 1 / _LINES if winding else -1 / _LINES
+    for x, direction in crossings:
+        previous, winding = winding, winding + direction
+        if not previous or not winding:  # An outer edge covers only part of its pixel.
+            weight = 1 / _SCAN_LINES_PER_PIXEL if winding else -1 / _SCAN_LINES_PER_PIXEL
             x = min(max(x, 0.0), float(width))
             pixel = int(x)
-            changes[pixel] = changes.get(pixel, 0.0) + share * (pixel + 1 - x)
-            changes[pixel + 1] = changes.get(pixel + 1, 0.0) + share * (x - pixel)
+            changes[pixel] = changes.get(pixel, 0.0) + weight * (pixel + 1 - x)
+            changes[pixel + 1] = changes.get(pixel + 1, 0.0) + weight * (x - pixel)
 
 
-def rounded(
-    width: int, height: int, radius: float, fill: str, outline: str, line: float, ground: str
+def render_rounded_rect(
+    width: int, height: int, radius: float, fill: str, outline: str, line_width: float, background: str
 ) -> bytes:
     """Render a rounded rectangle as a PNG, with the outline inside its edge."""
-    raster = Raster(width, height, ground)
+    raster = Raster(width, height, background)
     if outline:
-        _rounded(raster, 0.0, radius, rgb(outline))
-        _rounded(raster, line, max(0.0, radius - line), rgb(fill or ground))
+        _paint_rounded_rect(raster, 0.0, radius, parse_rgb(outline))
+        _paint_rounded_rect(raster, line_width, max(0.0, radius - line_width), parse_rgb(fill or background))
     elif fill:
-        _rounded(raster, 0.0, radius, rgb(fill))
-    return raster.png()
+        _paint_rounded_rect(raster, 0.0, radius, parse_rgb(fill))
+    return raster.to_png()
 
 
-def _rounded(raster: Raster, inset: float, radius: float, colour: Colour) -> None:
+def _paint_rounded_rect(raster: Raster, inset: float, radius: float, colour: Colour) -> None:
     left, top, right, bottom = inset, inset, raster.width - inset, raster.height - inset
     for y in range(raster.height):
         cy = min(max(y + 0.5, top + radius), bottom - radius)
@@ -281,24 +287,26 @@ def _rounded(raster: Raster, inset: float, radius: float, colour: Colour) -> Non
             whole0, whole1 = math.ceil(left), math.floor(right)
         middle = min(edge, radius - abs(dy) + 0.5) if radius else edge
         if middle >= 1:
-            raster.run(whole0, whole1, y, colour)
+            raster.fill_span(whole0, whole1, y, colour)
         else:
             for x in range(whole0, whole1):
-                raster.lay(x, y, colour, middle)
+                raster.blend_pixel(x, y, colour, middle)
         for x in (*range(int(left), whole0), *range(whole1, math.ceil(right))):
             dx = x + 0.5 - min(max(x + 0.5, left + radius), right - radius)
-            raster.lay(x, y, colour, radius - math.hypot(dx, dy) + 0.5)
+            raster.blend_pixel(x, y, colour, radius - math.hypot(dx, dy) + 0.5)
 
 
-def line(
-    x0: float, y0: float, x1: float, y1: float, width: float, colour: str, ground: str
+def render_line(
+    x0: float, y0: float, x1: float, y1: float, width: float, colour: str, background: str
 ) -> tuple[bytes, int, int]:
     """Render a straight line. Return the PNG and the x and y of its top-left corner."""
     half = width / 2
     left, top = math.floor(min(x0, x1) - half - 1), math.floor(min(y0, y1) - half - 1)
-    raster = Raster(math.ceil(max(x0, x1) + half + 1) - left, math.ceil(max(y0, y1) + half + 1) - top, ground)
+    raster = Raster(
+        math.ceil(max(x0, x1) + half + 1) - left, math.ceil(max(y0, y1) + half + 1) - top, background
+    )
     length = math.hypot(x1 - x0, y1 - y0) or 1.0
-    ux, uy, ink = (x1 - x0) / length, (y1 - y0) / length, rgb(colour)
+    ux, uy, ink = (x1 - x0) / length, (y1 - y0) / length, parse_rgb(colour)
     for y in range(raster.height):
         dy = y + top + 0.5 - y0
         if abs(uy) < 0.01:
@@ -309,6 +317,8 @@ def line(
         for x in columns:
             dx = x + left + 0.5 - x0
             along = dx * ux + dy * uy
-            cover = half - abs(dx * uy - dy * ux) + 0.5
-            raster.lay(x, y, ink, min(cover, 1.0) * min(1.0, max(0.0, min(along, length - along) + 0.5)))
-    return raster.png(), left, top
+            coverage = half - abs(dx * uy - dy * ux) + 0.5
+            raster.blend_pixel(
+                x, y, ink, min(coverage, 1.0) * min(1.0, max(0.0, min(along, length - along) + 0.5))
+            )
+    return raster.to_png(), left, top

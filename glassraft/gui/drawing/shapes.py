@@ -8,9 +8,9 @@ from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Literal, NamedTuple
 
-from glassraft.gui.drawing.layout import Around, Box, Stretch
+from glassraft.gui.drawing.layout import Annulus, Box, Segment
 
-Measure = Callable[[str, str], float]
+MeasureText = Callable[[str, str], float]
 """A function that takes a string and a font name and returns the string's width in logical pixels."""
 
 Point = tuple[float, float]
@@ -19,7 +19,7 @@ Point = tuple[float, float]
 class Layer:
     """The z-order of shapes, from back to front."""
 
-    GROUND, LINKS, MASKS, NODES, TEXT, MESSAGES, MESSAGE_TEXT, CAPTION_MASKS, TOP = range(9)
+    BACKGROUND, LINKS, MASKS, NODES, TEXT, MESSAGES, MESSAGE_TEXT, CAPTION_MASKS, TOP = range(9)
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,7 +35,7 @@ class Circle:
     width: float = 0
     dash: tuple[float, float] | None = None
     hatch: str = ""
-    ground: str = ""
+    background: str = ""
     layer: int = Layer.NODES
 
 
@@ -47,7 +47,7 @@ class Arc:
     x: float
     y: float
     r: float
-    share: float
+    fraction: float
     colour: str
     width: float
     layer: int = Layer.NODES
@@ -78,7 +78,7 @@ class Rect:
     outline: str = ""
     width: float = 0
     radius: float = 0
-    ground: str = ""
+    background: str = ""
     layer: int = Layer.NODES
 
 
@@ -93,7 +93,7 @@ class Polygon:
     fill: str = ""
     outline: str = ""
     width: float = 0
-    ground: str = ""
+    background: str = ""
     layer: int = Layer.NODES
 
 
@@ -118,29 +118,29 @@ class Text:
 Shape = Circle | Arc | Line | Rect | Polygon | Text
 
 
-class Spot(NamedTuple):
+class HitArea(NamedTuple):
     """A region that responds to the pointer, and the target that it represents, such as `("node", 3)`."""
 
-    what: tuple[str | int, ...]
-    box: Box | Stretch | Around
+    target: tuple[str | int, ...]
+    region: Box | Segment | Annulus
 
 
 class DisplayList(NamedTuple):
     """The shapes and hit areas of one frame of a panel. Within a layer, later shapes cover earlier ones."""
 
     shapes: tuple[Shape, ...]
-    spots: tuple[Spot, ...] = ()
+    hit_areas: tuple[HitArea, ...] = ()
 
 
-def placed(picture: DisplayList, key: str, x: float, y: float) -> DisplayList:
+def move_display_list(display_list: DisplayList, key_prefix: str, x: float, y: float) -> DisplayList:
     """Move a display list by (x, y) and prefix its shape keys, so that it can be nested in another list."""
     return DisplayList(
-        tuple(_moved(shape, f"{key} {shape.key}", x, y) for shape in picture.shapes),
-        tuple(Spot(spot.what, _moved_place(spot.box, x, y)) for spot in picture.spots),
+        tuple(_move_shape(shape, f"{key_prefix} {shape.key}", x, y) for shape in display_list.shapes),
+        tuple(HitArea(area.target, _move_region(area.region, x, y)) for area in display_list.hit_areas),
     )
 
 
-def _moved(shape: Shape, key: str, x: float, y: float) -> Shape:
+def _move_shape(shape: Shape, key: str, x: float, y: float) -> Shape:
     match shape:
         case Line():
             return replace(shape, key=key, points=tuple((px + x, py + y) for px, py in shape.points))
@@ -151,13 +151,13 @@ def _moved(shape: Shape, key: str, x: float, y: float) -> Shape:
             return replace(shape, key=key, x=shape.x + x, y=shape.y + y)
 
 
-def _moved_place(place: Box | Stretch | Around, x: float, y: float) -> Box | Stretch | Around:
-    if isinstance(place, Around):
-        return place._replace(x=place.x + x, y=place.y + y)
-    return place._replace(x0=place.x0 + x, y0=place.y0 + y, x1=place.x1 + x, y1=place.y1 + y)
+def _move_region(region: Box | Segment | Annulus, x: float, y: float) -> Box | Segment | Annulus:
+    if isinstance(region, Annulus):
+        return region._replace(x=region.x + x, y=region.y + y)
+    return region._replace(x0=region.x0 + x, y0=region.y0 + y, x1=region.x1 + x, y1=region.y1 + y)
 
 
-def wrap(text: str, font: str, width: float, measure: Measure) -> list[str]:
+def wrap_text(text: str, font: str, width: float, measure: MeasureText) -> list[str]:
     """Split text into lines no wider than `width`. A single word is never split, so it may be wider."""
     if measure(text, font) <= width:
         return [text]
@@ -171,7 +171,7 @@ def wrap(text: str, font: str, width: float, measure: Measure) -> list[str]:
     return lines
 
 
-def fit(text: str, font: str, width: float, measure: Measure) -> str:
+def truncate_text(text: str, font: str, width: float, measure: MeasureText) -> str:
     """Return the text, truncated with "…" if it is wider than `width`."""
     if measure(text, font) <= width:
         return text
@@ -185,6 +185,10 @@ def fit(text: str, font: str, width: float, measure: Measure) -> str:
     return text[:low].rstrip() + "…" if low else ""
 
 
-def fitted(shape: Text, measure: Measure) -> str:
+def visible_text(shape: Text, measure: MeasureText) -> str:
     """Return the string that a `Text` shape displays, after truncation to its `max_width`."""
-    return shape.text if shape.max_width is None else fit(shape.text, shape.font, shape.max_width, measure)
+    return (
+        shape.text
+        if shape.max_width is None
+        else truncate_text(shape.text, shape.font, shape.max_width, measure)
+    )

@@ -16,7 +16,7 @@ TERM_GREYS = ("#1F1F1F", "#A6A6A6", "#5C5C5C", "#C9C9C9", "#818181", "#3D3D3D")
 """Greys that replace the term colours in print, ordered for the greatest contrast between consecutive terms."""
 
 # White text on these term colours has a contrast ratio below 3:1.
-_PALE_TERMS = frozenset(("#E69F00", "#56B4E9", "#A6A6A6", "#C9C9C9"))
+_PALE_TERM_COLOURS = frozenset(("#E69F00", "#56B4E9", "#A6A6A6", "#C9C9C9"))
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +48,7 @@ FONTS: Mapping[str, Font] = {
     "count": Font("mono", 20, "semibold"),
 }
 
-FAMILIES: Mapping[str, tuple[str, ...]] = {
+FONT_FAMILIES: Mapping[str, tuple[str, ...]] = {
     "sans": ("Inter", "Segoe UI", "SF Pro Text", "Helvetica Neue", "Noto Sans", "DejaVu Sans"),
     "mono": ("JetBrains Mono", "Cascadia Mono", "Consolas", "SF Mono", "Menlo", "DejaVu Sans Mono"),
 }
@@ -69,38 +69,38 @@ class Theme:
     link: str
     timer: str
     dead_fill: str
-    dead_line: str
-    halo: str
+    dead_outline: str
+    highlight: str
     button: str
-    button_over: str
+    button_hover: str
     button_text: str
-    live: str
+    success: str
     alarm: str
     """The colour reserved for violated invariants."""
-    terms: tuple[str, ...] = TERM_COLOURS
+    term_colours: tuple[str, ...] = TERM_COLOURS
     zoom: float = 1.0
     """Scale factor for everything in a window."""
 
-    def turned(self) -> "Theme":
+    def toggle_dark_mode(self) -> "Theme":
         """Return the dark theme if this theme is the light one, and otherwise the light theme, at the same zoom."""
         return replace(DARK if self.name == LIGHT.name else LIGHT, zoom=self.zoom)
 
-    def term(self, term: int) -> str:
+    def term_colour(self, term: int) -> str:
         """Return the colour of a Raft term, or grey for term 0."""
-        return self.terms[(term - 1) % len(self.terms)] if term > 0 else self.faint
+        return self.term_colours[(term - 1) % len(self.term_colours)] if term > 0 else self.faint
 
-    def tint(self, term: int, share: float) -> str:
+    def term_tint(self, term: int, opacity: float) -> str:
         """Blend a term's colour with the panel colour. `opacity` runs from 0 (panel) to 1 (term)."""
-        return mix(self.term(term), self.panel, share)
+        return blend(self.term_colour(term), self.panel, opacity)
 
-    def on_term(self, term: int) -> str:
+    def text_on_term(self, term: int) -> str:
         """Return a text colour that is legible on a term's solid colour."""
-        colour = self.term(term)
-        return mix(colour, "#000000", 0.32) if colour in _PALE_TERMS else "#FFFFFF"
+        colour = self.term_colour(term)
+        return blend(colour, "#000000", 0.32) if colour in _PALE_TERM_COLOURS else "#FFFFFF"
 
-    def term_text(self, term: int) -> str:
+    def text_on_tint(self, term: int) -> str:
         """Return a term's colour, darkened or lightened to be legible as text on that term's tint."""
-        return mix(self.term(term), self.ink, 0.72)
+        return blend(self.term_colour(term), self.ink, 0.72)
 
 
 LIGHT = Theme(
@@ -114,12 +114,12 @@ LIGHT = Theme(
     link="#E6E9ED",
     timer="#8593A3",
     dead_fill="#ECEFF2",
-    dead_line="#AEB7C1",
-    halo="#EDF1F5",
+    dead_outline="#AEB7C1",
+    highlight="#EDF1F5",
     button="#1B2430",
-    button_over="#344153",
+    button_hover="#344153",
     button_text="#FFFFFF",
-    live="#0B6B4F",
+    success="#0B6B4F",
     alarm="#B42318",
 )
 
@@ -134,26 +134,26 @@ DARK = Theme(
     link="#2A323D",
     timer="#7C8A9A",
     dead_fill="#252C36",
-    dead_line="#566270",
-    halo="#242D38",
+    dead_outline="#566270",
+    highlight="#242D38",
     button="#E8ECF1",
-    button_over="#FFFFFF",
+    button_hover="#FFFFFF",
     button_text="#12161C",
-    live="#5CC9A7",
+    success="#5CC9A7",
     alarm="#FF8A7A",
 )
 
-GREY = replace(LIGHT, name="grey", live="#3D3D3D", alarm="#000000", terms=TERM_GREYS)
+GREY = replace(LIGHT, name="grey", success="#3D3D3D", alarm="#000000", term_colours=TERM_GREYS)
 """A greyscale theme for printed handouts."""
 
-LARGE: Final = 1.5
+PROJECTOR_ZOOM: Final = 1.5
 """Zoom factor for presenting on a projector."""
 
 THEMES: Mapping[str, Theme] = {theme.name: theme for theme in (LIGHT, DARK, GREY)}
 
 
 @cache
-def mix(colour: str, other: str, share: float) -> str:
+def blend(colour: str, other: str, weight: float) -> str:
     """Blend two "#RRGGBB" colours. `weight` (0 to 1) is the proportion of the first."""
-    pairs = ((int(colour[at : at + 2], 16), int(other[at : at + 2], 16)) for at in (1, 3, 5))
-    return "#" + "".join(f"{round(a * share + b * (1 - share)):02X}" for a, b in pairs)
+    pairs = ((int(colour[i : i + 2], 16), int(other[i : i + 2], 16)) for i in (1, 3, 5))
+    return "#" + "".join(f"{round(a * weight + b * (1 - weight)):02X}" for a, b in pairs)

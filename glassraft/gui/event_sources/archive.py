@@ -11,9 +11,9 @@ from shutil import copyfileobj
 from typing import Final
 
 from glassraft.errors import GlassraftError
-from glassraft.events.files import is_event_file, log_files
+from glassraft.events.files import find_event_files, is_event_file
 
-PROGRAM: Final = """\
+MAIN_SCRIPT: Final = """\
 import sys
 
 import visualizer
@@ -25,17 +25,17 @@ sys.exit(visualizer.main())
 """Source of the archive's `__main__.py`, which shows the packed run unless the arguments select something else."""
 
 
-def pack(folder: Path, file: Path, checkout: Path) -> None:
+def pack(directory: Path, file: Path, checkout: Path) -> None:
     """Pack the event files in `directory` and the visualizer in `checkout` into `file`. Raises `GlassraftError`."""
     sources = [checkout / "visualizer.py", checkout / "LICENSE", *sorted(checkout.glob("glassraft/**/*.py"))]
     if not all(path.is_file() for path in sources):
         raise GlassraftError("a run is packed with the program that shows it: do that from a checkout")
     try:
         with zipfile.ZipFile(file, "w", zipfile.ZIP_DEFLATED, strict_timestamps=False) as archive:
-            for kept in log_files(folder).values():
-                for _age, path in kept:
+            for node_files in find_event_files(directory).values():
+                for _age, path in node_files:
                     archive.write(path, path.name)
-            archive.writestr("__main__.py", PROGRAM)
+            archive.writestr("__main__.py", MAIN_SCRIPT)
             for path in sources:
                 archive.write(path, path.relative_to(checkout).as_posix())
     except OSError as error:
@@ -46,18 +46,18 @@ def unpack(file: Path) -> "tempfile.TemporaryDirectory[str]":
     """Extract the event files of a packed run into a temporary directory. Raises `GlassraftError` if it is invalid."""
     if is_event_file(file.name):
         raise GlassraftError(f"{file} is one node's event file: name the folder that it is in")
-    folder = tempfile.TemporaryDirectory(prefix="glassraft-run-")
+    directory = tempfile.TemporaryDirectory(prefix="glassraft-run-")
     try:
         with zipfile.ZipFile(file) as archive:
-            for each in archive.infolist():
-                if is_event_file(each.filename):
+            for member in archive.infolist():
+                if is_event_file(member.filename):
                     with (
-                        archive.open(each) as packed,
-                        (Path(folder.name) / each.filename).open("wb") as plain,
+                        archive.open(member) as packed,
+                        (Path(directory.name) / member.filename).open("wb") as plain,
                     ):
                         copyfileobj(packed, plain)
     except (zipfile.BadZipFile, zlib.error, EOFError, RuntimeError, OSError) as error:
-        folder.cleanup()
-        why = error.strerror if isinstance(error, OSError) and error.strerror else error
-        raise GlassraftError(f"{file} is no packed run, or it is cut off or damaged: {why}") from error
-    return folder
+        directory.cleanup()
+        reason = error.strerror if isinstance(error, OSError) and error.strerror else error
+        raise GlassraftError(f"{file} is no packed run, or it is cut off or damaged: {reason}") from error
+    return directory

@@ -10,15 +10,15 @@ from pathlib import Path
 from typing import Any, Final, Literal, Protocol
 
 from glassraft.errors import GlassraftError
-from glassraft.events import Event, by_time, read
-from glassraft.events.background_reader import read_beside
-from glassraft.events.files import log_files
+from glassraft.events import Event, merge_by_time, read_file
+from glassraft.events.background_reader import read_in_background
+from glassraft.events.files import find_event_files
 from glassraft.gui.event_sources.archive import unpack
-from glassraft.gui.event_sources.fast_scan import Skimmed
-from glassraft.gui.event_sources.simulated import by_one_clock
+from glassraft.gui.event_sources.fast_scan import ScannedBatch
+from glassraft.gui.event_sources.simulated import align_send_times
 from glassraft.util.diagnostics import log_warning
 
-State = Literal["running", "closed", "refusing", "silent", "unreachable"]
+ConnectionState = Literal["running", "closed", "refusing", "silent", "unreachable"]
 """The outcome of polling a node.
 
 "running": it responded. "closed": it responded, but denied access to its events or sent unreadable ones.
@@ -26,12 +26,12 @@ State = Literal["running", "closed", "refusing", "silent", "unreachable"]
 network failed.
 """
 
-NOT_ALL = ", not all of it"
+INCOMPLETE_LABEL_SUFFIX = ", not all of it"
 """Suffix for the label of a recorded run whose event files were partly unreadable."""
 
 
 @dataclass(frozen=True, slots=True)
-class Batch:
+class EventBatch:
     """Consecutive events of one node, and the wall-clock time in seconds at which the window received them.
 
     `caught_up` is True if the node had no further events, so that the last event is current.
@@ -44,26 +44,26 @@ class Batch:
 
 
 @dataclass(frozen=True, slots=True)
-class Standing:
+class NodeStatus:
     """A node's connection state, the wall-clock time in seconds at which it began, and any error message."""
 
     node: int
-    state: State
+    state: ConnectionState
     since: float
-    why: str = ""
+    error: str = ""
 
 
 @dataclass(frozen=True, slots=True)
-class Overview:
+class QueueOverview:
     """A node's report of the job counts by state and of the newest jobs, as {"id", "task", "state", ...}."""
 
     counts: dict[str, int]
     jobs: list[dict[str, Any]] = field(default_factory=list)
 
 
-Item = Batch | Skimmed | Standing | Overview
+SourceItem = EventBatch | ScannedBatch | NodeStatus | QueueOverview
 
-_BEGAN: Final = time.time() - time.monotonic()
+_WALL_CLOCK_OFFSET: Final = time.time() - time.monotonic()
 
 
 def wall_clock() -> float:
@@ -72,10 +72,10 @@ def wall_clock() -> float:
     Setting the system clock back therefore cannot freeze the display. If a node's clock is adjusted,
     `ReorderBuffer` corrects the difference as clock skew.
     """
-    return _BEGAN + time.monotonic()
+    return _WALL_CLOCK_OFFSET + time.monotonic()
 
 
-class Source(Protocol):
+class EventSource(Protocol):
     """A supplier of cluster events and node statuses for a window."""
 
     @property
@@ -85,7 +85,7 @@ class Source(Protocol):
     def start(self) -> None:
         """Start the source. Called once, before the first `drain`."""
 
-    def take(self) -> list[Item]:
+    def drain(self) -> list[SourceItem]:
         """Return the items received since the previous call, without blocking."""
 
     def stop(self) -> None:
@@ -100,50 +100,50 @@ class RecordedSource:
 
     live = False
 
-    def __init__(self, folder: Path) -> None:
-        self._unpacked = unpack(folder) if folder.is_file() else None
-        self.folder = folder if self._unpacked is None else Path(self._unpacked.name)
-        self.unread: list[str] = []
+    def __init__(self, source_path: Path) -> None:
+        self._temp_dir = unpack(source_path) if source_path.is_file() else None
+        self.directory = source_path if self._temp_dir is None else Path(self._temp_dir.name)
+        self.read_problems: list[str] = []
         """Descriptions of the unreadable parts of the event files, complete once `events` is exhausted."""
         try:
-            files = log_files(self.folder) if self.folder.is_dir() else {}
+            files = find_event_files(self.directory) if self.directory.is_dir() else {}
             self.ids = tuple(files)
-            if any(next(read(path), None) for kept in files.values() for _age, path in kept):
+            if any(next(read_file(path), None) for node_files in files.values() for _age, path in node_files):
                 return
             for _ in self.events():  # Yields nothing, but records the reasons in `read_problems`.
                 pass
         except OSError as error:
-            raise GlassraftError(f"cannot read {folder}: {error.strerror or error}") from error
+            raise GlassraftError(f"cannot read {source_path}: {error.strerror or error}") from error
         if not files:
             raise GlassraftError(
-                f"{folder} has no event files (node-1.jsonl, ...); name the folder of a run's logs"
+                f"{source_path} has no event files (node-1.jsonl, ...); name the folder of a run's logs"
             )
         raise GlassraftError(
-            f"{folder} has no events that can be read: {'; '.join(self.unread) or 'empty files'}"
+            f"{source_path} has no events that can be read: {'; '.join(self.read_problems) or 'empty files'}"
         )
 
     def start(self) -> None: ...
 
     def events(self) -> Iterator[Event]:
         """Return an iterator over all events of the run in chronological order."""
-        self.unread = []
-        return by_one_clock(read_beside(self.folder, by_time, self.unread))
+        self.read_problems = []
+        return align_send_times(read_in_background(self.directory, merge_by_time, self.read_problems))
 
-    def tell_unread(self) -> str:
+    def report_read_problems(self) -> str:
         """Log a warning about the unreadable parts of the event files. Call this after `events` is exhausted.
 
         Returns the warning for display in the window, which may truncate it, or "" if everything was read.
         """
-        if not self.unread:
+        if not self.read_problems:
             return ""
-        words = f"not read: {'; '.join(self.unread)}"
-        log_warning(words)
-        return words
+        message = f"not read: {'; '.join(self.read_problems)}"
+        log_warning(message)
+        return message
 
-    def take(self) -> list[Item]:
+    def drain(self) -> list[SourceItem]:
         return []
 
     def stop(self) -> None:
         """Delete the temporary files of an unpacked archive."""
-        if self._unpacked is not None:
-            self._unpacked.cleanup()
+        if self._temp_dir is not None:
+            self._temp_dir.cleanup()

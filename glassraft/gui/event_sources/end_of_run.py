@@ -5,31 +5,31 @@ from typing import Final
 from glassraft.events import Event
 from glassraft.gui.event_sources.simulated import is_simulated
 
-SILENT_S: Final = 2.0
+SILENCE_THRESHOLD_S: Final = 2.0
 """Seconds without events after which a node counts as down. A running node writes events at every heartbeat."""
 
 
-class Endings:
+class DownNodeDetector:
     """Receives the events of a recorded run in order, and determines which nodes were down at its end."""
 
     def __init__(self) -> None:
         self._is_simulated = False
-        self._last: dict[int, tuple[str, str]] = {}
+        self._last_kinds: dict[int, tuple[str, str]] = {}
         """The kinds of the last two events of each node."""
 
-    def take(self, event: Event) -> None:
+    def record_event(self, event: Event) -> None:
         id, name = event["node"], event["event"]
-        self._last[id] = self._last.get(id, ("", ""))[1], name
+        self._last_kinds[id] = self._last_kinds.get(id, ("", ""))[1], name
         if name == "start":
             self._is_simulated = is_simulated(event)
 
-    def was_gone(self, id: int, silent_s: float) -> bool:
+    def was_down(self, id: int, silent_s: float) -> bool:
         """Return whether a node was down at the end of the run, given that its last event was `silent_s` earlier.
 
         Silence proves nothing in a simulation, where time is frozen. There, each running node writes a final
         `state` event, which must be distinguished from the one that follows `start`.
         """
         if not self._is_simulated:
-            return silent_s > SILENT_S
-        before, last = self._last[id]
+            return silent_s > SILENCE_THRESHOLD_S
+        before, last = self._last_kinds[id]
         return last != "state" or before == "start"

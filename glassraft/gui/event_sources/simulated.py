@@ -5,15 +5,15 @@ from typing import Final
 
 from glassraft.events import Event
 
-HOST: Final = "sim"
+SIMULATED_HOST: Final = "sim"
 
 
 def is_simulated(start: Event) -> bool:
     """Return whether a `start` event was written by a simulated node."""
-    return start.get("host") == HOST
+    return start.get("host") == SIMULATED_HOST
 
 
-def by_one_clock(events: Iterable[Event]) -> Iterator[Event]:
+def align_send_times(events: Iterable[Event]) -> Iterator[Event]:
     """Yield the events, setting the `sent_ts` of each simulated `receive` to the timestamp of its `send`.
 
     Simulated events get increasing timestamps so that they can be displayed one by one. A message's own timestamp

@@ -4,53 +4,55 @@ from collections.abc import Sequence
 from typing import Final
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.outlines import filled
-from glassraft.gui.drawing.raster import Raster, fill_curves, rgb
-from glassraft.gui.drawing.shapes import DisplayList, Text, fitted
+from glassraft.gui.drawing.outlines import to_outlines
+from glassraft.gui.drawing.raster import Raster, fill_contours, parse_rgb
+from glassraft.gui.drawing.shapes import DisplayList, Text, visible_text
 from glassraft.gui.drawing.theme import FONTS
-from glassraft.gui.export.typeface import Typeface, typeface
+from glassraft.gui.export.typeface import Typeface, load_typeface
 
-_BOLD: Final = frozenset(("semibold", "bold"))
+_BOLD_WEIGHTS: Final = frozenset(("semibold", "bold"))
 
 
-def measure(text: str, font: str) -> float:
+def measure_text(text: str, font: str) -> float:
     """Return a string's width in logical pixels. Raise `GlassraftError` if no usable font is installed."""
-    face = _face(font)
-    return sum(face.width(character) for character in text) * FONTS[font].size
+    face = _typeface_for_font(font)
+    return sum(face.advance_width(character) for character in text) * FONTS[font].size
 
 
-def png(size: tuple[int, int], ground: str, panels: Sequence[tuple[Box, DisplayList]]) -> bytes:
+def render_png(size: tuple[int, int], background: str, panels: Sequence[tuple[Box, DisplayList]]) -> bytes:
     """Render panels on a background colour as a PNG. Raise `GlassraftError` if no usable font is installed."""
-    whole = _plain(*size, ground)
-    for box, picture in panels:
-        raster = _plain(round(box.width), round(box.height), ground)
-        for shape in sorted(picture.shapes, key=lambda shape: shape.layer):
+    image = _solid_raster(*size, background)
+    for box, display_list in panels:
+        raster = _solid_raster(round(box.width), round(box.height), background)
+        for shape in sorted(display_list.shapes, key=lambda shape: shape.layer):
             if isinstance(shape, Text):
-                _write(raster, shape)
-            for colour, outline in filled(shape):
-                fill_curves(raster, outline, rgb(colour))
-        whole.paste(raster, round(box.x0), round(box.y0))
-    return whole.png()
+                _draw_text(raster, shape)
+            for colour, outline in to_outlines(shape):
+                fill_contours(raster, outline, parse_rgb(colour))
+        image.paste(raster, round(box.x0), round(box.y0))
+    return image.to_png()
 
 
-def _plain(width: int, height: int, colour: str) -> Raster:
+def _solid_raster(width: int, height: int, colour: str) -> Raster:
     raster = Raster(width, height, colour)
     for y in range(height):
-        raster.run(0, width, y, rgb(colour))
+        raster.fill_span(0, width, y, parse_rgb(colour))
     return raster
 
 
-def _face(font: str) -> Typeface:
-    return typeface(FONTS[font].family, FONTS[font].weight in _BOLD)
+def _typeface_for_font(font: str) -> Typeface:
+    return load_typeface(FONTS[font].family, FONTS[font].weight in _BOLD_WEIGHTS)
 
 
-def _write(raster: Raster, shape: Text) -> None:
-    face, size, colour = _face(shape.font), FONTS[shape.font].size, rgb(shape.colour)
-    text = fitted(shape, measure)
-    width = measure(text, shape.font)
+def _draw_text(raster: Raster, shape: Text) -> None:
+    face, size, colour = _typeface_for_font(shape.font), FONTS[shape.font].size, parse_rgb(shape.colour)
+    text = visible_text(shape, measure_text)
+    width = measure_text(text, shape.font)
     x = shape.x - {"w": 0.0, "e": width}.get(shape.anchor, width / 2)
     y = round(shape.y + size * (face.ascent - face.descent) / 2)
     for character in text:
-        curves = [[(x + size * cx, y + size * cy) for cx, cy in curve] for curve in face.outline(character)]
-        fill_curves(raster, curves, colour)
-        x += face.width(character) * size
+        contours = [
+            [(x + size * cx, y + size * cy) for cx, cy in contour] for contour in face.outline(character)
+        ]
+        fill_contours(raster, contours, colour)
+        x += face.advance_width(character) * size

@@ -10,62 +10,69 @@ from typing import Final
 from glassraft.errors import GlassraftError
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import DisplayList, Measure
+from glassraft.gui.drawing.shapes import DisplayList, MeasureText
 from glassraft.gui.drawing.theme import LIGHT, Theme
-from glassraft.gui.event_sources.base import NOT_ALL, RecordedSource
+from glassraft.gui.event_sources.base import INCOMPLETE_LABEL_SUFFIX, RecordedSource
 from glassraft.gui.export import png, svg
-from glassraft.gui.scene import RenderContext, framed
-from glassraft.gui.scene.context import Offer
+from glassraft.gui.scene import RenderContext, draw_panel
+from glassraft.gui.scene.context import WindowFeatures
 from glassraft.gui.state.event_history import EventHistory
 from glassraft.gui.state.model import Model
 from glassraft.gui.state.playback import Playback
-from glassraft.gui.state.traffic import NOT_KNOWN, arrivals_in
-from glassraft.gui.state.view_state import Tab, View
+from glassraft.gui.state.traffic import NO_ARRIVAL_TIMES, find_arrival_times
+from glassraft.gui.state.view_state import Tab, ViewState
 
-TOLERANCE_S: Final = 0.001
+TIME_TOLERANCE_S: Final = 0.001
 """Tolerance for a requested time, in seconds, because the window displays times rounded to milliseconds."""
 
 
-Draw = Callable[[Measure], Sequence[tuple[Box, DisplayList]]]
+DrawPanels = Callable[[MeasureText], Sequence[tuple[Box, DisplayList]]]
 """A function that draws all panels with the given text measurement, and returns each with its box."""
 
 
 @dataclass(frozen=True, slots=True)
-class Still:
+class ScreenshotOptions:
     """The time, size, theme and tab of a screenshot. `at_s` is seconds from the run's start, or None for its end."""
 
     at_s: float | None = None
-    size: tuple[int, int] = layout.WISHED
+    size: tuple[int, int] = layout.DEFAULT_WINDOW_SIZE
     theme: Theme = LIGHT
     tab: Tab = "story"
 
 
-def save(folder: Path, label: str, wanted: Still, files: Sequence[Path], *, plays: bool = False) -> None:
+def save_screenshot(
+    directory: Path,
+    label: str,
+    options: ScreenshotOptions,
+    files: Sequence[Path],
+    *,
+    real_timing: bool = False,
+) -> None:
     """Save a screenshot of the run recorded in `directory` to each file, as SVG or PNG according to its suffix.
 
     If `real_timing` is true, messages take their recorded time to travel, as in a window that plays a scenario.
     Raise `GlassraftError` if the run or the requested time does not exist, a file cannot be written, or no font
     is installed for a PNG.
     """
-    source = RecordedSource(folder)
+    source = RecordedSource(directory)
     try:
-        playback = _playback(source, wanted.at_s, plays=plays)
+        playback = _load_playback(source, options.at_s, real_timing=real_timing)
     finally:
         source.stop()
-    unread = source.tell_unread()
-    label += NOT_ALL if unread else ""
+    unread = source.report_read_problems()
+    label += INCOMPLETE_LABEL_SUFFIX if unread else ""
     for file in files:
-        draw = partial(_panels, playback, wanted, label, unread)
-        write(file, f"Glassraft: {label}", wanted.size, wanted.theme, draw)
+        draw = partial(_draw_panels, playback, options, label, unread)
+        write_image(file, f"Glassraft: {label}", options.size, options.theme, draw)
 
 
-def write(file: Path, title: str, size: tuple[int, int], theme: Theme, draw: Draw) -> None:
+def write_image(file: Path, title: str, size: tuple[int, int], theme: Theme, draw: DrawPanels) -> None:
     """Write the drawn panels as SVG or PNG, according to the file's suffix. Raise `GlassraftError` on failure."""
     match file.suffix.lower():
         case ".png":
-            data = png.png(size, theme.window, draw(png.measure))
+            data = png.render_png(size, theme.window, draw(png.measure_text))
         case ".svg":
-            data = svg.svg(title, size, theme.window, draw(svg.measure)).encode()
+            data = svg.render_svg(title, size, theme.window, draw(svg.measure_text)).encode()
         case _:
             raise GlassraftError(f"cannot write {file}: the name of a picture ends in .svg or .png")
     try:
@@ -74,35 +81,35 @@ def write(file: Path, title: str, size: tuple[int, int], theme: Theme, draw: Dra
         raise GlassraftError(f"cannot write {file}: {error.strerror or error}") from error
 
 
-def _playback(source: RecordedSource, at_s: float | None, *, plays: bool) -> Playback:
+def _load_playback(source: RecordedSource, at_s: float | None, *, real_timing: bool) -> Playback:
     """Load a whole recorded run and return a playback at `at_s` seconds from its start, or at its end if None."""
     history = EventHistory()
     model, events = Model(source.ids, history), source.events()
-    while not model.load(events, budget_s=math.inf):
+    while not model.load_events(events, budget_s=math.inf):
         pass
-    arrivals = arrivals_in(source.events()) if plays else NOT_KNOWN
-    playback = Playback(model, history, live=False, arrivals=arrivals)
+    arrivals = find_arrival_times(source.events()) if real_timing else NO_ARRIVAL_TIMES
+    playback = Playback(model, history, live=False, arrival_times=arrivals)
     if at_s is not None:
-        zero = model.zero or 0.0
-        if not 0 <= at_s <= model.now - zero + TOLERANCE_S:
+        zero = model.start_time or 0.0
+        if not 0 <= at_s <= model.now - zero + TIME_TOLERANCE_S:
             raise GlassraftError(f"the run goes from 0 to {model.now - zero:.3f} s: there is no {at_s:g} s")
-        if history.begins is not None and zero + at_s < history.begins - TOLERANCE_S:
+        if history.start_time is not None and zero + at_s < history.start_time - TIME_TOLERANCE_S:
             raise GlassraftError(
-                f"the run is so long that only what comes after {history.begins - zero:.0f} s is kept"
+                f"the run is so long that only what comes after {history.start_time - zero:.0f} s is kept"
             )
-        playback.go_to(zero + at_s)
+        playback.seek(zero + at_s)
     return playback
 
 
-def _panels(
-    playback: Playback, wanted: Still, label: str, notice: str, measure: Measure
+def _draw_panels(
+    playback: Playback, options: ScreenshotOptions, label: str, notice: str, measure: MeasureText
 ) -> list[tuple[Box, DisplayList]]:
-    view, offer = View(tab=wanted.tab, notice=notice), Offer(live=False, label=label)
-    found = []
-    for name, box in layout.panels(*wanted.size, len(playback.present.ids)).items():
+    view, features = ViewState(tab=options.tab, notice=notice), WindowFeatures(is_live=False, label=label)
+    panels = []
+    for name, box in layout.layout_panels(*options.size, len(playback.present.ids)).items():
         size = box.width, box.height
         context = RenderContext(
-            playback.model, view, wanted.theme, measure, *size, offer=offer, playback=playback
+            playback.model, view, options.theme, measure, *size, features=features, playback=playback
         )
-        found.append((box, framed(name, context)))
-    return found
+        panels.append((box, draw_panel(name, context)))
+    return panels

@@ -10,11 +10,11 @@ from html import escape
 from typing import Final
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.outlines import Outline, filled
-from glassraft.gui.drawing.shapes import DisplayList, Text, fitted
-from glassraft.gui.drawing.theme import FAMILIES, FONTS
+from glassraft.gui.drawing.outlines import Outline, to_outlines
+from glassraft.gui.drawing.shapes import DisplayList, Text, visible_text
+from glassraft.gui.drawing.theme import FONT_FAMILIES, FONTS
 
-_WIDTHS: Final = {
+_CHARACTERS_BY_WIDTH: Final = {
     222: "ijl",
     278: " !,./:;I[\\]ft·",
     333: "()-`r{|}",
@@ -31,79 +31,89 @@ _WIDTHS: Final = {
 }
 """Characters grouped by their width in a typical sans-serif font, in thousandths of the font size."""
 
-_SANS: Final = {character: width for width, characters in _WIDTHS.items() for character in characters}
-_MEDIUM: Final = 1.07
+_SANS_CHARACTER_WIDTHS: Final = {
+    character: width for width, characters in _CHARACTERS_BY_WIDTH.items() for character in characters
+}
+_WEIGHT_WIDTH_FACTOR: Final = 1.07
 """Factor by which the medium and semibold font weights are wider than the regular weight."""
 
-_MONO: Final = 0.6
-_NO_XML: Final = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
-_BASELINE: Final = 0.35
+_MONO_CHARACTER_WIDTH: Final = 0.6
+_INVALID_XML_CHARACTERS: Final = re.compile("[^\t\n\r\x20-\ud7ff\ue000-\ufffd\U00010000-\U0010ffff]")
+_BASELINE_OFFSET: Final = 0.35
 """Distance from the vertical centre of a line of text to its baseline, as a fraction of the font size."""
 
-_ANCHORS: Final = {"w": "start", "e": "end"}
+_SVG_TEXT_ANCHORS: Final = {"w": "start", "e": "end"}
 
 
-def measure(text: str, font: str) -> float:
+def measure_text(text: str, font: str) -> float:
     """Estimate a string's width in logical pixels."""
     size = FONTS[font].size
     if FONTS[font].family == "mono":
-        return _MONO * size * len(text)
-    return sum(_SANS.get(character, 600) for character in text) / 1000 * _MEDIUM * size
+        return _MONO_CHARACTER_WIDTH * size * len(text)
+    return (
+        sum(_SANS_CHARACTER_WIDTHS.get(character, 600) for character in text)
+        / 1000
+        * _WEIGHT_WIDTH_FACTOR
+        * size
+    )
 
 
-def svg(title: str, size: tuple[int, int], ground: str, panels: Sequence[tuple[Box, DisplayList]]) -> str:
+def render_svg(
+    title: str, size: tuple[int, int], background: str, panels: Sequence[tuple[Box, DisplayList]]
+) -> str:
     """Render panels on a background colour as an SVG document."""
     width, height = size
     lines = [
         f'<svg xmlns="http://www.w3.org/2000/svg" width="{width}" height="{height}" '
         f'viewBox="0 0 {width} {height}" xml:space="preserve">',
-        f"<title>{_escaped(title)}</title>",
-        f"<style>{''.join(_fonts())}</style>",
-        f'<rect width="{width}" height="{height}" fill="{ground}"/>',
+        f"<title>{_escape_xml(title)}</title>",
+        f"<style>{''.join(_font_css_rules())}</style>",
+        f'<rect width="{width}" height="{height}" fill="{background}"/>',
     ]
-    for box, picture in panels:
+    for box, display_list in panels:
         lines.append(f'<svg x="{box.x0:g}" y="{box.y0:g}" width="{box.width:g}" height="{box.height:g}">')
-        for shape in sorted(picture.shapes, key=lambda shape: shape.layer):
+        for shape in sorted(display_list.shapes, key=lambda shape: shape.layer):
             if isinstance(shape, Text):
-                lines.append(_text(shape))
+                lines.append(_text_element(shape))
             else:
                 lines += [
-                    f'<path fill="{colour}" d="{_path(outline)}"/>' for colour, outline in filled(shape)
+                    f'<path fill="{colour}" d="{_path_data(outline)}"/>'
+                    for colour, outline in to_outlines(shape)
                 ]
         lines.append("</svg>")
     return "\n".join([*lines, "</svg>", ""])
 
 
-def _fonts() -> Iterator[str]:
+def _font_css_rules() -> Iterator[str]:
     weights = {"normal": 400, "medium": 500, "semibold": 600, "bold": 700}
     generic = {"sans": "sans-serif", "mono": "monospace"}
     for name, font in FONTS.items():
-        families = ",".join([*(f"'{family}'" for family in FAMILIES[font.family]), generic[font.family]])
-        yield f".{_class(name)}{{font:{weights[font.weight]} {font.size}px {families}}}"
+        families = ",".join([*(f"'{family}'" for family in FONT_FAMILIES[font.family]), generic[font.family]])
+        yield f".{_css_class_name(name)}{{font:{weights[font.weight]} {font.size}px {families}}}"
 
 
-def _class(font: str) -> str:
+def _css_class_name(font: str) -> str:
     return font.replace(" ", "-")
 
 
-def _text(shape: Text) -> str:
-    text = fitted(shape, measure)
+def _text_element(shape: Text) -> str:
+    text = visible_text(shape, measure_text)
     if not text.strip():
         return ""
-    y = shape.y + _BASELINE * FONTS[shape.font].size
+    y = shape.y + _BASELINE_OFFSET * FONTS[shape.font].size
     return (
-        f'<text class="{_class(shape.font)}" x="{shape.x:.2f}" y="{y:.2f}" fill="{shape.colour}" '
-        f'text-anchor="{_ANCHORS.get(shape.anchor, "middle")}" '
-        f'textLength="{measure(text, shape.font):.1f}" lengthAdjust="spacingAndGlyphs">{_escaped(text)}</text>'
+        f'<text class="{_css_class_name(shape.font)}" x="{shape.x:.2f}" y="{y:.2f}" fill="{shape.colour}" '
+        f'text-anchor="{_SVG_TEXT_ANCHORS.get(shape.anchor, "middle")}" '
+        f'textLength="{measure_text(text, shape.font):.1f}" lengthAdjust="spacingAndGlyphs">{_escape_xml(text)}</text>'
     )
 
 
-def _escaped(text: str) -> str:
+def _escape_xml(text: str) -> str:
     """Escape arbitrary text for XML, replacing the characters that XML forbids with U+FFFD."""
-    return escape(_NO_XML.sub("\ufffd", text))
+    return escape(_INVALID_XML_CHARACTERS.sub("\ufffd", text))
 
 
-def _path(outline: Outline) -> str:
+def _path_data(outline: Outline) -> str:
     return "".join(
-        "M" + " ".join(f"{round(x, 2):g},{round(y, 2):g}" for x, y in curve) + "Z" for curve in outline
+        "M" + " ".join(f"{round(x, 2):g},{round(y, 2):g}" for x, y in contour) + "Z" for contour in outline
     )

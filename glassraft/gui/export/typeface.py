@@ -15,7 +15,7 @@ from typing import Any, Final
 from glassraft.errors import GlassraftError
 from glassraft.gui.drawing.shapes import Point
 
-FOLDERS: Final = (
+FONT_DIRECTORIES: Final = (
     "/usr/share/fonts",
     "/usr/local/share/fonts",
     "~/.local/share/fonts",
@@ -25,7 +25,7 @@ FOLDERS: Final = (
     "~/Library/Fonts",
     "C:\\Windows\\Fonts",
 )
-FILES: Final[Mapping[tuple[str, bool], Sequence[str]]] = {
+FONT_FILES: Final[Mapping[tuple[str, bool], Sequence[str]]] = {
     ("sans", False): (
         *("Inter-Medium.ttf", "segoeui.ttf", "DejaVuSans.ttf", "Arial.ttf", "arial.ttf"),
         *("LiberationSans-Regular.ttf", "NotoSans-Regular.ttf"),
@@ -45,7 +45,7 @@ FILES: Final[Mapping[tuple[str, bool], Sequence[str]]] = {
 }
 """Candidate font files for each (family, is_bold), in order of preference. The first one found is used."""
 
-CURVE_STEPS: Final = 4
+CURVE_SEGMENTS: Final = 4
 """Number of line segments that approximate one quadratic Bézier curve."""
 
 
@@ -58,178 +58,191 @@ class Typeface:
     def __init__(self, data: bytes) -> None:
         self._data = data
         try:
-            start = self._read(">I", 12)[0] if data.startswith(b"ttcf") else 0
-            count = self._read(">H", start + 4)[0]
-            rows = (self._read(">4sIII", start + 12 + 16 * at) for at in range(count))
-            self._tables = {name: offset for name, _, offset, _ in rows}
-            self._em = self._read(">H", self._tables[b"head"] + 18)[0]
-            self._is_long = self._read(">h", self._tables[b"head"] + 50)[0]
+            start = self._unpack(">I", 12)[0] if data.startswith(b"ttcf") else 0
+            count = self._unpack(">H", start + 4)[0]
+            rows = (self._unpack(">4sIII", start + 12 + 16 * i) for i in range(count))
+            self._table_offsets = {name: offset for name, _, offset, _ in rows}
+            self._units_per_em = self._unpack(">H", self._table_offsets[b"head"] + 18)[0]
+            self._has_long_offsets = self._unpack(">h", self._table_offsets[b"head"] + 50)[0]
             self.ascent, descent = (
-                value / self._em for value in self._read(">hh", self._tables[b"hhea"] + 4)
+                value / self._units_per_em for value in self._unpack(">hh", self._table_offsets[b"hhea"] + 4)
             )
             self.descent = -descent
-            self._widths = self._read(">H", self._tables[b"hhea"] + 34)[0]
-            self._glyphs = dict(self._characters())
-            self._offset(0)
+            self._width_count = self._unpack(">H", self._table_offsets[b"hhea"] + 34)[0]
+            self._glyph_ids = dict(self._read_cmap())
+            self._glyph_offset(0)
         except (struct.error, KeyError, ZeroDivisionError) as error:
-            raise FontUnreadable(f"no TrueType font ({error})") from error
-        self._outlines: dict[str, Sequence[Sequence[Point]]] = {}
+            raise UnreadableFontError(f"no TrueType font ({error})") from error
+        self._outline_cache: dict[str, Sequence[Sequence[Point]]] = {}
 
-    def width(self, character: str) -> float:
+    def advance_width(self, character: str) -> float:
         """Return the horizontal distance from a character's origin to that of the next character."""
-        at = min(self._glyphs.get(ord(character), 0), self._widths - 1)
-        return float(self._read(">H", self._tables[b"hmtx"] + 4 * at)[0] / self._em)
+        index = min(self._glyph_ids.get(ord(character), 0), self._width_count - 1)
+        return float(self._unpack(">H", self._table_offsets[b"hmtx"] + 4 * index)[0] / self._units_per_em)
 
     def outline(self, character: str) -> Sequence[Sequence[Point]]:
         """Return a character's closed contours, or those of the missing-character glyph if the font lacks it."""
-        found = self._outlines.get(character)
-        if found is None:
-            curves = self._curves(self._glyphs.get(ord(character), 0))
-            found = [[(x / self._em, -y / self._em) for x, y in curve] for curve in curves]
-            self._outlines[character] = found
-        return found
+        cached = self._outline_cache.get(character)
+        if cached is None:
+            contours = self._read_glyph_contours(self._glyph_ids.get(ord(character), 0))
+            cached = [
+                [(x / self._units_per_em, -y / self._units_per_em) for x, y in contour]
+                for contour in contours
+            ]
+            self._outline_cache[character] = cached
+        return cached
 
-    def _read(self, form: str, offset: int) -> tuple[Any, ...]:
-        return struct.unpack_from(form, self._data, offset)
+    def _unpack(self, fmt: str, offset: int) -> tuple[Any, ...]:
+        return struct.unpack_from(fmt, self._data, offset)
 
-    def _characters(self) -> Iterator[tuple[int, int]]:
+    def _read_cmap(self) -> Iterator[tuple[int, int]]:
         """Yield (code point, glyph ID) from the font's cmap table, preferring format 12 (full Unicode) to format 4."""
-        cmap = self._tables[b"cmap"]
-        found = {}
-        for at in range(self._read(">H", cmap + 2)[0]):
-            platform, _, offset = self._read(">HHI", cmap + 4 + 8 * at)
+        cmap = self._table_offsets[b"cmap"]
+        subtables = {}
+        for i in range(self._unpack(">H", cmap + 2)[0]):
+            platform, _, offset = self._unpack(">HHI", cmap + 4 + 8 * i)
             if platform in (0, 3):
-                found[self._read(">H", cmap + offset)[0]] = cmap + offset
-        if 12 in found:
-            for at in range(self._read(">I", found[12] + 12)[0]):
-                first, last, glyph = self._read(">III", found[12] + 16 + 12 * at)
+                subtables[self._unpack(">H", cmap + offset)[0]] = cmap + offset
+        if 12 in subtables:
+            for i in range(self._unpack(">I", subtables[12] + 12)[0]):
+                first, last, glyph = self._unpack(">III", subtables[12] + 16 + 12 * i)
                 yield from zip(range(first, last + 1), range(glyph, glyph + last - first + 1), strict=True)
         else:
-            yield from self._segments(found[4])
+            yield from self._read_cmap_format_4(subtables[4])
 
-    def _segments(self, table: int) -> Iterator[tuple[int, int]]:
+    def _read_cmap_format_4(self, table: int) -> Iterator[tuple[int, int]]:
         """Yield (code point, glyph ID) from the format 4 cmap subtable at the given file offset."""
-        size = self._read(">H", table + 6)[0]
-        for at in range(0, size, 2):
-            last = self._read(">H", table + 14 + at)[0]
-            first, delta = (self._read(">H", table + 16 + size * part + at)[0] for part in (1, 2))
-            place = table + 16 + size * 3 + at
-            offset = self._read(">H", place)[0]
+        size = self._unpack(">H", table + 6)[0]
+        for i in range(0, size, 2):
+            last = self._unpack(">H", table + 14 + i)[0]
+            first, delta = (self._unpack(">H", table + 16 + size * part + i)[0] for part in (1, 2))
+            position = table + 16 + size * 3 + i
+            offset = self._unpack(">H", position)[0]
             for character in range(first, min(last, 0xFFFE) + 1):
-                glyph = self._read(">H", place + offset + 2 * (character - first))[0] if offset else character
+                glyph = (
+                    self._unpack(">H", position + offset + 2 * (character - first))[0]
+                    if offset
+                    else character
+                )
                 if glyph:
                     yield character, (glyph + delta) % 65536
 
-    def _offset(self, glyph: int) -> int:
-        loca = self._tables[b"loca"]
+    def _glyph_offset(self, glyph: int) -> int:
+        loca = self._table_offsets[b"loca"]
         return int(
-            self._read(">I", loca + 4 * glyph)[0]
-            if self._is_long
-            else 2 * self._read(">H", loca + 2 * glyph)[0]
+            self._unpack(">I", loca + 4 * glyph)[0]
+            if self._has_long_offsets
+            else 2 * self._unpack(">H", loca + 2 * glyph)[0]
         )
 
-    def _curves(self, glyph: int) -> list[list[Point]]:
+    def _read_glyph_contours(self, glyph: int) -> list[list[Point]]:
         """Return a glyph's contours in font units, with y pointing up."""
-        start = self._offset(glyph)
-        if self._offset(glyph + 1) == start:
+        start = self._glyph_offset(glyph)
+        if self._glyph_offset(glyph + 1) == start:
             return []  # An empty glyph, such as a space.
-        at = self._tables[b"glyf"] + start
-        count = self._read(">h", at)[0]
-        return self._simple(at + 10, count) if count >= 0 else list(self._composed(at + 10))
+        offset = self._table_offsets[b"glyf"] + start
+        count = self._unpack(">h", offset)[0]
+        return (
+            self._read_simple_glyph(offset + 10, count)
+            if count >= 0
+            else list(self._read_composite_glyph(offset + 10))
+        )
 
-    def _simple(self, at: int, count: int) -> list[list[Point]]:
-        ends = self._read(f">{count}H", at)
-        at += 2 * count
-        at += 2 + self._read(">H", at)[0]  # Skip the hinting instructions.
+    def _read_simple_glyph(self, offset: int, count: int) -> list[list[Point]]:
+        ends = self._unpack(f">{count}H", offset)
+        offset += 2 * count
+        offset += 2 + self._unpack(">H", offset)[0]  # Skip the hinting instructions.
         flags: list[int] = []
         while len(flags) < (ends[-1] + 1 if ends else 0):
-            flag = self._data[at]
-            again = self._data[at + 1] if flag & 8 else 0
-            at += 2 if flag & 8 else 1
-            flags += [flag] * (again + 1)
-        xs, at = self._coordinates(flags, at, 2, 16)
-        ys, at = self._coordinates(flags, at, 4, 32)
+            flag = self._data[offset]
+            repeats = self._data[offset + 1] if flag & 8 else 0
+            offset += 2 if flag & 8 else 1
+            flags += [flag] * (repeats + 1)
+        xs, offset = self._read_coordinates(flags, offset, 2, 16)
+        ys, offset = self._read_coordinates(flags, offset, 4, 32)
         points = [(x, y, bool(flag & 1)) for x, y, flag in zip(xs, ys, flags, strict=True)]
         starts = (0, *(end + 1 for end in ends[:-1]))
-        return [_flat(points[start : end + 1]) for start, end in zip(starts, ends, strict=True)]
+        return [_flatten_contour(points[start : end + 1]) for start, end in zip(starts, ends, strict=True)]
 
-    def _coordinates(self, flags: Sequence[int], at: int, short: int, same: int) -> tuple[list[int], int]:
+    def _read_coordinates(
+        self, flags: Sequence[int], offset: int, short_flag: int, same_flag: int
+    ) -> tuple[list[int], int]:
         """Decode a glyph's delta-encoded x or y coordinates. Return them and the offset of the following data."""
-        found, value = [], 0
+        values, value = [], 0
         for flag in flags:
-            if flag & short:
-                value += self._data[at] if flag & same else -self._data[at]
-                at += 1
-            elif not flag & same:
-                value += self._read(">h", at)[0]
-                at += 2
-            found.append(value)
-        return found, at
+            if flag & short_flag:
+                value += self._data[offset] if flag & same_flag else -self._data[offset]
+                offset += 1
+            elif not flag & same_flag:
+                value += self._unpack(">h", offset)[0]
+                offset += 2
+            values.append(value)
+        return values, offset
 
-    def _composed(self, at: int) -> Iterator[list[Point]]:
+    def _read_composite_glyph(self, offset: int) -> Iterator[list[Point]]:
         """Yield the contours of a glyph that is composed of other glyphs, such as a letter with an accent."""
         flags = 32
         while flags & 32:
-            flags, glyph = self._read(">HH", at)
-            right, up = self._read(">hh" if flags & 1 else ">bb", at + 4)
-            at += 8 if flags & 1 else 6
+            flags, glyph = self._unpack(">HH", offset)
+            right, up = self._unpack(">hh" if flags & 1 else ">bb", offset + 4)
+            offset += 8 if flags & 1 else 6
             a, b, c, d = 1.0, 0.0, 0.0, 1.0
             if flags & 8:
-                a = d = self._read(">h", at)[0] / 16384
+                a = d = self._unpack(">h", offset)[0] / 16384
             elif flags & 64:
-                a, d = (value / 16384 for value in self._read(">hh", at))
+                a, d = (value / 16384 for value in self._unpack(">hh", offset))
             elif flags & 128:
-                a, b, c, d = (value / 16384 for value in self._read(">4h", at))
-            at += 2 if flags & 8 else 4 if flags & 64 else 8 if flags & 128 else 0
-            for curve in self._curves(glyph):
-                yield [(a * x + c * y + right, b * x + d * y + up) for x, y in curve]
+                a, b, c, d = (value / 16384 for value in self._unpack(">4h", offset))
+            offset += 2 if flags & 8 else 4 if flags & 64 else 8 if flags & 128 else 0
+            for contour in self._read_glyph_contours(glyph):
+                yield [(a * x + c * y + right, b * x + d * y + up) for x, y in contour]
 
 
-class FontUnreadable(GlassraftError):
+class UnreadableFontError(GlassraftError):
     """Raised if a file is not a TrueType font that `Typeface` can parse."""
 
 
-def _flat(points: Sequence[tuple[float, float, bool]]) -> list[Point]:
+def _flatten_contour(points: Sequence[tuple[float, float, bool]]) -> list[Point]:
     """Approximate a TrueType contour by a polygon. Two adjacent off-curve points imply an on-curve midpoint."""
-    whole: list[tuple[float, float, bool]] = []
-    for at, (x, y, is_on) in enumerate(points):
-        before = points[at - 1]
-        if not is_on and not before[2]:
-            whole.append(((x + before[0]) / 2, (y + before[1]) / 2, True))
-        whole.append((x, y, is_on))
-    found: list[Point] = []
-    for at, (x, y, is_on) in enumerate(whole):
-        if is_on:
-            found.append((x, y))
+    expanded: list[tuple[float, float, bool]] = []
+    for i, (x, y, on_curve) in enumerate(points):
+        before = points[i - 1]
+        if not on_curve and not before[2]:
+            expanded.append(((x + before[0]) / 2, (y + before[1]) / 2, True))
+        expanded.append((x, y, on_curve))
+    vertices: list[Point] = []
+    for i, (x, y, on_curve) in enumerate(expanded):
+        if on_curve:
+            vertices.append((x, y))
             continue
-        (x0, y0, _), (x1, y1, _) = whole[at - 1], whole[(at + 1) % len(whole)]
-        for step in range(1, CURVE_STEPS):
-            t = step / CURVE_STEPS
+        (x0, y0, _), (x1, y1, _) = expanded[i - 1], expanded[(i + 1) % len(expanded)]
+        for step in range(1, CURVE_SEGMENTS):
+            t = step / CURVE_SEGMENTS
             a, b, c = (1 - t) ** 2, 2 * t * (1 - t), t * t
-            found.append((a * x0 + b * x + c * x1, a * y0 + b * y + c * y1))
-    return found
+            vertices.append((a * x0 + b * x + c * x1, a * y0 + b * y + c * y1))
+    return vertices
 
 
 @cache
-def typeface(family: str, is_bold: bool) -> Typeface:
+def load_typeface(family: str, is_bold: bool) -> Typeface:
     """Load an installed font of the family "sans" or "mono". Raise `GlassraftError` if there is none."""
-    there = _installed()
-    for name in FILES[family, is_bold]:
-        if name in there:
+    installed = _find_installed_fonts()
+    for name in FONT_FILES[family, is_bold]:
+        if name in installed:
             try:
-                return Typeface(there[name].read_bytes())
-            except (OSError, FontUnreadable):
+                return Typeface(installed[name].read_bytes())
+            except (OSError, UnreadableFontError):
                 continue
-    what = "apt install fonts-dejavu-core" if sys.platform == "linux" else "install DejaVu Sans"
-    raise GlassraftError(f"no font was found to draw texts with: {what}, or make an SVG, which needs none")
+    remedy = "apt install fonts-dejavu-core" if sys.platform == "linux" else "install DejaVu Sans"
+    raise GlassraftError(f"no font was found to draw texts with: {remedy}, or make an SVG, which needs none")
 
 
 @cache
-def _installed() -> Mapping[str, Path]:
+def _find_installed_fonts() -> Mapping[str, Path]:
     """Return the path of every file in the font directories, by file name."""
     return {
-        name: Path(folder) / name
-        for root in FOLDERS
-        for folder, _, names in os.walk(os.path.expanduser(root))
+        name: Path(directory) / name
+        for root in FONT_DIRECTORIES
+        for directory, _, names in os.walk(os.path.expanduser(root))
         for name in names
     }

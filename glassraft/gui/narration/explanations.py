@@ -10,125 +10,135 @@ from glassraft.explain import (
     Answer,
     ClusterState,
     Condition,
-    Majorities,
-    can_vanish,
-    how_to_keep,
-    how_to_lose,
-    majorities,
-    who_could_win,
+    MajorityOverlap,
+    assess_entry_loss,
+    build_commit_scenario,
+    build_loss_scenario,
+    compute_election_chances,
+    find_majority_overlap,
     why_no_vote,
     why_not_committed,
-    why_not_leading,
+    why_not_leader,
     why_read_waits,
-    why_refused,
+    why_rejected,
 )
-from glassraft.explain.node_names import listed
-from glassraft.gui.state.metrics import duration
+from glassraft.explain.node_names import format_node_list
+from glassraft.gui.state.metrics import format_duration
 from glassraft.gui.state.model import Model
-from glassraft.jobqueue.states import MEANING, READY, SCHEDULED, WAITING
+from glassraft.jobqueue.states import READY, SCHEDULED, STATE_DESCRIPTIONS, WAITING
 
-Button = tuple[str, Callable[[], None]]
+CardButton = tuple[str, Callable[[], None]]
 
 
-class Card(NamedTuple):
+class ExplanationCard(NamedTuple):
     """The content of an explanation card: an answer, an additional note and follow-up buttons."""
 
     answer: Answer
-    also: str = ""
-    buttons: Sequence[Button] = ()
-    majorities: Majorities | None = None
+    note: str = ""
+    buttons: Sequence[CardButton] = ()
+    majorities: MajorityOverlap | None = None
     """The majorities to highlight in the panels while the card is open."""
 
 
-def moment_of(model: Model, held: Sequence[str] | None = None) -> ClusterState:
+def build_cluster_state(model: Model, held: Sequence[str] | None = None) -> ClusterState:
     """Build a `ClusterState` from the model. `held` lists the IDs of messages that can still arrive, if known."""
-    states = {id: model.state(id) for id in model.ids}
+    states = {id: model.node_state(id) for id in model.ids}
     running = [id for id, state in states.items() if state in ("running", "outside")]
     paused = [id for id, state in states.items() if state in ("paused", "unreachable")]
     return ClusterState.of(model.fold, running, model.now, paused, held)
 
 
-def of_entry(moment: ClusterState, id: int, index: int, play: Callable[[Sequence[str], str], None]) -> Card:
+def explain_entry(
+    state: ClusterState, id: int, index: int, play: Callable[[Sequence[str], str], None]
+) -> ExplanationCard:
     """Explain whether a node's entry is committed, whether the node knows that, and whether it can be lost.
 
     The card's buttons call `play` with the lines and title of a scenario that continues from this state.
     """
-    entry = index, moment.node(id).term_at(index)
-    answer, fate = why_not_committed(moment, *entry, id), can_vanish(moment, *entry)
-    both = majorities(moment, *entry)
+    entry = index, state.node(id).term_at(index)
+    answer, fate = why_not_committed(state, *entry, id), assess_entry_loss(state, *entry)
+    overlap = find_majority_overlap(state, *entry)
     if fate.verdict == "committed":
-        return Card(answer, _shared(moment, both), majorities=both)
-    buttons: list[Button] = []
+        return ExplanationCard(answer, _describe_majority_overlap(state, overlap), majorities=overlap)
+    buttons: list[CardButton] = []
     if fate.verdict == "can vanish":
         buttons.append(
-            ("Show me how", lambda: play(how_to_lose(moment, *entry), f"how entry {index} is lost"))
+            ("Show me how", lambda: play(build_loss_scenario(state, *entry), f"how entry {index} is lost"))
         )
-    if keeping := how_to_keep(moment, *entry):
-        buttons.append(("What would save it?", lambda: play(keeping, f"what saves entry {index}")))
-    return Card(answer, f"Can it still vanish? {fate.conclusion}", buttons, both)
+    if rescue_script := build_commit_scenario(state, *entry):
+        buttons.append(("What would save it?", lambda: play(rescue_script, f"what saves entry {index}")))
+    return ExplanationCard(answer, f"Can it still vanish? {fate.conclusion}", buttons, overlap)
 
 
-def _shared(moment: ClusterState, both: Majorities) -> str:
+def _describe_majority_overlap(state: ClusterState, overlap: MajorityOverlap) -> str:
     """Explain why the leader of a later term has a committed entry (§5.4.3), or return "" if that does not apply."""
-    leader = moment.leader
-    if leader is None or both.entry[1] >= leader.term or not both.both:
+    leader = state.leader
+    if leader is None or overlap.entry[1] >= leader.term or not overlap.both:
         return ""
-    has = "has" if len(both.both) == 1 else "have"
+    has = "has" if len(overlap.both) == 1 else "have"
     return (
-        f"{listed(both.both)} {has} it and voted for n{leader.id}: whoever is elected has it, too (§5.4.3)."
+        f"{format_node_list(overlap.both)} {has} it and voted for n{leader.id}: whoever is elected has it, "
+        "too (§5.4.3)."
     )
 
 
-def of_node(moment: ClusterState, id: int, show: Callable[[Card], None]) -> Card:
+def explain_node(state: ClusterState, id: int, show: Callable[[ExplanationCard], None]) -> ExplanationCard:
     """Explain why a node is not the leader and which nodes could be elected. `show` opens a follow-up card."""
-    return Card(
-        why_not_leading(moment, id),
-        _who_could_win(moment),
-        [(f"And a read at n{id}?", lambda: show(Card(why_read_waits(moment, id))))],
+    return ExplanationCard(
+        why_not_leader(state, id),
+        _describe_electable_nodes(state),
+        [(f"And a read at n{id}?", lambda: show(ExplanationCard(why_read_waits(state, id))))],
     )
 
 
-def _who_could_win(moment: ClusterState) -> str:
-    chances = who_could_win(moment)
+def _describe_electable_nodes(state: ClusterState) -> str:
+    chances = compute_election_chances(state)
     now = [chance.node for chance in chances if chance.now]
     later = [chance.node for chance in chances if chance.later and not chance.now]
-    said = f"Who could win an election now? {listed(now) if now else 'Nobody'}."
-    return f"{said} Once all are back{', also' if now else ':'} {listed(later)}." if later else said
+    text = f"Who could win an election now? {format_node_list(now) if now else 'Nobody'}."
+    return f"{text} Once all are back{', also' if now else ':'} {format_node_list(later)}." if later else text
 
 
-def of_job(model: Model, id: str) -> Card:
+def explain_job(model: Model, id: str) -> ExplanationCard:
     """Explain a job's state. Events do not reveal what is blocking a job, so the card cannot report that."""
-    job = model.measures.jobs.get(id)
+    job = model.metrics.jobs.get(id)
     if job is None:  # Newer jobs have displaced it since it was drawn.
-        return Card(Answer(f"Why does job {id} wait?", (), "It is none of the newest jobs any more."))
-    since = f"{job.state} for {duration(max(0.0, model.now - job.changed))}"
+        return ExplanationCard(
+            Answer(f"Why does job {id} wait?", (), "It is none of the newest jobs any more.")
+        )
+    since = f"{job.state} for {format_duration(max(0.0, model.now - job.changed_at))}"
     if job.state in (WAITING, SCHEDULED, READY):
         taken = Condition("a worker has taken it", False, since)
-        said = (
-            f"It is {job.state}: {MEANING[job.state]}. Events do not tell more: ask while the cluster runs."
+        text = (
+            f"It is {job.state}: {STATE_DESCRIPTIONS[job.state]}. Events do not tell more: "
+            "ask while the cluster runs."
         )
-        return Card(Answer(f"Why does job {id} wait?", (taken,), said))
+        return ExplanationCard(Answer(f"Why does job {id} wait?", (taken,), text))
     ended = Condition("it waits no more", True, since)
-    return Card(Answer(f"Does job {id} wait?", (ended,), f"No: it is {job.state}."))
+    return ExplanationCard(Answer(f"Does job {id} wait?", (ended,), f"No: it is {job.state}."))
 
 
-def of_message(moment: ClusterState, message: str) -> Card | None:
+def explain_message(state: ClusterState, message: str) -> ExplanationCard | None:
     """Explain the outcome of a vote request, a vote reply or a rejected AppendEntries; otherwise return None."""
-    flight = moment.messages.get(message)
+    flight = state.messages.get(message)
     if flight is None:
         return None
     if flight.kind == "RequestVote":
-        return Card(why_no_vote(moment, message))
-    is_refusal = flight.kind == "AppendEntriesReply" and not flight.fields["success"]
-    return Card(why_refused(moment, message)) if is_refusal or flight.kind == "RequestVoteReply" else None
+        return ExplanationCard(why_no_vote(state, message))
+    is_rejection = flight.kind == "AppendEntriesReply" and not flight.fields["success"]
+    return (
+        ExplanationCard(why_rejected(state, message))
+        if is_rejection or flight.kind == "RequestVoteReply"
+        else None
+    )
 
 
-def of_next_index(moment: ClusterState, id: int) -> Card:
+def explain_next_index(state: ClusterState, id: int) -> ExplanationCard:
     """Explain the leader's nextIndex for a follower."""
-    leader = moment.leader or moment.node(id)
+    leader = state.leader or state.node(id)
     index, match = leader.next_index.get(id, 0), leader.match_index.get(id, 0)
     agrees = f"up to {match}" if match else "not known yet"
     known = Condition(f"n{leader.id} knows how far n{id} agrees with it", match > 0, agrees, "§5.3")
-    said = f"n{leader.id} sends it entry {index} next. "
-    said += "Each answer moves that on." if match else "Each refusal takes that back, until the logs agree."
-    return Card(Answer(f"What is nextIndex for n{id}?", (known,), said))
+    text = f"n{leader.id} sends it entry {index} next. "
+    text += "Each answer moves that on." if match else "Each refusal takes that back, until the logs agree."
+    return ExplanationCard(Answer(f"What is nextIndex for n{id}?", (known,), text))

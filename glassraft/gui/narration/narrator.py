@@ -8,17 +8,17 @@ from collections import deque
 from collections.abc import Iterable
 from dataclasses import dataclass, field, replace
 
-from glassraft.events import INVARIANTS, Event, Fold, NodeFold
+from glassraft.events import INVARIANTS, Event, Fold, ReplayedNode
 from glassraft.events.invariants import Violation
 from glassraft.gui.narration import phrases
-from glassraft.gui.narration.bursts import CatchUp, Moment, Said, Work
+from glassraft.gui.narration.bursts import BurstUpdate, CatchUpSummariser, CommitSummariser, EventTime
 from glassraft.gui.narration.event_text import EventDescriber
-from glassraft.gui.narration.questions import Ask, about, of_entry
-from glassraft.gui.state.event_history import BEGINNING, Place
+from glassraft.gui.narration.questions import Explainer, make_entry_explainer, make_explainer
+from glassraft.gui.state.event_history import START_POSITION, HistoryPosition
 
-TURNS = frozenset(("start", "stop", "role", "install", "truncate", "links", "remark"))
+MILESTONE_EVENTS = frozenset(("start", "stop", "role", "install", "truncate", "links", "remark"))
 
-GROWING = 100
+UPDATE_SEARCH_DEPTH = 100
 """Number of recent sentences that are searched for the previous version of an updated sentence."""
 
 
@@ -33,28 +33,28 @@ class Sentence:
     term: int
     text: str
     section: str
-    is_turn: bool = False
+    is_milestone: bool = False
     """Whether the sentence reports a major event, such as an election or a node that starts or stops."""
-    broken: str = ""
+    violated_invariant: str = ""
     """The name of the invariant whose violation the sentence reports, or ""."""
-    position: Place = BEGINNING
+    position: HistoryPosition = START_POSITION
     """The position of the described event in the event history."""
     rule: str = ""
     """The name of the Raft rule behind the described event, as it appears in events, or ""."""
-    ask: Ask | None = field(default=None, compare=False)
+    explain: Explainer | None = field(default=None, compare=False)
     """A function that explains why the described event happened, or None if it cannot be explained."""
 
 
-def insert(sentences: deque[Sentence], said: Sentence) -> None:
+def insert_sentence(sentences: deque[Sentence], sentence: Sentence) -> None:
     """Insert a sentence in time order, and remove its previous version if there is one."""
-    for at in range(len(sentences) - 1, max(-1, len(sentences) - 1 - GROWING), -1):
-        if sentences[at].serial == said.serial:
-            del sentences[at]
+    for i in range(len(sentences) - 1, max(-1, len(sentences) - 1 - UPDATE_SEARCH_DEPTH), -1):
+        if sentences[i].serial == sentence.serial:
+            del sentences[i]
             break
     later = []
-    while sentences and sentences[-1].ts > said.ts:
+    while sentences and sentences[-1].ts > sentence.ts:
         later.append(sentences.pop())
-    sentences.append(said)
+    sentences.append(sentence)
     sentences.extend(reversed(later))
 
 
@@ -62,64 +62,78 @@ class Narrator:
     """Generator of the event list's sentences. Pass every event in order, before it is applied to the `Fold`."""
 
     def __init__(self) -> None:
-        self._serial = 0
-        self._teller, self._work, self._catch_up = EventDescriber(), Work(), CatchUp()
-        self._bursts: dict[tuple[str, int], tuple[int, int]] = {}
+        self._last_serial = 0
+        self._describer, self._commit_summariser, self._catch_up_summariser = (
+            EventDescriber(),
+            CommitSummariser(),
+            CatchUpSummariser(),
+        )
+        self._burst_serials: dict[tuple[str, int], tuple[int, int]] = {}
         """The burst number and serial number of each sentence that can still be updated, by (topic, node ID)."""
-        self._asked: tuple[int, int, Sentence] | None = None
+        self._last_vote_request: tuple[int, int, Sentence] | None = None
         """The node ID, term and sentence of the most recently described vote request."""
 
-    def take(
-        self, event: Event, fold: Fold, at: float | None = None, position: Place = BEGINNING
+    def narrate(
+        self, event: Event, fold: Fold, ts: float | None = None, position: HistoryPosition = START_POSITION
     ) -> list[Sentence]:
         """Return the sentences that an event adds or updates. `ts` is the event's time on this host's clock."""
         id, name = event["node"], event["event"]
         if name == "receive":  # Fast path for the most frequent event.
-            self._teller.heard(event)
+            self._describer.on_receive(event)
             return []
-        moment = Moment(event["ts"] if at is None else at, position)
-        node = fold.nodes.get(id) or NodeFold(id)
-        found = self._work.overdue(moment.at)
+        time = EventTime(event["ts"] if ts is None else ts, position)
+        node = fold.nodes.get(id) or ReplayedNode(id)
+        updates = self._commit_summariser.flush_overdue(time.ts)
         if name == "commit":
-            found += self._work.commit(event, node, moment)
+            updates += self._commit_summariser.on_commit(event, node, time)
         elif name == "apply":
-            found += self._work.run(event, node, moment) if node.role == "leader" else []
+            updates += self._commit_summariser.on_apply(event, node, time) if node.role == "leader" else []
         elif name == "append" and node.role != "leader":
-            found += self._catch_up.append(event, node, fold.nodes.get(node.leader_id or 0), moment)
+            updates += self._catch_up_summariser.on_append(
+                event, node, fold.nodes.get(node.leader_id or 0), time
+            )
         elif name == "start" and any(each.commit_index for each in fold.nodes.values()):
-            self.came_back(id)
+            self.on_node_returned(id)
         elif name == "membership":  # Earlier commits were decided by a different majority.
-            found += self._work.rest()
-            self._work.end()
+            updates += self._commit_summariser.flush()
+            self._commit_summariser.end_burst()
         elif name == "links" or (name == "send" and event.get("why") == "log_holds_previous_entry"):
-            self._catch_up.may_lack(id, surely=name == "send")
-        told = self._teller.tell(event, node)
-        if told is None:
-            return self._grown(found) + self._asks_more(event, position)
-        who = 0 if name == "remark" else id
-        ask, is_turn = about(event, node), name in TURNS
-        said = self.say(moment.at, who, event["term"], *told, is_turn=is_turn, position=position, ask=ask)
+            self._catch_up_summariser.track_node(id, confirmed=name == "send")
+        description = self._describer.describe(event, node)
+        if description is None:
+            return self._to_sentences(updates) + self._update_vote_request_sentence(event, position)
+        subject = 0 if name == "remark" else id
+        explain, is_milestone = make_explainer(event, node), name in MILESTONE_EVENTS
+        sentence = self.create_sentence(
+            time.ts,
+            subject,
+            event["term"],
+            *description,
+            is_milestone=is_milestone,
+            position=position,
+            explain=explain,
+        )
         if name == "send" and event["kind"] == "RequestVote":
-            self._asked = id, event["term"], said
-        return [*self._grown(found), said]
+            self._last_vote_request = id, event["term"], sentence
+        return [*self._to_sentences(updates), sentence]
 
-    def came_back(self, node: int) -> None:
+    def on_node_returned(self, node: int) -> None:
         """Record that a node was unavailable, so that its catching up is reported."""
-        self._catch_up.may_lack(node)
+        self._catch_up_summariser.track_node(node)
 
-    def end_sentences(self) -> None:
+    def end_burst(self) -> None:
         """End the current burst of commits, so that later events start new sentences instead of updating old ones."""
-        self._work.end()
+        self._commit_summariser.end_burst()
 
-    def due(self, now: float) -> list[Sentence]:
+    def flush_overdue(self, now: float) -> list[Sentence]:
         """Return the sentences for deferred commits that have waited too long for their entries to be applied."""
-        return self._grown(self._work.overdue(now))
+        return self._to_sentences(self._commit_summariser.flush_overdue(now))
 
-    def rest(self) -> list[Sentence]:
+    def flush(self) -> list[Sentence]:
         """Return the sentences for all deferred commits."""
-        return self._grown(self._work.rest())
+        return self._to_sentences(self._commit_summariser.flush())
 
-    def say(
+    def create_sentence(
         self,
         ts: float,
         node: int,
@@ -127,46 +141,50 @@ class Narrator:
         text: str,
         rule: str = "",
         *,
-        is_turn: bool = False,
-        position: Place = BEGINNING,
-        ask: Ask | None = None,
+        is_milestone: bool = False,
+        position: HistoryPosition = START_POSITION,
+        explain: Explainer | None = None,
         serial: int = 0,
     ) -> Sentence:
         """Create a sentence that cites the section of `rule`. Pass `serial` to update an existing sentence."""
         if not serial:
-            self._serial = serial = self._serial + 1
-        section = phrases.SECTIONS.get(rule, "")
-        return Sentence(serial, ts, node, term, text, section, is_turn, "", position, rule, ask)
+            self._last_serial = serial = self._last_serial + 1
+        section = phrases.SECTIONS_BY_RULE.get(rule, "")
+        return Sentence(serial, ts, node, term, text, section, is_milestone, "", position, rule, explain)
 
-    def alarm(self, event: Event, violation: Violation, at: float | None = None) -> Sentence:
-        name, ts = violation.invariant, event["ts"] if at is None else at
-        said = self.say(ts, event["node"], event["term"], f"breaks {name}: {violation.text}", is_turn=True)
-        return replace(said, section=INVARIANTS[name].section, broken=name)
+    def describe_violation(
+        self, event: Event, violation: Violation, local_ts: float | None = None
+    ) -> Sentence:
+        name, ts = violation.invariant, event["ts"] if local_ts is None else local_ts
+        sentence = self.create_sentence(
+            ts, event["node"], event["term"], f"breaks {name}: {violation.text}", is_milestone=True
+        )
+        return replace(sentence, section=INVARIANTS[name].section, violated_invariant=name)
 
-    def _grown(self, found: Iterable[Said]) -> list[Sentence]:
+    def _to_sentences(self, updates: Iterable[BurstUpdate]) -> list[Sentence]:
         """Convert burst updates to sentences. Updates of the same burst reuse its serial number."""
         sentences = []
-        for (what, whom, burst), moment, node, term, text, rule, entry in found:
-            of_burst, serial = self._bursts.get((what, whom), (burst, 0))
-            said = self.say(
-                moment.at,
+        for (topic, node_id, burst), time, node, term, text, rule, entry in updates:
+            last_burst, serial = self._burst_serials.get((topic, node_id), (burst, 0))
+            sentence = self.create_sentence(
+                time.ts,
                 node.id,
                 term,
                 text,
                 rule,
-                position=moment.position,
-                ask=of_entry(node.id, entry),
-                serial=serial if of_burst == burst else 0,
+                position=time.position,
+                explain=make_entry_explainer(node.id, entry),
+                serial=serial if last_burst == burst else 0,
             )
-            self._bursts[what, whom] = burst, said.serial
-            sentences.append(said)
+            self._burst_serials[topic, node_id] = burst, sentence.serial
+            sentences.append(sentence)
         return sentences
 
-    def _asks_more(self, event: Event, position: Place) -> list[Sentence]:
+    def _update_vote_request_sentence(self, event: Event, position: HistoryPosition) -> list[Sentence]:
         """Move a candidate's vote request sentence to its latest request, since one sentence covers all of them."""
-        if event["event"] != "send" or event["kind"] != "RequestVote" or self._asked is None:
+        if event["event"] != "send" or event["kind"] != "RequestVote" or self._last_vote_request is None:
             return []
-        node, term, said = self._asked
-        if (node, term, said.serial) != (event["node"], event["term"], self._serial):
+        node, term, sentence = self._last_vote_request
+        if (node, term, sentence.serial) != (event["node"], event["term"], self._last_serial):
             return []
-        return [replace(said, position=position)]
+        return [replace(sentence, position=position)]

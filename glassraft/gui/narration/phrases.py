@@ -5,10 +5,10 @@ from collections.abc import Collection, Mapping
 
 from glassraft.jobqueue.ids import to_text
 
-Moves = tuple[Counter[tuple[str, str]], int | str]
+JobTransitions = tuple[Counter[tuple[str, str]], int | str]
 """The number of jobs for each (old state, new state), and the ID of one of those jobs or "" if unknown."""
 
-STATES: Mapping[str, str] = {
+NODE_STATE_LABELS: Mapping[str, str] = {
     "unknown": "not heard yet",
     "down": "not running",
     "killed": "killed",
@@ -19,7 +19,7 @@ STATES: Mapping[str, str] = {
 }
 """The display label for each state in which a node is not a running member of the cluster."""
 
-SECTIONS: Mapping[str, str] = {
+SECTIONS_BY_RULE: Mapping[str, str] = {
     "term_is_stale": "§5.1",
     "term_is_newer": "§5.1",
     "election_timeout_elapsed": "§5.2",
@@ -50,7 +50,7 @@ SECTIONS: Mapping[str, str] = {
 }
 """The section of the Raft paper or dissertation for each rule, by the rule's name in an event's `why` field."""
 
-REFUSED_VOTE: Mapping[str, str] = {
+VOTE_DENIAL_TEMPLATES: Mapping[str, str] = {
     "term_is_stale": "refuses n{candidate} its vote: that is for an older term than {term}",
     "may_grant_vote": "refuses n{candidate} its vote: it gave it to {voted} in term {term}",
     "candidate_log_is_up_to_date": "refuses n{candidate} its vote: its own log is more up to date",
@@ -58,7 +58,7 @@ REFUSED_VOTE: Mapping[str, str] = {
     "knows_its_cluster": "refuses n{candidate} its vote: it does not know yet who belongs to the cluster",
 }
 
-WOULD_REFUSE: Mapping[str, str] = {
+PRE_VOTE_DENIAL_REASONS: Mapping[str, str] = {
     "term_is_stale": "that would be for an older term than {term}",
     "may_grant_pre_vote": "term {term} has begun already",
     "candidate_log_is_up_to_date": "its own log is more up to date",
@@ -67,20 +67,20 @@ WOULD_REFUSE: Mapping[str, str] = {
 }
 
 
-def names(ids: Collection[int], self_id: int | None = None) -> str:
+def format_nodes(ids: Collection[int], self_id: int | None = None) -> str:
     """Format node IDs as in "n1, n2 and itself", where "itself" replaces `self_id` and comes last."""
-    words = [f"n{id}" for id in sorted(ids) if id != self_id]
+    parts = [f"n{id}" for id in sorted(ids) if id != self_id]
     if self_id is not None and self_id in ids:
-        words.append("itself")
-    return words[0] if len(words) == 1 else ", ".join(words[:-1]) + " and " + words[-1]
+        parts.append("itself")
+    return parts[0] if len(parts) == 1 else ", ".join(parts[:-1]) + " and " + parts[-1]
 
 
-def entries(first: int, last: int) -> str:
+def format_entry_range(first: int, last: int) -> str:
     """Format a range of log indexes as "entry 17" or "entries 17 to 19"."""
     return f"entry {first}" if first >= last else f"entries {first} to {last}"
 
 
-_MOVES: Mapping[tuple[str, str], tuple[str, str]] = {
+_TRANSITION_PHRASES: Mapping[tuple[str, str], tuple[str, str]] = {
     ("", "ready"): ("is submitted", "submitted"),
     ("", "scheduled"): ("is submitted for later", "submitted for later"),
     ("", "waiting"): ("is submitted, to come after others", "submitted"),
@@ -94,13 +94,18 @@ _MOVES: Mapping[tuple[str, str], tuple[str, str]] = {
 """Two phrases for each job state transition: one that follows a job's ID, and one that follows a count."""
 
 
-def told(moves: Moves) -> str:
+def describe_job_transitions(transitions: JobTransitions) -> str:
     """Describe a single job's state transition by its ID, or else count the four most common transitions."""
-    counts, job = moves
-    words = {move: _MOVES.get(move, (f"is {move[1] or 'removed'}", move[1] or "removed")) for move in counts}
+    counts, job = transitions
+    labels = {
+        transition: _TRANSITION_PHRASES.get(
+            transition, (f"is {transition[1] or 'removed'}", transition[1] or "removed")
+        )
+        for transition in counts
+    }
     if counts.total() == 1 and job != "":
         id = to_text(job) if isinstance(job, int) else job
-        return f"job {id} {next(iter(words.values()))[0]}"
-    (first, many), *others = counts.most_common(4)
-    parts = [f"{many:,} {'job' if many == 1 else 'jobs'} {words[first][1]}"]
-    return ", ".join(parts + [f"{count:,} {words[move][1]}" for move, count in others])
+        return f"job {id} {next(iter(labels.values()))[0]}"
+    (first, first_count), *others = counts.most_common(4)
+    parts = [f"{first_count:,} {'job' if first_count == 1 else 'jobs'} {labels[first][1]}"]
+    return ", ".join(parts + [f"{count:,} {labels[transition][1]}" for transition, count in others])

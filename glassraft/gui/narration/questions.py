@@ -2,96 +2,96 @@
 
 from collections.abc import Callable, Mapping
 
-from glassraft.events import Event, NodeFold
+from glassraft.events import Event, ReplayedNode
 from glassraft.explain import (
     Answer,
     ClusterState,
+    why_campaigning,
     why_not_committed,
-    why_not_leading,
-    why_not_reached,
-    why_refused,
-    why_standing,
+    why_not_leader,
+    why_rejected,
+    why_unreachable,
     why_voted,
 )
-from glassraft.gui.narration.event_text import on_majority
+from glassraft.gui.narration.event_text import majority_match_index
 
-Ask = Callable[[ClusterState], Answer]
+Explainer = Callable[[ClusterState], Answer]
 """A function that explains an event, given the cluster's state immediately after that event."""
 
 
-def about(event: Event, node: NodeFold) -> Ask | None:
+def make_explainer(event: Event, node: ReplayedNode) -> Explainer | None:
     """Return a function that explains the event, or None. `node` is the node's state before the event."""
-    find = _QUESTIONS.get(event["event"])
-    return find(event, node) if find else None
+    factory = _EXPLAINER_FACTORIES.get(event["event"])
+    return factory(event, node) if factory else None
 
 
-def of_entry(id: int, index: int, term: int = 0) -> Ask:
+def make_entry_explainer(id: int, index: int, term: int = 0) -> Explainer:
     """Return a function that explains whether a node's entry is committed. `term` defaults to that in its log."""
 
-    def ask(moment: ClusterState) -> Answer:
-        there = term or moment.node(id).term_at(index)
-        if not there:
+    def explain(state: ClusterState) -> Answer:
+        entry_term = term or state.node(id).term_at(index)
+        if not entry_term:
             return Answer(f"Is entry {index} committed?", (), "Yes: only such entries leave a log (§7).")
-        return why_not_committed(moment, index, there, None if term else id)
+        return why_not_committed(state, index, entry_term, None if term else id)
 
-    return ask
+    return explain
 
 
-def _election(event: Event, node: NodeFold) -> Ask:
+def _election_explainer(event: Event, node: ReplayedNode) -> Explainer:
     id, rule = node.id, event.get("why", "")
     if event.get("role") == "candidate":
-        return lambda moment: why_standing(moment, id, rule)
-    return lambda moment: why_not_leading(moment, id)
+        return lambda state: why_campaigning(state, id, rule)
+    return lambda state: why_not_leader(state, id)
 
 
-def _vote(event: Event, node: NodeFold) -> Ask:
+def _vote_explainer(event: Event, node: ReplayedNode) -> Explainer:
     id, candidate, rule = node.id, event["candidate"], event.get("why", "")
     granted, pre_vote = event["granted"], event["event"] == "pre_vote"
-    return lambda moment: why_voted(moment, id, candidate, rule, granted=granted, pre_vote=pre_vote)
+    return lambda state: why_voted(state, id, candidate, rule, granted=granted, pre_vote=pre_vote)
 
 
-def _send(event: Event, node: NodeFold) -> Ask:
+def _sent_message_explainer(event: Event, node: ReplayedNode) -> Explainer:
     message = event["id"]
     return (
-        _election(event, node)
+        _election_explainer(event, node)
         if event["kind"] == "RequestVote"
-        else lambda moment: why_refused(moment, message)
+        else lambda state: why_rejected(state, message)
     )
 
 
-def _lost(event: Event, node: NodeFold) -> Ask:
+def _lost_message_explainer(event: Event, node: ReplayedNode) -> Explainer:
     id, to = node.id, event["to"]
-    return lambda moment: why_not_reached(moment, id, to)
+    return lambda state: why_unreachable(state, id, to)
 
 
-def _append(event: Event, node: NodeFold) -> Ask:
+def _noop_entry_explainer(event: Event, node: ReplayedNode) -> Explainer:
     index, term, *_ = next(row for row in event["entries"] if row[2] == "noop")
-    return of_entry(node.id, index, term)
+    return make_entry_explainer(node.id, index, term)
 
 
-def _truncate(event: Event, node: NodeFold) -> Ask:
-    return of_entry(node.id, event["from"], node.term_at(event["from"]))
+def _truncation_explainer(event: Event, node: ReplayedNode) -> Explainer:
+    return make_entry_explainer(node.id, event["from"], node.term_at(event["from"]))
 
 
-def _progress(event: Event, node: NodeFold) -> Ask:
-    index = on_majority(event, node)
-    return of_entry(node.id, index, node.term_at(index))
+def _majority_entry_explainer(event: Event, node: ReplayedNode) -> Explainer:
+    index = majority_match_index(event, node)
+    return make_entry_explainer(node.id, index, node.term_at(index))
 
 
-def _answer(event: Event, node: NodeFold) -> Ask:
-    return of_entry(node.id, node.last_index, node.last_term)
+def _no_quorum_explainer(event: Event, node: ReplayedNode) -> Explainer:
+    return make_entry_explainer(node.id, node.last_index, node.last_term)
 
 
-_QUESTIONS: Mapping[str, Callable[[Event, NodeFold], Ask]] = {
-    "role": _election,
-    "leader": _election,
-    "vote": _vote,
-    "pre_vote": _vote,
-    "send": _send,
-    "lost": _lost,
-    "append": _append,
-    "truncate": _truncate,
-    "progress": _progress,
-    "answer": _answer,
+_EXPLAINER_FACTORIES: Mapping[str, Callable[[Event, ReplayedNode], Explainer]] = {
+    "role": _election_explainer,
+    "leader": _election_explainer,
+    "vote": _vote_explainer,
+    "pre_vote": _vote_explainer,
+    "send": _sent_message_explainer,
+    "lost": _lost_message_explainer,
+    "append": _noop_entry_explainer,
+    "truncate": _truncation_explainer,
+    "progress": _majority_entry_explainer,
+    "answer": _no_quorum_explainer,
 }
 """The function that creates an explainer for each type of event. Other types have no explanation."""

@@ -8,25 +8,27 @@ from typing import Final, NamedTuple
 
 from glassraft import raft
 
-FOLDER: Final = Path(raft.__file__).parent
-MOST: Final = 24
+RAFT_SOURCE_DIRECTORY: Final = Path(raft.__file__).parent
+MAX_EXCERPT_LINES: Final = 24
 
 
-class Source(NamedTuple):
+class SourceExcerpt(NamedTuple):
     """An excerpt of source code: its file, the number of its first line, and its lines."""
 
     file: Path
-    line: int
+    first_line: int
     lines: tuple[str, ...]
 
 
 @cache
-def source_of(function: str) -> Source | None:
+def find_function_source(function: str) -> SourceExcerpt | None:
     """Return up to `MAX_EXCERPT_LINES` lines of the named function in `glassraft.raft`, or None if not found."""
-    for file in [*sorted(FOLDER.glob("*.py")), *sorted(FOLDER.glob("*/*.py"))]:
+    for file in [*sorted(RAFT_SOURCE_DIRECTORY.glob("*.py")), *sorted(RAFT_SOURCE_DIRECTORY.glob("*/*.py"))]:
         text = file.read_text(encoding="utf-8")
-        for found in ast.walk(ast.parse(text)):
-            if isinstance(found, ast.FunctionDef) and found.name == function:
-                lines = text.splitlines()[found.lineno - 1 : found.end_lineno]
-                return Source(file, found.lineno, tuple(dedent("\n".join(lines)).splitlines()[:MOST]))
+        for node in ast.walk(ast.parse(text)):
+            if isinstance(node, ast.FunctionDef) and node.name == function:
+                lines = text.splitlines()[node.lineno - 1 : node.end_lineno]
+                return SourceExcerpt(
+                    file, node.lineno, tuple(dedent("\n".join(lines)).splitlines()[:MAX_EXCERPT_LINES])
+                )
     return None

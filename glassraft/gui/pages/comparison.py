@@ -5,174 +5,233 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
-from glassraft.gui.drawing.layout import LOG_ROW, LOG_ROW_LOW, Box, ring
-from glassraft.gui.drawing.shapes import Circle, DisplayList, Layer, Shape, Spot, Text, placed
-from glassraft.gui.pages.context import PageContext, header, height, panel, paragraph
-from glassraft.gui.pages.home import Opens
-from glassraft.gui.scene import RenderContext, framed
-from glassraft.gui.scene.buttons import button
-from glassraft.gui.scene.context import Offer
-from glassraft.gui.state.playground_state import Watching
-from glassraft.gui.state.view_state import View, What
+from glassraft.gui.drawing.layout import COMPACT_LOG_ROW_HEIGHT, LOG_ROW_HEIGHT, Box, layout_ring
+from glassraft.gui.drawing.shapes import Circle, DisplayList, HitArea, Layer, Shape, Text, move_display_list
+from glassraft.gui.pages.context import (
+    PageContext,
+    draw_page_header,
+    draw_panel_frame,
+    draw_paragraph,
+    paragraph_height,
+)
+from glassraft.gui.pages.home import Navigator
+from glassraft.gui.scene import RenderContext, draw_panel
+from glassraft.gui.scene.buttons import draw_button
+from glassraft.gui.scene.context import WindowFeatures
+from glassraft.gui.state.playground_state import PlaygroundState
+from glassraft.gui.state.view_state import Target, ViewState
 from glassraft.learning import ui_strings
-from glassraft.learning.broken_rules import Rule
-from glassraft.learning.comparison import Duel
+from glassraft.learning.broken_rules import BrokenRuleLesson
+from glassraft.learning.comparison import RuleComparison
 
-MARGIN: Final = 16.0
-GAP: Final = 11.0
-SAID, SAID_LOW = 150.0, 128.0
+PAGE_MARGIN: Final = 16.0
+PANEL_GAP: Final = 11.0
+COMMENTARY_HEIGHT, COMPACT_COMMENTARY_HEIGHT = 150.0, 128.0
 """Height of the commentary panel. Pages lower than `COMPACT_HEIGHT` use the compact value."""
 
-ROOMY: Final = 700.0
-LOW: Final = 560.0
+COMPACT_HEIGHT: Final = 700.0
+MIN_HEIGHT_FOR_LOGS: Final = 560.0
 """Minimum page height at which the log grids are shown."""
-NODES: Final = re.compile(r"\bn(\d+)\b")
+NODE_NAME_PATTERN: Final = re.compile(r"\bn(\d+)\b")
 
 
-class DuelPage:
+class ComparisonPage:
     """A page that steps through the same scenario with one Raft rule broken and with all rules intact."""
 
-    def __init__(self, rule: Rule, duel: Duel, opens: Opens, *, moves: bool = True) -> None:
+    def __init__(
+        self,
+        rule: BrokenRuleLesson,
+        comparison: RuleComparison,
+        navigator: Navigator,
+        *,
+        animate: bool = True,
+    ) -> None:
         """If `animate` is false, each step jumps directly to its final state."""
-        self._is_lively = moves
-        self._rule, self._duel, self._opens = rule, duel, opens
-        self._sides = [Watching(duel.broken), Watching(duel.intact)]
-        self._views = [View(), View()]
+        self._is_animated = animate
+        self._rule, self._comparison, self._navigator = rule, comparison, navigator
+        self._sides = [PlaygroundState(comparison.broken), PlaygroundState(comparison.intact)]
+        self._views = [ViewState(), ViewState()]
 
-    def choose(self, what: What) -> None:
+    def activate(self, target: Target) -> None:
         """Step forwards, step back or navigate to another page."""
-        match what:
+        match target:
             case ("on",) | ("key", " " | "\r"):
-                self.go_on()
+                self.step_forward()
             case ("back",):
-                self._take(self._duel.go_back)
+                self._step_and_refresh(self._comparison.go_back)
             case _:
-                self._opens.go(what)
+                self._navigator.navigate(target)
 
-    def go_on(self) -> None:
+    def step_forward(self) -> None:
         """Run and animate the next step on both sides, or skip to the end of a running animation.
 
         After the last step, return to the list of broken rules.
         """
-        if any(side.playback.plays for side in self._sides):
+        if any(side.playback.is_playing for side in self._sides):
             for side in self._sides:
-                side.playback.to_present()
-        elif self._duel.step is None:
-            self._opens.go(("rules",))
+                side.playback.go_to_present()
+        elif self._comparison.next_step is None:
+            self._navigator.navigate(("rules",))
         else:
-            began = [side.model.now for side in self._sides]
-            self._take(self._duel.go_on)
-            for side, moment in zip(self._sides, began, strict=True):
-                if self._is_lively and side.model.now > moment:
-                    side.replay(moment)
+            start_times = [side.model.now for side in self._sides]
+            self._step_and_refresh(self._comparison.advance)
+            for side, start in zip(self._sides, start_times, strict=True):
+                if self._is_animated and side.model.now > start:
+                    side.replay(start)
 
-    def _take(self, way: Callable[[], None]) -> None:
-        way()
+    def _step_and_refresh(self, step: Callable[[], None]) -> None:
+        step()
         for side in self._sides:
-            if side.playground.here is not side.here:
-                side.look()
+            if side.playground.current is not side.step:
+                side.refresh()
 
-    def advance(self, passed_s: float) -> bool:
+    def advance(self, elapsed_s: float) -> bool:
         """Advance the animations of both clusters, and return whether either is still playing."""
         for side in self._sides:
-            side.playback.advance(passed_s)
-        return any(side.playback.plays for side in self._sides)
+            side.playback.advance(elapsed_s)
+        return any(side.playback.is_playing for side in self._sides)
 
     def header(self, context: PageContext) -> DisplayList:
-        say = context.say
-        place = f"{say(ui_strings.LEARN)}  /  {say(ui_strings.BREAK)}  /  {self._rule.title}"
-        return header(context, place, ((("rules",), say(ui_strings.RULES_PAGE)),))
+        translate = context.translate
+        breadcrumb = (
+            f"{translate(ui_strings.LEARN_HEADING)}  /  {translate(ui_strings.BROKEN_RULES_TITLE)}  /  "
+            f"{self._rule.title}"
+        )
+        return draw_page_header(context, breadcrumb, ((("rules",), translate(ui_strings.ALL_RULES_BUTTON)),))
 
-    def body(self, sheet: PageContext) -> tuple[DisplayList, float]:
+    def body(self, context: PageContext) -> tuple[DisplayList, float]:
         """Draw both clusters with their logs, above the commentary. Return the display list and its height."""
-        width = (sheet.width - 2 * MARGIN - GAP) / 2
+        width = (context.width - 2 * PAGE_MARGIN - PANEL_GAP) / 2
         nodes = len(self._sides[0].model.ids)
-        said_height, row = (SAID, LOG_ROW) if sheet.height >= ROOMY else (SAID_LOW, LOG_ROW_LOW)
-        logs = 80 + row * nodes if sheet.height >= LOW else -GAP
-        cluster = max(230.0, sheet.height - said_height - logs - 2 * GAP - MARGIN)
+        commentary_height, row = (
+            (COMMENTARY_HEIGHT, LOG_ROW_HEIGHT)
+            if context.height >= COMPACT_HEIGHT
+            else (COMPACT_COMMENTARY_HEIGHT, COMPACT_LOG_ROW_HEIGHT)
+        )
+        logs_height = 80 + row * nodes if context.height >= MIN_HEIGHT_FOR_LOGS else -PANEL_GAP
+        cluster_height = max(
+            230.0, context.height - commentary_height - logs_height - 2 * PANEL_GAP - PAGE_MARGIN
+        )
         shapes: list[Shape] = []
-        for at, (side, view) in enumerate(zip(self._sides, self._views, strict=True)):
-            x = MARGIN + at * (width + GAP)
-            stage = RenderContext(
+        for i, (side, view) in enumerate(zip(self._sides, self._views, strict=True)):
+            x = PAGE_MARGIN + i * (width + PANEL_GAP)
+            side_context = RenderContext(
                 side.playback.model,
                 view,
-                sheet.theme,
-                sheet.measure,
+                context.theme,
+                context.measure,
                 width,
-                cluster,
-                offer=Offer(live=False),
+                cluster_height,
+                features=WindowFeatures(is_live=False),
                 playback=side.playback,
-                title=sheet.say(ui_strings.INTACT if at else ui_strings.BROKEN),
+                title=context.translate(ui_strings.INTACT_RUN_TITLE if i else ui_strings.BROKEN_RUN_TITLE),
             )
-            view.commits = {id: node.commit_index for id, node in side.playback.model.fold.nodes.items()}
-            shapes += placed(framed("cluster", stage), f"cluster {at}", x, 0).shapes
-            if logs > 0:
-                picture = framed("logs", replace(stage, height=logs))
-                shapes += placed(picture, f"logs {at}", x, cluster + GAP).shapes
-            if not at:
-                shapes += self._marks(sheet, side, x, width, cluster)
-        top = cluster + logs + 2 * GAP
-        if self._contradictions and logs > 0:
-            for at, told in enumerate(self._duel.last_words):
-                x = MARGIN + at * (width + GAP) + width - 16
-                y = cluster + GAP + 20
+            view.commit_indexes = {
+                id: node.commit_index for id, node in side.playback.model.fold.nodes.items()
+            }
+            shapes += move_display_list(draw_panel("cluster", side_context), f"cluster {i}", x, 0).shapes
+            if logs_height > 0:
+                log_panel = draw_panel("logs", replace(side_context, height=logs_height))
+                shapes += move_display_list(log_panel, f"logs {i}", x, cluster_height + PANEL_GAP).shapes
+            if not i:
+                shapes += self._draw_violation_rings(context, side, x, width, cluster_height)
+        top = cluster_height + logs_height + 2 * PANEL_GAP
+        if self._visible_violations and logs_height > 0:
+            for i, output in enumerate(self._comparison.last_differing_lines):
+                x = PAGE_MARGIN + i * (width + PANEL_GAP) + width - 16
+                y = cluster_height + PANEL_GAP + 20
                 shapes.append(
-                    Text(f"last words {at}", x, y, told, sheet.theme.ink, "mono", "e", max_width=width - 80)
+                    Text(
+                        f"last words {i}", x, y, output, context.theme.ink, "mono", "e", max_width=width - 80
+                    )
                 )
-        said = self._said(sheet, Box(MARGIN, top, sheet.width - MARGIN, top + said_height))
-        return DisplayList((*shapes, *said.shapes), said.spots), top + said_height + MARGIN
+        commentary = self._draw_commentary(
+            context, Box(PAGE_MARGIN, top, context.width - PAGE_MARGIN, top + commentary_height)
+        )
+        return DisplayList(
+            (*shapes, *commentary.shapes), commentary.hit_areas
+        ), top + commentary_height + PAGE_MARGIN
 
     @property
-    def _contradictions(self) -> Sequence[str]:
+    def _visible_violations(self) -> Sequence[str]:
         """The violations to display once the animation has finished.
 
         If the scenario ends without a safety violation, the list describes the broken rule's consequence instead.
         """
-        if self._sides[0].playback.plays:
+        if self._sides[0].playback.is_playing:
             return []
-        ended = [f"{self._rule.breaks}: {self._rule.so}"] if self._duel.step is None else []
-        return self._duel.contradictions or ended
+        ended = (
+            [f"{self._rule.violated_property}: {self._rule.consequence}"]
+            if self._comparison.next_step is None
+            else []
+        )
+        return self._comparison.violations or ended
 
-    def _marks(
-        self, context: PageContext, side: Watching, x: float, width: float, height: float
+    def _draw_violation_rings(
+        self, context: PageContext, side: PlaygroundState, x: float, width: float, height: float
     ) -> Iterator[Shape]:
         """Circle the nodes that the first violation names."""
-        places = ring(width, height, side.model.ids)
-        named = {int(id) for text in self._contradictions[:1] for id in NODES.findall(text)}
-        for id in sorted(named & places.centres.keys()):
-            at = places.centres[id]
-            r = places.timer_radius + 7
-            yield Circle(f"parts {id}", at[0] + x, at[1], r, "", context.theme.alarm, 3, layer=Layer.MASKS)
+        layout = layout_ring(width, height, side.model.ids)
+        named = {int(id) for text in self._visible_violations[:1] for id in NODE_NAME_PATTERN.findall(text)}
+        for id in sorted(named & layout.centres.keys()):
+            centre = layout.centres[id]
+            r = layout.timer_radius + 7
+            yield Circle(
+                f"parts {id}", centre[0] + x, centre[1], r, "", context.theme.alarm, 3, layer=Layer.MASKS
+            )
 
-    def _said(self, context: PageContext, box: Box) -> DisplayList:
+    def _draw_commentary(self, context: PageContext, box: Box) -> DisplayList:
         """Draw the commentary: the first violation, the next step's text or the correct rule, and the buttons."""
-        theme, x, room = context.theme, box.x0 + 18, box.width - 250
-        plain, strong = ("lesson", "lesson strong") if context.height >= ROOMY else ("body", "strong")
-        duel, parted, say = self._duel, self._contradictions, context.say
-        count = len(duel.steps)
-        place = say(ui_strings.DUEL_STEP, at=min(duel.at + 1, count), count=count, length=self._rule.length)
+        theme, x, max_width = context.theme, box.x0 + 18, box.width - 250
+        plain, strong = (
+            ("lesson", "lesson strong") if context.height >= COMPACT_HEIGHT else ("body", "strong")
+        )
+        comparison, violations, translate = self._comparison, self._visible_violations, context.translate
+        count = len(comparison.steps)
+        progress = translate(
+            ui_strings.COMPARISON_PROGRESS,
+            at=min(comparison.step_index + 1, count),
+            count=count,
+            length=self._rule.length,
+        )
         shapes: list[Shape] = [
-            panel(context, "said panel", box),
-            Text("said title", x, box.y0 + 20, self._rule.title, theme.ink, "panel", max_width=room),
-            Text("said place", box.x1 - 18, box.y0 + 20, place, theme.muted, "label", "e"),
+            draw_panel_frame(context, "said panel", box),
+            Text("said title", x, box.y0 + 20, self._rule.title, theme.ink, "panel", max_width=max_width),
+            Text("said place", box.x1 - 18, box.y0 + 20, progress, theme.muted, "label", "e"),
         ]
         y = box.y0 + 46
-        if parted:
-            text = say(ui_strings.THEY_PART, how=parted[0])
-            shapes += paragraph(context, "parted", x, y, text, room, strong, theme.alarm)
-            y += height(context, text, room, strong) + 3
-        text = duel.step.text if duel.step else f"{self._rule.section}: {self._rule.about}"
-        shapes += paragraph(context, "said", x, y, text, room, plain)
-        spots, right = [], box.x1 - 18
-        plays = any(side.playback.plays for side in self._sides)
-        on = ui_strings.SKIP if plays else ui_strings.LET_IT_HAPPEN if duel.step else ui_strings.NEXT_RULE
-        for what, name, wide in ((("on",), on, 130.0), (("back",), ui_strings.BACK, 74.0)):
-            spot = Box(right - wide, box.y1 - 44, right, box.y1 - 14)
-            is_over = context.over == what
-            dark = what == ("on",)
-            shapes += button(
-                theme, f"{what}", say(name), spot, ground=theme.panel, is_over=is_over, is_dark=dark
+        if violations:
+            text = translate(ui_strings.RUNS_DIVERGE_MESSAGE, how=violations[0])
+            shapes += draw_paragraph(context, "parted", x, y, text, max_width, strong, theme.alarm)
+            y += paragraph_height(context, text, max_width, strong) + 3
+        text = (
+            comparison.next_step.text
+            if comparison.next_step
+            else f"{self._rule.section}: {self._rule.statement}"
+        )
+        shapes += draw_paragraph(context, "said", x, y, text, max_width, plain)
+        areas, right = [], box.x1 - 18
+        is_playing = any(side.playback.is_playing for side in self._sides)
+        next_label = (
+            ui_strings.SKIP_BUTTON
+            if is_playing
+            else ui_strings.RUN_STEP_BUTTON
+            if comparison.next_step
+            else ui_strings.NEXT_RULE_BUTTON
+        )
+        for target, name, width in ((("on",), next_label, 130.0), (("back",), ui_strings.BACK_BUTTON, 74.0)):
+            button_box = Box(right - width, box.y1 - 44, right, box.y1 - 14)
+            is_hovered = context.hovered == target
+            is_primary = target == ("on",)
+            shapes += draw_button(
+                theme,
+                f"{target}",
+                translate(name),
+                button_box,
+                background=theme.panel,
+                is_hovered=is_hovered,
+                is_primary=is_primary,
             )
-            spots.append(Spot(what, spot))
-            right = spot.x0 - 8
-        return DisplayList(tuple(shapes), tuple(spots))
+            areas.append(HitArea(target, button_box))
+            right = button_box.x0 - 8
+        return DisplayList(tuple(shapes), tuple(areas))

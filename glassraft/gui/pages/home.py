@@ -5,157 +5,199 @@ from collections.abc import Collection, Iterator, Sequence
 from typing import Final, Protocol
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import Circle, DisplayList, Layer, Line, Polygon, Shape, Spot, Text, wrap
-from glassraft.gui.pages.context import EDGE, PageContext, header, height, panel, paragraph
+from glassraft.gui.drawing.shapes import (
+    Circle,
+    DisplayList,
+    HitArea,
+    Layer,
+    Line,
+    Polygon,
+    Shape,
+    Text,
+    wrap_text,
+)
+from glassraft.gui.pages.context import (
+    PAGE_MARGIN,
+    PageContext,
+    draw_page_header,
+    draw_panel_frame,
+    draw_paragraph,
+    paragraph_height,
+)
 from glassraft.gui.scene import glyphs
-from glassraft.gui.scene.buttons import button
+from glassraft.gui.scene.buttons import draw_button
 from glassraft.gui.scene.rules import RULES
-from glassraft.gui.state.view_state import What
+from glassraft.gui.state.view_state import Target
 from glassraft.learning import ui_strings
-from glassraft.learning.broken_rules import Rule
-from glassraft.learning.course import GAME, Chapter, Lesson
-from glassraft.learning.progress import Progress
+from glassraft.learning.broken_rules import BrokenRuleLesson
+from glassraft.learning.course import CHALLENGE_LESSON, Chapter, Lesson
+from glassraft.learning.progress import LearnerProgress
 
-CARD: Final = (268.0, 104.0)
-GAP: Final = 12.0
-RIGHT: Final = 345.0
+CARD_SIZE: Final = (268.0, 104.0)
+CARD_GAP: Final = 12.0
+MIN_SIDEBAR_WIDTH: Final = 345.0
 """Minimum width of the sidebar next to the chapters."""
 
-WIDE: Final = 350.0
+MIN_DETAILED_RULES_WIDTH: Final = 350.0
 """Minimum width of the broken-rules list at which each row also names the violated property."""
 
-RULES_SHOWN: Final = 5
-ROW: Final = 33.0
+MAX_RULES_SHOWN: Final = 5
+RULE_ROW_HEIGHT: Final = 33.0
 
-MOTION: Final = "motion"
+MOTION_PREFERENCE_KEY: Final = "motion"
 """The key under which `Progress` stores whether the user has turned animations off."""
 
-FIGURE_2: Final = "figure 2"
+SEEN_RULES_KEY: Final = "figure 2"
 """The key under which `Progress` stores the rules from Figure 2 that the user has seen applied."""
 
 
-class Opens(Protocol):
+class Navigator(Protocol):
     """The interface through which a page opens other pages and windows."""
 
-    def go(self, what: What) -> None:
+    def navigate(self, target: Target) -> None:
         """Open the page or window, or perform the action, that a clicked target represents."""
 
 
-class StillPage:
+class StaticPage:
     """Base class for pages that have no animation and pass every click to the navigator."""
 
-    _opens: Opens
+    _navigator: Navigator
 
-    def choose(self, what: What) -> None:
-        self._opens.go(what)
+    def activate(self, target: Target) -> None:
+        self._navigator.navigate(target)
 
-    def advance(self, passed_s: float) -> bool:
+    def advance(self, elapsed_s: float) -> bool:
         return False
 
 
-class LearnPage(StillPage):
+class HomePage(StaticPage):
     """The course's home page, which lists the lessons and exercises and shows the user's progress."""
 
     def __init__(
         self,
         chapters: Sequence[Chapter],
-        rules: Sequence[Rule],
-        progress: Progress,
-        opens: Opens,
+        rules: Sequence[BrokenRuleLesson],
+        progress: LearnerProgress,
+        navigator: Navigator,
         *,
         live: Collection[int] = (),
         languages: Sequence[str] = (),
     ) -> None:
         """`live` lists the lessons that can also run on real processes. `languages` excludes the current one."""
         self._chapters, self._rules, self._progress = chapters, rules, progress
-        self._live, self._languages, self._opens = live, languages, opens
+        self._live_lessons, self._languages, self._navigator = live, languages, navigator
 
     def header(self, context: PageContext) -> DisplayList:
-        buttons: list[tuple[What, str]] = [(("language", name), name) for name in self._languages]
-        buttons.append((("cluster",), context.say(ui_strings.MY_CLUSTER)))
-        buttons.append((("playground",), context.say(ui_strings.PLAYGROUND)))
-        return header(context, context.say(ui_strings.LEARN), buttons)
+        buttons: list[tuple[Target, str]] = [(("language", name), name) for name in self._languages]
+        buttons.append((("cluster",), context.translate(ui_strings.MY_CLUSTER_BUTTON)))
+        buttons.append((("playground",), context.translate(ui_strings.PLAYGROUND_BUTTON)))
+        return draw_page_header(context, context.translate(ui_strings.LEARN_HEADING), buttons)
 
     def body(self, context: PageContext) -> tuple[DisplayList, float]:
         """Draw the chapters on the left and the sidebar on the right. Return the display list and its height."""
-        theme, say, room = context.theme, context.say, context.width - 2 * EDGE
+        theme, translate, max_width = context.theme, context.translate, context.width - 2 * PAGE_MARGIN
         shapes: list[Shape] = [
-            Text("title", EDGE, 26, say(ui_strings.TITLE), theme.ink, "title"),
-            *paragraph(context, "about", EDGE, 56, say(ui_strings.ABOUT), room, colour=theme.muted),
+            Text("title", PAGE_MARGIN, 26, translate(ui_strings.HOME_TITLE), theme.ink, "title"),
+            *draw_paragraph(
+                context,
+                "about",
+                PAGE_MARGIN,
+                56,
+                translate(ui_strings.HOME_DESCRIPTION),
+                max_width,
+                colour=theme.muted,
+            ),
         ]
-        spots: list[Spot] = []
-        columns = max(1, int((room - RIGHT - 20) / (CARD[0] + GAP)))
-        left_edge = EDGE + columns * (CARD[0] + GAP) - GAP
-        y = top = 75 + height(context, say(ui_strings.ABOUT), room)
+        areas: list[HitArea] = []
+        columns = max(1, int((max_width - MIN_SIDEBAR_WIDTH - 20) / (CARD_SIZE[0] + CARD_GAP)))
+        left_edge = PAGE_MARGIN + columns * (CARD_SIZE[0] + CARD_GAP) - CARD_GAP
+        y = top = 75 + paragraph_height(context, translate(ui_strings.HOME_DESCRIPTION), max_width)
         for chapter in self._chapters:
-            picture, y = self._chapter(context, chapter, Box(EDGE, y, left_edge, y), columns)
-            shapes += picture.shapes
-            spots += picture.spots
-        others = self._others(context, Box(left_edge + 32, top, context.width - EDGE, 0))
-        bottom = max(y, others[1]) + 10
-        return DisplayList((*shapes, *others[0].shapes), (*spots, *others[0].spots)), bottom
+            content, y = self._draw_chapter(context, chapter, Box(PAGE_MARGIN, y, left_edge, y), columns)
+            shapes += content.shapes
+            areas += content.hit_areas
+        sidebar = self._draw_sidebar(context, Box(left_edge + 32, top, context.width - PAGE_MARGIN, 0))
+        bottom = max(y, sidebar[1]) + 10
+        return DisplayList((*shapes, *sidebar[0].shapes), (*areas, *sidebar[0].hit_areas)), bottom
 
-    def _chapter(
-        self, context: PageContext, chapter: Chapter, at: Box, columns: int
+    def _draw_chapter(
+        self, context: PageContext, chapter: Chapter, bounds: Box, columns: int
     ) -> tuple[DisplayList, float]:
         """Draw a chapter's title, progress and lesson cards. Return the display list and the next chapter's y."""
-        theme, say, key = context.theme, context.say, f"chapter {chapter.title}"
-        done = sum(self._is_done(lesson) for lesson in chapter.lessons)
-        minutes = sum(lesson.minutes for lesson in chapter.lessons if not self._is_done(lesson))
-        left = say(ui_strings.ALL_DONE)
+        theme, translate, key = context.theme, context.translate, f"chapter {chapter.title}"
+        done = sum(self._is_lesson_done(lesson) for lesson in chapter.lessons)
+        minutes = sum(
+            lesson.estimated_minutes for lesson in chapter.lessons if not self._is_lesson_done(lesson)
+        )
+        status = translate(ui_strings.CHAPTER_COMPLETE)
         if minutes:
-            left = say(ui_strings.SOME_DONE, done=done, count=len(chapter.lessons), minutes=minutes)
-        free = at.width - context.measure(chapter.title, "panel") - 12
+            status = translate(
+                ui_strings.CHAPTER_PROGRESS, done=done, count=len(chapter.lessons), minutes=minutes
+            )
+        free = bounds.width - context.measure(chapter.title, "panel") - 12
         shapes: list[Shape] = [
-            Text(key, at.x0, at.y0, chapter.title, theme.ink, "panel"),
-            Text(f"{key} done", at.x1, at.y0, left, theme.muted, "label", "e", free),
+            Text(key, bounds.x0, bounds.y0, chapter.title, theme.ink, "panel"),
+            Text(f"{key} done", bounds.x1, bounds.y0, status, theme.muted, "label", "e", free),
         ]
-        spots: list[Spot] = []
-        top = at.y0 + 20
-        for place, lesson in enumerate(chapter.lessons):
-            x = at.x0 + place % columns * (CARD[0] + GAP)
-            y = top + place // columns * (CARD[1] + GAP)
-            box = Box(x, y, x + CARD[0], y + CARD[1])
-            shapes += self._card(context, lesson, box)
-            if lesson.number in self._live:
-                what, corner = ("live", lesson.number), Box(x + 8, box.y1 - 30, x + 66, box.y1 - 8)
-                ink = theme.ink if context.over == what else theme.live
+        areas: list[HitArea] = []
+        top = bounds.y0 + 20
+        for i, lesson in enumerate(chapter.lessons):
+            x = bounds.x0 + i % columns * (CARD_SIZE[0] + CARD_GAP)
+            y = top + i // columns * (CARD_SIZE[1] + CARD_GAP)
+            box = Box(x, y, x + CARD_SIZE[0], y + CARD_SIZE[1])
+            shapes += self._draw_lesson_card(context, lesson, box)
+            if lesson.number in self._live_lessons:
+                target, corner = ("live", lesson.number), Box(x + 8, box.y1 - 30, x + 66, box.y1 - 8)
+                ink = theme.ink if context.hovered == target else theme.success
                 middle = (corner.x0 + corner.x1) / 2, (corner.y0 + corner.y1) / 2
                 shapes.append(
-                    Text(f"live {lesson.number}", *middle, say(ui_strings.LIVE), ink, "strong", "center")
+                    Text(
+                        f"live {lesson.number}",
+                        *middle,
+                        translate(ui_strings.LIVE_LESSON_LABEL),
+                        ink,
+                        "strong",
+                        "center",
+                    )
                 )
-                spots.append(Spot(what, corner))
-            spots.append(Spot(("lesson", lesson.number), box))
+                areas.append(HitArea(target, corner))
+            areas.append(HitArea(("lesson", lesson.number), box))
         rows = math.ceil(len(chapter.lessons) / columns)
-        return DisplayList(tuple(shapes), tuple(spots)), top + rows * (CARD[1] + GAP) + 22
+        return DisplayList(tuple(shapes), tuple(areas)), top + rows * (CARD_SIZE[1] + CARD_GAP) + 22
 
-    def _is_done(self, lesson: Lesson) -> bool:
+    def _is_lesson_done(self, lesson: Lesson) -> bool:
         return self._progress.is_done(f"lesson {lesson.number}")
 
-    def _card(self, context: PageContext, lesson: Lesson, box: Box) -> Iterator[Shape]:
+    def _draw_lesson_card(self, context: PageContext, lesson: Lesson, box: Box) -> Iterator[Shape]:
         """Draw a lesson's card: a thumbnail of its cluster, its title, its section of the paper and its progress."""
         theme, key = context.theme, f"lesson {lesson.number}"
-        begun = self._progress.step(key) and not self._is_done(lesson)
-        yield panel(
-            context, key, box, is_marked=bool(begun), is_over=context.over == ("lesson", lesson.number)
+        in_progress = self._progress.saved_step(key) and not self._is_lesson_done(lesson)
+        yield draw_panel_frame(
+            context,
+            key,
+            box,
+            is_marked=bool(in_progress),
+            is_hovered=context.hovered == ("lesson", lesson.number),
         )
-        yield from _ring(context, key, lesson, box.x0 + 42, box.y0 + 42)
-        for at, line in enumerate(wrap(lesson.title, "panel", CARD[0] - 96, context.measure)[:3]):
-            yield Text(f"{key} title {at}", box.x0 + 82, box.y0 + 28 + at * 18, line, theme.ink, "panel")
-        place = lesson.section.split(", ")[0]
-        about = f"{place} · {lesson.minutes} min" if place else f"{lesson.minutes} min"
-        yield Text(f"{key} place", box.x0 + 82, box.y1 - 20, about, theme.muted, "label")
-        if self._is_done(lesson):
+        yield from _draw_cluster_thumbnail(context, key, lesson, box.x0 + 42, box.y0 + 42)
+        for i, line in enumerate(wrap_text(lesson.title, "panel", CARD_SIZE[0] - 96, context.measure)[:3]):
+            yield Text(f"{key} title {i}", box.x0 + 82, box.y0 + 28 + i * 18, line, theme.ink, "panel")
+        section = lesson.section.split(", ")[0]
+        subtitle = (
+            f"{section} · {lesson.estimated_minutes} min" if section else f"{lesson.estimated_minutes} min"
+        )
+        yield Text(f"{key} place", box.x0 + 82, box.y1 - 20, subtitle, theme.muted, "label")
+        if self._is_lesson_done(lesson):
             x, y = box.x1 - 18, box.y1 - 20
-            yield Circle(f"{key} done", x, y, 8, theme.live, ground=theme.panel)
-            mark = glyphs.scaled(glyphs.TICK, 5)
-            yield Polygon(f"{key} tick", x, y, mark, theme.panel, ground=theme.live, layer=Layer.TOP)
-        elif begun:
+            yield Circle(f"{key} done", x, y, 8, theme.success, background=theme.panel)
+            mark = glyphs.scale(glyphs.TICK, 5)
+            yield Polygon(f"{key} tick", x, y, mark, theme.panel, background=theme.success, layer=Layer.TOP)
+        elif in_progress:
             yield Text(
                 f"{key} on",
                 box.x1 - 14,
                 box.y1 - 20,
-                context.say(ui_strings.GO_ON_THERE),
+                context.translate(ui_strings.RESUME_LESSON_LABEL),
                 theme.ink,
                 "strong",
                 "e",
@@ -163,32 +205,40 @@ class LearnPage(StillPage):
 
     # Sidebar
 
-    def _others(self, context: PageContext, column: Box) -> tuple[DisplayList, float]:
+    def _draw_sidebar(self, context: PageContext, column: Box) -> tuple[DisplayList, float]:
         shapes: list[Shape] = []
-        spots: list[Spot] = []
+        areas: list[HitArea] = []
         y = column.y0
-        for draw in (self._rules_panel, self._test, self._game, self._paper, self._teachers):
+        for draw in (
+            self._draw_broken_rules_panel,
+            self._draw_quiz_panel,
+            self._draw_games_panel,
+            self._draw_paper_panel,
+            self._draw_teachers_panel,
+        ):
             box = Box(column.x0, y, column.x1, y)
-            picture, y = draw(context, box)
-            shapes += picture.shapes
-            spots += picture.spots
+            content, y = draw(context, box)
+            shapes += content.shapes
+            areas += content.hit_areas
             y += 16
-        return DisplayList(tuple(shapes), tuple(spots)), y
+        return DisplayList(tuple(shapes), tuple(areas)), y
 
-    def _rules_panel(self, context: PageContext, at: Box) -> tuple[DisplayList, float]:
-        theme, x, right = context.theme, at.x0 + 18, at.x1 - 18
-        shown = self._rules[:RULES_SHOWN]
-        bottom = at.y0 + 66 + len(shown) * ROW + 34
-        box = at._replace(y1=bottom)
-        count, say = len(self._rules), context.say
+    def _draw_broken_rules_panel(self, context: PageContext, bounds: Box) -> tuple[DisplayList, float]:
+        theme, x, right = context.theme, bounds.x0 + 18, bounds.x1 - 18
+        shown = self._rules[:MAX_RULES_SHOWN]
+        bottom = bounds.y0 + 66 + len(shown) * RULE_ROW_HEIGHT + 34
+        box = bounds._replace(y1=bottom)
+        count, translate = len(self._rules), context.translate
         shapes: list[Shape] = [
-            panel(context, "rules", box),
-            Text("rules title", x, at.y0 + 24, say(ui_strings.BREAK), theme.ink, "panel"),
+            draw_panel_frame(context, "rules", box),
+            Text(
+                "rules title", x, bounds.y0 + 24, translate(ui_strings.BROKEN_RULES_TITLE), theme.ink, "panel"
+            ),
             Text(
                 "rules count",
                 right,
-                at.y0 + 24,
-                say(ui_strings.RULES, count=count),
+                bounds.y0 + 24,
+                translate(ui_strings.RULE_COUNT, count=count),
                 theme.muted,
                 "label",
                 "e",
@@ -196,113 +246,171 @@ class LearnPage(StillPage):
             Text(
                 "rules about",
                 x,
-                at.y0 + 46,
-                say(ui_strings.BREAK_ABOUT),
+                bounds.y0 + 46,
+                translate(ui_strings.BROKEN_RULES_DESCRIPTION),
                 theme.muted,
                 "label",
                 max_width=right - x,
             ),
         ]
-        spots: list[Spot] = []
-        y = at.y0 + 63
+        areas: list[HitArea] = []
+        y = bounds.y0 + 63
         for rule in shown:
-            what, key, middle = ("rule", rule.name), f"rule {rule.name}", y + ROW / 2
-            ink = theme.muted if context.over == what else theme.ink
-            half = (right - x) * 0.56 if right - x >= WIDE else right - x - 62
-            breaks, left = rule.breaks if right - x >= WIDE else "", max(0.0, right - x - half - 72)
+            target, key, middle = ("rule", rule.name), f"rule {rule.name}", y + RULE_ROW_HEIGHT / 2
+            ink = theme.muted if context.hovered == target else theme.ink
+            title_width = (right - x) * 0.56 if right - x >= MIN_DETAILED_RULES_WIDTH else right - x - 62
+            breaks, breaks_width = (
+                rule.violated_property if right - x >= MIN_DETAILED_RULES_WIDTH else "",
+                max(0.0, right - x - title_width - 72),
+            )
             shapes += [
                 Line(f"{key} line", ((x, y), (right, y)), theme.border),
-                Text(key, x, middle, rule.title, ink, "label", max_width=half),
-                Text(f"{key} breaks", right - 62, middle, breaks, theme.muted, "label", "e", left),
+                Text(key, x, middle, rule.title, ink, "label", max_width=title_width),
+                Text(f"{key} breaks", right - 62, middle, breaks, theme.muted, "label", "e", breaks_width),
                 Text(f"{key} length", right, middle, rule.length, theme.faint, "mono", "e"),
             ]
-            spots.append(Spot(what, Box(x - 8, y, right + 8, y + ROW)))
-            y += ROW
-        ink = theme.muted if context.over == ("rules",) else theme.ink
-        shapes.append(Text("rules all", x, y + 16, say(ui_strings.ALL_RULES, count=count), ink, "strong"))
-        spots.append(Spot(("rules",), Box(x - 8, y + 2, x + 80, y + 30)))
-        return DisplayList(tuple(shapes), tuple(spots)), bottom
-
-    def _test(self, context: PageContext, at: Box) -> tuple[DisplayList, float]:
-        say, best = context.say, self._progress.best("quiz")
-        right = say(ui_strings.TEST_SIZE) if best is None else say(ui_strings.TEST_BEST, best=f"{best:g}")
-        buttons: list[tuple[What, str]] = [(("quiz",), ui_strings.BEGIN)]
-        return _invitation(context, at, ui_strings.TEST, right, say(ui_strings.TEST_ABOUT), buttons)
-
-    def _game(self, context: PageContext, at: Box) -> tuple[DisplayList, float]:
-        games = (ui_strings.BEAT_SAFETY, ui_strings.BEAT_LIVENESS, ui_strings.BEAT_BROKEN)
-        buttons: list[tuple[What, str]] = [(("game", part), name) for part, name in enumerate(games, start=1)]
-        bests = [self._progress.best(f"{GAME} {part}") for part in range(1, len(games) + 1)]
-        told = " · ".join("-" if best is None else f"{best:g}" for best in bests)
-        right = (
-            context.say(ui_strings.BEAT_BEST, moves=told) if any(best is not None for best in bests) else ""
+            areas.append(HitArea(target, Box(x - 8, y, right + 8, y + RULE_ROW_HEIGHT)))
+            y += RULE_ROW_HEIGHT
+        ink = theme.muted if context.hovered == ("rules",) else theme.ink
+        shapes.append(
+            Text("rules all", x, y + 16, translate(ui_strings.ALL_RULES_LINK, count=count), ink, "strong")
         )
-        return _invitation(context, at, ui_strings.BEAT, right, context.say(ui_strings.BEAT_ABOUT), buttons)
+        areas.append(HitArea(("rules",), Box(x - 8, y + 2, x + 80, y + 30)))
+        return DisplayList(tuple(shapes), tuple(areas)), bottom
 
-    def _paper(self, context: PageContext, at: Box) -> tuple[DisplayList, float]:
-        say, seen = context.say, self._progress.seen(FIGURE_2)
-        left = [rule.words for rule in RULES if rule.name not in seen]
-        about = say(ui_strings.PAPER_ABOUT)
-        if seen and left:
-            about = say(ui_strings.PAPER_SEEN, count=len(RULES), seen=len(seen), next=left[0])
-        return _invitation(context, at, ui_strings.PAPER, "", about, [(("paper",), ui_strings.OPEN)])
+    def _draw_quiz_panel(self, context: PageContext, bounds: Box) -> tuple[DisplayList, float]:
+        translate, best = context.translate, self._progress.best_score("quiz")
+        status = (
+            translate(ui_strings.QUIZ_LENGTH)
+            if best is None
+            else translate(ui_strings.QUIZ_BEST_SCORE, best=f"{best:g}")
+        )
+        buttons: list[tuple[Target, str]] = [(("quiz",), ui_strings.START_QUIZ_BUTTON)]
+        return _draw_sidebar_panel(
+            context, bounds, ui_strings.QUIZ_TITLE, status, translate(ui_strings.QUIZ_DESCRIPTION), buttons
+        )
 
-    def _teachers(self, context: PageContext, at: Box) -> tuple[DisplayList, float]:
-        motion = ui_strings.MOVING if self._progress.chosen(MOTION) else ui_strings.STILL
-        buttons: list[tuple[What, str]] = [
-            (("large",), ui_strings.LARGE),
-            (("plan",), ui_strings.PLAN),
+    def _draw_games_panel(self, context: PageContext, bounds: Box) -> tuple[DisplayList, float]:
+        games = (
+            ui_strings.SAFETY_CHALLENGE_BUTTON,
+            ui_strings.LIVENESS_CHALLENGE_BUTTON,
+            ui_strings.BROKEN_RULE_CHALLENGE_BUTTON,
+        )
+        buttons: list[tuple[Target, str]] = [
+            (("game", part), name) for part, name in enumerate(games, start=1)
+        ]
+        bests = [self._progress.best_score(f"{CHALLENGE_LESSON} {part}") for part in range(1, len(games) + 1)]
+        scores = " · ".join("-" if best is None else f"{best:g}" for best in bests)
+        status = (
+            context.translate(ui_strings.CHALLENGE_BEST_SCORE, moves=scores)
+            if any(best is not None for best in bests)
+            else ""
+        )
+        return _draw_sidebar_panel(
+            context,
+            bounds,
+            ui_strings.CHALLENGE_TITLE,
+            status,
+            context.translate(ui_strings.CHALLENGE_DESCRIPTION),
+            buttons,
+        )
+
+    def _draw_paper_panel(self, context: PageContext, bounds: Box) -> tuple[DisplayList, float]:
+        translate, seen = context.translate, self._progress.seen_items(SEEN_RULES_KEY)
+        unseen = [rule.description for rule in RULES if rule.name not in seen]
+        description = translate(ui_strings.PAPER_DESCRIPTION)
+        if seen and unseen:
+            description = translate(
+                ui_strings.PAPER_RULES_SEEN, count=len(RULES), seen=len(seen), next=unseen[0]
+            )
+        return _draw_sidebar_panel(
+            context, bounds, ui_strings.PAPER_TITLE, "", description, [(("paper",), ui_strings.OPEN_BUTTON)]
+        )
+
+    def _draw_teachers_panel(self, context: PageContext, bounds: Box) -> tuple[DisplayList, float]:
+        motion = (
+            ui_strings.ENABLE_MOTION_BUTTON
+            if self._progress.preference(MOTION_PREFERENCE_KEY)
+            else ui_strings.DISABLE_MOTION_BUTTON
+        )
+        buttons: list[tuple[Target, str]] = [
+            (("large",), ui_strings.LARGE_TEXT_BUTTON),
+            (("plan",), ui_strings.SESSION_PLAN_BUTTON),
             (("motion",), motion),
         ]
-        return _invitation(
-            context, at, ui_strings.TEACHERS, "", context.say(ui_strings.TEACHERS_ABOUT), buttons
+        return _draw_sidebar_panel(
+            context,
+            bounds,
+            ui_strings.TEACHERS_TITLE,
+            "",
+            context.translate(ui_strings.TEACHERS_DESCRIPTION),
+            buttons,
         )
 
 
-def _invitation(
-    context: PageContext, at: Box, title: str, right: str, about: str, buttons: Sequence[tuple[What, str]]
+def _draw_sidebar_panel(
+    context: PageContext,
+    bounds: Box,
+    title: str,
+    status: str,
+    description: str,
+    buttons: Sequence[tuple[Target, str]],
 ) -> tuple[DisplayList, float]:
     """Draw a sidebar panel with a title, a description and buttons. Return the display list and its bottom y."""
-    theme, x, room = context.theme, at.x0 + 18, at.width - 36
-    y = at.y0 + 44 + height(context, about, room, "label")
-    texts = [context.say(name) for _, name in buttons]
-    places = _rows(x, y, room, [max(92.0, context.measure(text, "strong") + 32) for text in texts])
-    box = at._replace(y1=places[-1].y1 + 16)
+    theme, x, max_width = context.theme, bounds.x0 + 18, bounds.width - 36
+    y = bounds.y0 + 44 + paragraph_height(context, description, max_width, "label")
+    texts = [context.translate(name) for _, name in buttons]
+    boxes = _layout_buttons(
+        x, y, max_width, [max(92.0, context.measure(text, "strong") + 32) for text in texts]
+    )
+    box = bounds._replace(y1=boxes[-1].y1 + 16)
     shapes: list[Shape] = [
-        panel(context, title, box),
-        Text(f"{title} title", x, at.y0 + 24, context.say(title), theme.ink, "panel"),
-        Text(f"{title} right", at.x1 - 18, at.y0 + 24, right, theme.muted, "label", "e"),
-        *paragraph(context, f"{title} about", x, at.y0 + 48, about, room, "label", theme.muted),
+        draw_panel_frame(context, title, box),
+        Text(f"{title} title", x, bounds.y0 + 24, context.translate(title), theme.ink, "panel"),
+        Text(f"{title} right", bounds.x1 - 18, bounds.y0 + 24, status, theme.muted, "label", "e"),
+        *draw_paragraph(
+            context, f"{title} about", x, bounds.y0 + 48, description, max_width, "label", theme.muted
+        ),
     ]
-    spots = []
-    for number, ((what, _), text, place) in enumerate(zip(buttons, texts, places, strict=True)):
-        key, is_over, is_dark = f"{title} {number}", context.over == what, len(buttons) == 1
-        shapes += button(theme, key, text, place, ground=theme.panel, is_over=is_over, is_dark=is_dark)
-        spots.append(Spot(what, place))
-    return DisplayList(tuple(shapes), tuple(spots)), box.y1
+    areas = []
+    for number, ((target, _), text, button_box) in enumerate(zip(buttons, texts, boxes, strict=True)):
+        key, is_hovered, is_primary = f"{title} {number}", context.hovered == target, len(buttons) == 1
+        shapes += draw_button(
+            theme, key, text, button_box, background=theme.panel, is_hovered=is_hovered, is_primary=is_primary
+        )
+        areas.append(HitArea(target, button_box))
+    return DisplayList(tuple(shapes), tuple(areas)), box.y1
 
 
-def _rows(x: float, y: float, room: float, widths: Sequence[float]) -> list[Box]:
+def _layout_buttons(x: float, y: float, max_width: float, widths: Sequence[float]) -> list[Box]:
     """Return boxes for buttons of the given widths, from left to right, wrapping to a new row at `max_width`."""
-    places: list[Box] = []
+    boxes: list[Box] = []
     left = x
     for width in widths:
-        if places and left + width > x + room:
+        if boxes and left + width > x + max_width:
             left, y = x, y + 38
-        places.append(Box(left, y, left + width, y + 30))
+        boxes.append(Box(left, y, left + width, y + 30))
         left += width + 8
-    return places
+    return boxes
 
 
-def _ring(context: PageContext, key: str, lesson: Lesson, x: float, y: float) -> Iterator[Shape]:
+def _draw_cluster_thumbnail(
+    context: PageContext, key: str, lesson: Lesson, x: float, y: float
+) -> Iterator[Shape]:
     """Draw a thumbnail of a lesson's first cluster, with its nodes in the colours of two consecutive terms."""
     theme = context.theme
-    count = int(next((word for word in lesson.parts[0].scene[0].split()[1:] if word.isdecimal()), "3"))
-    for at in range(count):
-        angle = 2 * math.pi * at / count
-        term = lesson.number + (at * 2 >= count)
-        place = x + 23 * math.sin(angle), y - 23 * math.cos(angle)
+    count = int(next((word for word in lesson.parts[0].setup_lines[0].split()[1:] if word.isdecimal()), "3"))
+    for i in range(count):
+        angle = 2 * math.pi * i / count
+        term = lesson.number + (i * 2 >= count)
+        centre = x + 23 * math.sin(angle), y - 23 * math.cos(angle)
         size = 7.0 if count <= 5 else 5.5
         yield Circle(
-            f"{key} node {at}", *place, size, theme.tint(term, 0.25), theme.term(term), 2, ground=theme.panel
+            f"{key} node {i}",
+            *centre,
+            size,
+            theme.term_tint(term, 0.25),
+            theme.term_colour(term),
+            2,
+            background=theme.panel,
         )

@@ -4,63 +4,84 @@ from collections.abc import Sequence
 from typing import Final, NamedTuple
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import DisplayList, Layer, Line, Rect, Shape, Spot, Text
-from glassraft.gui.pages.context import EDGE, PageContext, header, paragraph
-from glassraft.gui.pages.home import Opens, StillPage
-from glassraft.gui.state.view_state import What
+from glassraft.gui.drawing.shapes import DisplayList, HitArea, Layer, Line, Rect, Shape, Text
+from glassraft.gui.pages.context import PAGE_MARGIN, PageContext, draw_page_header, draw_paragraph
+from glassraft.gui.pages.home import Navigator, StaticPage
+from glassraft.gui.state.view_state import Target
 from glassraft.learning import ui_strings
 
-ROW: Final = 32.0
-WIDEST: Final = 1100.0
+ROW_HEIGHT: Final = 32.0
+MAX_CONTENT_WIDTH: Final = 1100.0
 
 
-class Row(NamedTuple):
+class ListRow(NamedTuple):
     """A row of a list page: the target that a click opens, and the text of its three columns."""
 
-    what: What
+    target: Target
     title: str
-    about: str = ""
-    place: str = ""
+    description: str = ""
+    annotation: str = ""
 
 
-class RowsPage(StillPage):
+class ListPage(StaticPage):
     """A page with a title, a description and groups of clickable rows under headings."""
 
     def __init__(
-        self, title: str, about: str, chapters: Sequence[tuple[str, Sequence[Row]]], opens: Opens
+        self,
+        title: str,
+        description: str,
+        chapters: Sequence[tuple[str, Sequence[ListRow]]],
+        navigator: Navigator,
     ) -> None:
-        self._title, self._about, self._chapters, self._opens = title, about, chapters, opens
+        self._title, self._description, self._chapters, self._navigator = (
+            title,
+            description,
+            chapters,
+            navigator,
+        )
 
     def header(self, context: PageContext) -> DisplayList:
-        return header(context, f"{context.say(ui_strings.LEARN)}  /  {self._title}", ())
+        return draw_page_header(
+            context, f"{context.translate(ui_strings.LEARN_HEADING)}  /  {self._title}", ()
+        )
 
     def body(self, context: PageContext) -> tuple[DisplayList, float]:
-        theme, room = context.theme, min(WIDEST, context.width - 2 * EDGE)
+        theme, width = context.theme, min(MAX_CONTENT_WIDTH, context.width - 2 * PAGE_MARGIN)
         shapes: list[Shape] = [
-            Text("title", EDGE, 26, self._title, theme.ink, "title"),
-            *paragraph(context, "about", EDGE, 56, self._about, room, "lesson", theme.muted),
+            Text("title", PAGE_MARGIN, 26, self._title, theme.ink, "title"),
+            *draw_paragraph(
+                context, "about", PAGE_MARGIN, 56, self._description, width, "lesson", theme.muted
+            ),
         ]
-        spots: list[Spot] = []
+        areas: list[HitArea] = []
         y = 92.0
-        for at, (title, rows) in enumerate(self._chapters):
+        for i, (title, rows) in enumerate(self._chapters):
             if title:
-                shapes.append(Text(f"chapter {at}", EDGE, y + 16, title, theme.ink, "panel"))
+                shapes.append(Text(f"chapter {i}", PAGE_MARGIN, y + 16, title, theme.ink, "panel"))
                 y += 34
             for number, row in enumerate(rows):
-                key, right = f"row {at} {number}", EDGE + room
-                box = Box(EDGE - 8, y, right + 8, y + ROW)
-                if context.over == row.what:
-                    shapes.append(Rect(f"{key} over", *box, theme.halo, layer=Layer.GROUND))
-                shapes.append(Line(f"{key} line", ((EDGE, y), (right, y)), theme.border))
-                middle, first = y + ROW / 2, room * (0.5 if row.about else 0.88)
-                shapes.append(Text(key, EDGE, middle, row.title, theme.ink, "lesson", max_width=first - 12))
-                left = room - first - context.measure(row.place, "mono") - 12
-                about = Text(
-                    f"{key} about", EDGE + first, middle, row.about, theme.muted, "label", max_width=left
+                key, right = f"row {i} {number}", PAGE_MARGIN + width
+                box = Box(PAGE_MARGIN - 8, y, right + 8, y + ROW_HEIGHT)
+                if context.hovered == row.target:
+                    shapes.append(Rect(f"{key} over", *box, theme.highlight, layer=Layer.BACKGROUND))
+                shapes.append(Line(f"{key} line", ((PAGE_MARGIN, y), (right, y)), theme.border))
+                middle, title_width = y + ROW_HEIGHT / 2, width * (0.5 if row.description else 0.88)
+                shapes.append(
+                    Text(key, PAGE_MARGIN, middle, row.title, theme.ink, "lesson", max_width=title_width - 12)
                 )
-                shapes.append(about)
-                shapes.append(Text(f"{key} place", right, middle, row.place, theme.muted, "mono", "e"))
-                spots.append(Spot(row.what, box))
-                y += ROW
+                max_width = width - title_width - context.measure(row.annotation, "mono") - 12
+                description = Text(
+                    f"{key} about",
+                    PAGE_MARGIN + title_width,
+                    middle,
+                    row.description,
+                    theme.muted,
+                    "label",
+                    max_width=max_width,
+                )
+                shapes.append(description)
+                shapes.append(Text(f"{key} place", right, middle, row.annotation, theme.muted, "mono", "e"))
+                areas.append(HitArea(row.target, box))
+                y += ROW_HEIGHT
             y += 20
-        return DisplayList(tuple(shapes), tuple(spots)), y + 20
+        return DisplayList(tuple(shapes), tuple(areas)), y + 20

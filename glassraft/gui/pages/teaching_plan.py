@@ -10,36 +10,43 @@ from typing import Final, NamedTuple
 
 from glassraft.errors import GlassraftError
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import DisplayList, Shape, Spot, Text
-from glassraft.gui.pages.context import EDGE, PageContext, header, height, panel, paragraph
-from glassraft.gui.pages.home import Opens, StillPage
-from glassraft.gui.scene.buttons import button
+from glassraft.gui.drawing.shapes import DisplayList, HitArea, Shape, Text
+from glassraft.gui.pages.context import (
+    PAGE_MARGIN,
+    PageContext,
+    draw_page_header,
+    draw_panel_frame,
+    draw_paragraph,
+    paragraph_height,
+)
+from glassraft.gui.pages.home import Navigator, StaticPage
+from glassraft.gui.scene.buttons import draw_button
 from glassraft.learning import ui_strings
 
-LINK: Final = re.compile(r"\[([^]]*)\]\(([^)]*)\)")
-NUMBER: Final = re.compile(r"\[(\d+)\]")
-WIDEST: Final = 1000.0
-MINUTES: Final = 110.0
+MARKDOWN_LINK_PATTERN: Final = re.compile(r"\[([^]]*)\]\(([^)]*)\)")
+LESSON_NUMBER_PATTERN: Final = re.compile(r"\[(\d+)\]")
+MAX_CONTENT_WIDTH: Final = 1000.0
+TIME_COLUMN_WIDTH: Final = 110.0
 
 
-class Act(NamedTuple):
+class PlanSegment(NamedTuple):
     """A segment of the teaching plan: its time, lesson (0 for none), question, likely answer and response."""
 
     minutes: str
     lesson: int
-    part: str
+    lesson_part: str
     """The part of the lesson to show, such as "first part", or "" for the whole lesson."""
-    ask: str
-    expect: str
+    question: str
+    likely_answer: str
     reply: str
 
     @property
-    def texts(self) -> Sequence[tuple[str, str]]:
+    def paragraphs(self) -> Sequence[tuple[str, str]]:
         """The question, the likely answer and the teacher's response, each with its font."""
-        return (self.ask, "lesson strong"), (f"“{self.expect}”", "lesson"), (self.reply, "lesson")
+        return (self.question, "lesson strong"), (f"“{self.likely_answer}”", "lesson"), (self.reply, "lesson")
 
 
-def read_plan(file: Path) -> Sequence[Act]:
+def read_plan(file: Path) -> Sequence[PlanSegment]:
     """Parse the teaching plan from the Markdown table whose first column is headed "minutes".
 
     Raise `GlassraftError` if the file cannot be read or has no such table.
@@ -50,63 +57,85 @@ def read_plan(file: Path) -> Sequence[Act]:
         raise GlassraftError(
             f"the plan is in docs/lessons.md, which is not here: {error.strerror}"
         ) from error
-    at = next((at for at, line in enumerate(lines) if line.startswith("| minutes |")), len(lines))
-    acts = []
-    for line in lines[at + 2 :]:
+    i = next((i for i, line in enumerate(lines) if line.startswith("| minutes |")), len(lines))
+    segments = []
+    for line in lines[i + 2 :]:
         if not line.startswith("|"):
             break
         minutes, lesson, *texts = [cell.strip() for cell in line.strip("|").split("|")]
-        number = NUMBER.search(lesson)
-        part = LINK.sub("", lesson).strip(", ") if number else ""
-        said = [LINK.sub(r"\1", text) for text in texts]
-        acts.append(Act(minutes, int(number[1]) if number else 0, part, *said))
-    if not acts:
+        number = LESSON_NUMBER_PATTERN.search(lesson)
+        part = MARKDOWN_LINK_PATTERN.sub("", lesson).strip(", ") if number else ""
+        plain_texts = [MARKDOWN_LINK_PATTERN.sub(r"\1", text) for text in texts]
+        segments.append(PlanSegment(minutes, int(number[1]) if number else 0, part, *plain_texts))
+    if not segments:
         raise GlassraftError(f"{file} has no plan")
-    return acts
+    return segments
 
 
-class PlanPage(StillPage):
+class TeachingPlanPage(StaticPage):
     """A page that shows the teaching plan, with one panel per segment of the class."""
 
-    def __init__(self, acts: Sequence[Act], opens: Opens) -> None:
-        self._acts, self._opens = acts, opens
+    def __init__(self, segments: Sequence[PlanSegment], navigator: Navigator) -> None:
+        self._segments, self._navigator = segments, navigator
 
     def header(self, context: PageContext) -> DisplayList:
-        return header(context, f"{context.say(ui_strings.LEARN)}  /  {context.say(ui_strings.PLAN)}", ())
+        return draw_page_header(
+            context,
+            f"{context.translate(ui_strings.LEARN_HEADING)}  /  {context.translate(ui_strings.SESSION_PLAN_BUTTON)}",
+            (),
+        )
 
     def body(self, context: PageContext) -> tuple[DisplayList, float]:
         shapes: list[Shape] = [
-            Text("title", EDGE, 26, context.say(ui_strings.PLAN), context.theme.ink, "title")
+            Text(
+                "title",
+                PAGE_MARGIN,
+                26,
+                context.translate(ui_strings.SESSION_PLAN_BUTTON),
+                context.theme.ink,
+                "title",
+            )
         ]
-        spots: list[Spot] = []
-        right = min(context.width - EDGE, EDGE + WIDEST)
+        areas: list[HitArea] = []
+        right = min(context.width - PAGE_MARGIN, PAGE_MARGIN + MAX_CONTENT_WIDTH)
         y = 62.0
-        for at, act in enumerate(self._acts):
-            box = Box(EDGE, y, right, y + self._height(context, act, right - EDGE))
-            shapes.append(panel(context, f"act {at}", box))
-            shapes += self._texts(context, at, act, box)
-            if act.lesson:
-                what = ("lesson", act.lesson)
-                place = Box(box.x0 + 18, box.y0 + 44, box.x0 + MINUTES + 4, box.y0 + 74)
-                name = context.say(ui_strings.LESSON, number=act.lesson)
-                is_over = context.over == what
-                shapes += button(
-                    context.theme, f"open {at}", name, place, ground=context.theme.panel, is_over=is_over
+        for i, segment in enumerate(self._segments):
+            box = Box(PAGE_MARGIN, y, right, y + self._segment_height(context, segment, right - PAGE_MARGIN))
+            shapes.append(draw_panel_frame(context, f"act {i}", box))
+            shapes += self._draw_segment_text(context, i, segment, box)
+            if segment.lesson:
+                target = ("lesson", segment.lesson)
+                button_box = Box(box.x0 + 18, box.y0 + 44, box.x0 + TIME_COLUMN_WIDTH + 4, box.y0 + 74)
+                name = context.translate(ui_strings.LESSON_HEADING, number=segment.lesson)
+                is_hovered = context.hovered == target
+                shapes += draw_button(
+                    context.theme,
+                    f"open {i}",
+                    name,
+                    button_box,
+                    background=context.theme.panel,
+                    is_hovered=is_hovered,
                 )
-                spots.append(Spot(what, place))
+                areas.append(HitArea(target, button_box))
             y = box.y1 + 12
-        return DisplayList(tuple(shapes), tuple(spots)), y + 20
+        return DisplayList(tuple(shapes), tuple(areas)), y + 20
 
-    def _texts(self, context: PageContext, at: int, act: Act, box: Box) -> Iterator[Shape]:
-        theme, x = context.theme, box.x0 + 18 + MINUTES
-        room, y = box.x1 - 18 - x, box.y0 + 24
-        yield Text(f"minutes {at}", box.x0 + 18, y, f"{act.minutes} min", theme.muted, "label")
-        yield Text(f"part {at}", box.x0 + 18, box.y0 + 88, act.part, theme.muted, "label")
+    def _draw_segment_text(
+        self, context: PageContext, i: int, segment: PlanSegment, box: Box
+    ) -> Iterator[Shape]:
+        theme, x = context.theme, box.x0 + 18 + TIME_COLUMN_WIDTH
+        max_width, y = box.x1 - 18 - x, box.y0 + 24
+        yield Text(f"minutes {i}", box.x0 + 18, y, f"{segment.minutes} min", theme.muted, "label")
+        yield Text(f"part {i}", box.x0 + 18, box.y0 + 88, segment.lesson_part, theme.muted, "label")
         inks = {"ask": theme.ink, "expect": theme.muted, "reply": theme.ink}
-        for (key, ink), (text, font) in zip(inks.items(), act.texts, strict=True):
-            yield from paragraph(context, f"{key} {at}", x, y, text, room, font, ink)
-            y += height(context, text, room, font) + 4
+        for (key, ink), (text, font) in zip(inks.items(), segment.paragraphs, strict=True):
+            yield from draw_paragraph(context, f"{key} {i}", x, y, text, max_width, font, ink)
+            y += paragraph_height(context, text, max_width, font) + 4
 
-    def _height(self, context: PageContext, act: Act, width: float) -> float:
-        room = width - 36 - MINUTES
-        return max(88.0, 30 + sum(height(context, text, room, font) + 4 for text, font in act.texts))
+    def _segment_height(self, context: PageContext, segment: PlanSegment, width: float) -> float:
+        max_width = width - 36 - TIME_COLUMN_WIDTH
+        return max(
+            88.0,
+            30
+            + sum(paragraph_height(context, text, max_width, font) + 4 for text, font in segment.paragraphs),
+        )

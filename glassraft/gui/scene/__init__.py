@@ -12,29 +12,33 @@ from glassraft.gui.scene import cluster, header, history_tree, logs, tabs, timel
 from glassraft.gui.scene.context import RenderContext
 
 
-def _time(context: RenderContext) -> DisplayList:
+def _draw_time_panel(context: RenderContext) -> DisplayList:
     """Draw the timeline or, in a playground, the tree of runs."""
-    return timeline.picture(context) if context.here is None else history_tree.picture(context, context.here)
+    return (
+        timeline.draw(context)
+        if context.playground_step is None
+        else history_tree.draw(context, context.playground_step)
+    )
 
 
-PANELS: Mapping[str, Callable[[RenderContext], DisplayList]] = {
-    "header": header.picture,
-    "cluster": cluster.picture,
-    "logs": logs.picture,
-    "tabs": tabs.picture,
-    "time": _time,
+PANEL_RENDERERS: Mapping[str, Callable[[RenderContext], DisplayList]] = {
+    "header": header.draw,
+    "cluster": cluster.draw,
+    "logs": logs.draw,
+    "tabs": tabs.draw,
+    "time": _draw_time_panel,
 }
 """The function that draws each panel, by its name in `layout.PANEL_NAMES`."""
 
 
-def framed(name: str, context: RenderContext) -> DisplayList:
+def draw_panel(name: str, context: RenderContext) -> DisplayList:
     """Draw the named panel with its background and border. The header has neither."""
-    picture, theme = PANELS[name](context), context.theme
+    content, theme = PANEL_RENDERERS[name](context), context.theme
     if name == "header":
-        return picture
+        return content
     size = context.width, context.height
-    frame = Rect("frame", 0, 0, *size, theme.panel, theme.border, 1, 5, theme.window, Layer.GROUND)
-    return DisplayList((frame, *picture.shapes), picture.spots)
+    frame = Rect("frame", 0, 0, *size, theme.panel, theme.border, 1, 5, theme.window, Layer.BACKGROUND)
+    return DisplayList((frame, *content.shapes), content.hit_areas)
 
 
-__all__ = ["PANELS", "RenderContext", "framed"]
+__all__ = ["PANEL_RENDERERS", "RenderContext", "draw_panel"]

@@ -5,15 +5,24 @@ from glassraft.gui.drawing.shapes import Layer, Rect, Shape, Text
 from glassraft.gui.drawing.theme import Theme
 
 
-def button(
-    theme: Theme, key: str, words: str, box: Box, *, ground: str, is_over: bool, is_dark: bool = False
+def draw_button(
+    theme: Theme,
+    key: str,
+    label: str,
+    box: Box,
+    *,
+    background: str,
+    is_hovered: bool,
+    is_primary: bool = False,
 ) -> tuple[Shape, Shape]:
     """Draw a labelled button on the colour `background`. A primary button is dark and marks the default action."""
-    fill, line, ink = theme.halo if is_over else theme.panel, theme.border, theme.ink
-    if is_dark:
-        fill, line, ink = theme.button_over if is_over else theme.button, "", theme.button_text
-    middle = (box.x0 + box.x1) / 2, (box.y0 + box.y1) / 2
+    fill, outline, ink = theme.highlight if is_hovered else theme.panel, theme.border, theme.ink
+    if is_primary:
+        fill, outline, ink = theme.button_hover if is_hovered else theme.button, "", theme.button_text
+    centre = (box.x0 + box.x1) / 2, (box.y0 + box.y1) / 2
     return (
-        Rect(key, *box, fill=fill, outline=line, width=1 if line else 0, radius=5, ground=ground),
-        Text(f"{key} text", *middle, words, ink, "strong", "center", layer=Layer.TOP),
+        Rect(
+            key, *box, fill=fill, outline=outline, width=1 if outline else 0, radius=5, background=background
+        ),
+        Text(f"{key} text", *centre, label, ink, "strong", "center", layer=Layer.TOP),
     )

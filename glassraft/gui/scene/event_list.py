@@ -7,18 +7,18 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import DisplayList, Layer, Rect, Shape, Spot, Text, wrap
+from glassraft.gui.drawing.shapes import DisplayList, HitArea, Layer, Rect, Shape, Text, wrap_text
 from glassraft.gui.narration.narrator import Sentence
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.context import RenderContext
 
-PITCH = 32.0
-TOP = 41.0
-LINE = 17.0
+ROW_HEIGHT = 32.0
+CONTENT_TOP = 41.0
+LINE_HEIGHT = 17.0
 """Vertical distance between the lines of a wrapped sentence."""
 
 
-class Told(NamedTuple):
+class EventRow(NamedTuple):
     """A sentence of the event list, wrapped into lines that start at the x coordinate `left`."""
 
     sentence: Sentence
@@ -28,80 +28,88 @@ class Told(NamedTuple):
 
     @property
     def height(self) -> float:
-        return PITCH + LINE * (len(self.lines) - 1)
+        return ROW_HEIGHT + LINE_HEIGHT * (len(self.lines) - 1)
 
 
-def picture(context: RenderContext) -> DisplayList:
+def draw(context: RenderContext) -> DisplayList:
     """Draw the event list with the newest sentence at the bottom. Clicking a sentence opens its explanation."""
     shapes: list[Shape] = []
-    spots: list[Spot] = []
+    areas: list[HitArea] = []
     if not context.sentences:
-        words = "nothing has happened yet"
-        shapes.append(Text("story empty", 16, TOP + PITCH / 2, words, context.theme.muted, "body"))
-    top = TOP
-    for row, told in enumerate(in_sight(context)):
-        shapes += _sentence(context, f"story {row}", top + PITCH / 2, told)
-        if told.sentence.ask is not None:
-            box = Box(8, top + 1, context.width - 8, top + told.height - 1)
-            spots.append(Spot(("said", told.sentence.serial), box))
-        top += told.height
-    return DisplayList(tuple(shapes), tuple(spots))
+        text = "nothing has happened yet"
+        shapes.append(
+            Text("story empty", 16, CONTENT_TOP + ROW_HEIGHT / 2, text, context.theme.muted, "body")
+        )
+    top = CONTENT_TOP
+    for i, row in enumerate(visible_rows(context)):
+        shapes += _draw_row(context, f"story {i}", top + ROW_HEIGHT / 2, row)
+        if row.sentence.explain is not None:
+            box = Box(8, top + 1, context.width - 8, top + row.height - 1)
+            areas.append(HitArea(("said", row.sentence.serial), box))
+        top += row.height
+    return DisplayList(tuple(shapes), tuple(areas))
 
 
-def in_sight(context: RenderContext) -> list[Told]:
+def visible_rows(context: RenderContext) -> list[EventRow]:
     """Return the rows that fit in the panel at the current scroll position, oldest first."""
     sentences = context.sentences
-    end = len(sentences) - min(context.view.story_back, most_back(context))
-    return _that_fit(context, (sentences[at] for at in range(end - 1, -1, -1)))[::-1]
+    end = len(sentences) - min(context.view.event_list_scroll, max_scroll(context))
+    return _fit_rows(context, (sentences[i] for i in range(end - 1, -1, -1)))[::-1]
 
 
-def most_back(context: RenderContext) -> int:
+def max_scroll(context: RenderContext) -> int:
     """Return the number of sentences by which the event list can be scrolled back."""
-    return len(context.sentences) - len(_that_fit(context, iter(context.sentences)))
+    return len(context.sentences) - len(_fit_rows(context, iter(context.sentences)))
 
 
-def _that_fit(context: RenderContext, sentences: Iterator[Sentence]) -> list[Told]:
+def _fit_rows(context: RenderContext, sentences: Iterator[Sentence]) -> list[EventRow]:
     """Lay out sentences until the panel is full. The first is always included, truncated if necessary."""
-    found: list[Told] = []
-    room = context.height - TOP - 2
+    rows: list[EventRow] = []
+    available = context.height - CONTENT_TOP - 2
     for sentence in sentences:
-        told = _told(context, sentence)
-        if told.height > room and found:
+        row = _layout_row(context, sentence)
+        if row.height > available and rows:
             break
-        fits = max(1, 1 + int((room - PITCH) / LINE))
-        if len(told.lines) > fits:
-            told = told._replace(lines=[*told.lines[: fits - 1], " ".join(told.lines[fits - 1 :])])
-        found.append(told)
-        room -= told.height
-    return found
+        max_lines = max(1, 1 + int((available - ROW_HEIGHT) / LINE_HEIGHT))
+        if len(row.lines) > max_lines:
+            row = row._replace(lines=[*row.lines[: max_lines - 1], " ".join(row.lines[max_lines - 1 :])])
+        rows.append(row)
+        available -= row.height
+    return rows
 
 
-def _told(context: RenderContext, sentence: Sentence) -> Told:
+def _layout_row(context: RenderContext, sentence: Sentence) -> EventRow:
     """Wrap a sentence into a row. A remark belongs to no node, so it starts in the column of node names."""
-    left = 15 + max(56.0, context.measure(context.clock(sentence.ts), "mono") + 10)
+    left = 15 + max(56.0, context.measure(context.format_time(sentence.ts), "mono") + 10)
     left += 41 if sentence.node else 0
-    font = "strong" if sentence.broken or not sentence.node else "body"
-    return Told(
-        sentence, font, left, wrap(sentence.text, font, _room(context, sentence, left), context.measure)
+    font = "strong" if sentence.violated_invariant or not sentence.node else "body"
+    return EventRow(
+        sentence,
+        font,
+        left,
+        wrap_text(sentence.text, font, _max_text_width(context, sentence, left), context.measure),
     )
 
 
-def _room(context: RenderContext, sentence: Sentence, left: float) -> float:
+def _max_text_width(context: RenderContext, sentence: Sentence, left: float) -> float:
     section = context.measure(sentence.section, "mono") + 12 if sentence.section else 0
     return context.width - 17 - section - left
 
 
-def _sentence(context: RenderContext, key: str, y: float, told: Told) -> Iterator[Shape]:
-    sentence, theme = told.sentence, context.theme
-    if context.view.over == ("said", sentence.serial):
-        box = 8, y - PITCH / 2 + 1, context.width - 8, y - PITCH / 2 + told.height - 1
-        yield Rect(f"{key} over", *box, fill=theme.halo, radius=4, layer=Layer.MASKS)
-    yield Text(f"{key} time", 15, y, context.clock(sentence.ts), theme.muted, "mono")
+def _draw_row(context: RenderContext, key: str, y: float, row: EventRow) -> Iterator[Shape]:
+    sentence, theme = row.sentence, context.theme
+    if context.view.hovered == ("said", sentence.serial):
+        box = 8, y - ROW_HEIGHT / 2 + 1, context.width - 8, y - ROW_HEIGHT / 2 + row.height - 1
+        yield Rect(f"{key} over", *box, fill=theme.highlight, radius=4, layer=Layer.MASKS)
+    yield Text(f"{key} time", 15, y, context.format_time(sentence.ts), theme.muted, "mono")
     if sentence.node:
-        yield from glyphs.chip(key, told.left - 41, y, sentence.node, sentence.term, theme)
-    colour, room = theme.alarm if sentence.broken else theme.ink, _room(context, sentence, told.left)
-    for at, line in enumerate(told.lines):
-        name = f"{key} text {at}" if at else f"{key} text"
-        yield Text(name, told.left, y + at * LINE, line, colour, told.font, max_width=room)
+        yield from glyphs.draw_node_badge(key, row.left - 41, y, sentence.node, sentence.term, theme)
+    colour, max_width = (
+        theme.alarm if sentence.violated_invariant else theme.ink,
+        _max_text_width(context, sentence, row.left),
+    )
+    for i, line in enumerate(row.lines):
+        name = f"{key} text {i}" if i else f"{key} text"
+        yield Text(name, row.left, y + i * LINE_HEIGHT, line, colour, row.font, max_width=max_width)
     if sentence.section:
         yield Text(f"{key} section", context.width - 17, y, sentence.section, theme.muted, "mono", "e")

@@ -7,98 +7,110 @@ from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.shapes import (
     Circle,
     DisplayList,
+    HitArea,
     Layer,
     Line,
-    Measure,
+    MeasureText,
     Polygon,
     Shape,
-    Spot,
     Text,
-    wrap,
+    wrap_text,
 )
 from glassraft.gui.scene import glyphs
-from glassraft.gui.scene.buttons import button
+from glassraft.gui.scene.buttons import draw_button
 from glassraft.gui.scene.context import RenderContext
 
 if TYPE_CHECKING:
     from glassraft.explain import Answer, Condition
 
-WIDTH = 430.0
-EDGE = 16.0
-ROW = 24.0
-LINE = 18.0
+MIN_CARD_WIDTH = 430.0
+PADDING = 16.0
+ROW_HEIGHT = 24.0
+LINE_HEIGHT = 18.0
 """Vertical distance between the lines of the conclusion."""
 
-MARK = 36.0
+CONDITION_INDENT = 36.0
 """The x coordinate at which a condition's text starts, to the right of its tick or cross."""
 
-BUTTON = 30.0
+BUTTON_HEIGHT = 30.0
 
 
-def size(answer: "Answer", also: str, buttons: Sequence[str], measure: Measure) -> tuple[float, float]:
-    rows = 40 + len(answer.conditions) * ROW + 14
-    return _width(answer, measure), rows + len(_said(answer, also, measure)) * LINE + (
-        BUTTON + 12 if buttons else 0
+def card_size(
+    answer: "Answer", note: str, buttons: Sequence[str], measure: MeasureText
+) -> tuple[float, float]:
+    rows = 40 + len(answer.conditions) * ROW_HEIGHT + 14
+    return _card_width(answer, measure), rows + len(_wrap_conclusion(answer, note, measure)) * LINE_HEIGHT + (
+        BUTTON_HEIGHT + 12 if buttons else 0
     ) + 10
 
 
-def picture(
-    context: RenderContext, answer: "Answer", also: str = "", buttons: Sequence[str] = ()
+def draw(
+    context: RenderContext, answer: "Answer", note: str = "", buttons: Sequence[str] = ()
 ) -> DisplayList:
     """Draw the explanation card, with `note` below the conclusion. Button i has the target `("answer", i)`."""
-    theme, width = context.theme, _width(answer, context.measure)
+    theme, width = context.theme, _card_width(answer, context.measure)
     shapes: list[Shape] = [
-        Text("question", EDGE, 22, answer.question, theme.ink, "panel", max_width=width - 110),
-        Text("section", width - EDGE, 22, answer.section, theme.muted, "mono", "e"),
+        Text("question", PADDING, 22, answer.question, theme.ink, "panel", max_width=width - 110),
+        Text("section", width - PADDING, 22, answer.section, theme.muted, "mono", "e"),
     ]
     y = 48.0
-    for at, condition in enumerate(answer.conditions):
-        shapes += _condition(context, at, condition, y, width)
-        y += ROW
-    shapes.append(Line("rule", ((EDGE, y - 6), (width - EDGE, y - 6)), theme.border))
+    for i, condition in enumerate(answer.conditions):
+        shapes += _draw_condition(context, i, condition, y, width)
+        y += ROW_HEIGHT
+    shapes.append(Line("rule", ((PADDING, y - 6), (width - PADDING, y - 6)), theme.border))
     y += 12
-    for at, words in enumerate(_said(answer, also, context.measure)):
-        shapes.append(Text(f"said {at}", EDGE, y, words, theme.ink, "strong"))
-        y += LINE
-    spots: list[Spot] = []
-    x = EDGE
-    for at, words in enumerate(buttons):
-        box = Box(x, y, x + context.measure(words, "strong") + 24, y + BUTTON)
-        is_over = context.view.over == ("answer", at)
-        shapes += button(
-            theme, f"button {at}", words, box, ground=theme.panel, is_over=is_over, is_dark=not at
+    for i, text in enumerate(_wrap_conclusion(answer, note, context.measure)):
+        shapes.append(Text(f"said {i}", PADDING, y, text, theme.ink, "strong"))
+        y += LINE_HEIGHT
+    areas: list[HitArea] = []
+    x = PADDING
+    for i, text in enumerate(buttons):
+        box = Box(x, y, x + context.measure(text, "strong") + 24, y + BUTTON_HEIGHT)
+        is_hovered = context.view.hovered == ("answer", i)
+        shapes += draw_button(
+            theme, f"button {i}", text, box, background=theme.panel, is_hovered=is_hovered, is_primary=not i
         )
-        spots.append(Spot(("answer", at), box))
+        areas.append(HitArea(("answer", i), box))
         x = box.x1 + 8
-    return DisplayList(tuple(shapes), tuple(spots))
+    return DisplayList(tuple(shapes), tuple(areas))
 
 
-def _width(answer: "Answer", measure: Measure) -> float:
+def _card_width(answer: "Answer", measure: MeasureText) -> float:
     rows = [measure(each.words, "body") + measure(each.values, "mono") for each in answer.conditions]
     question = measure(answer.question, "panel") + 90
-    return min(WIDTH * 1.4, max(WIDTH, question, MARK + 24 + EDGE + max(rows, default=0.0)))
+    return min(
+        MIN_CARD_WIDTH * 1.4,
+        max(MIN_CARD_WIDTH, question, CONDITION_INDENT + 24 + PADDING + max(rows, default=0.0)),
+    )
 
 
-def _said(answer: "Answer", also: str, measure: Measure) -> list[str]:
-    room = _width(answer, measure) - 2 * EDGE
+def _wrap_conclusion(answer: "Answer", note: str, measure: MeasureText) -> list[str]:
+    max_width = _card_width(answer, measure) - 2 * PADDING
     return [
-        line for text in (answer.conclusion, also) if text for line in wrap(text, "strong", room, measure)
+        line
+        for text in (answer.conclusion, note)
+        if text
+        for line in wrap_text(text, "strong", max_width, measure)
     ]
 
 
-def _condition(
-    context: RenderContext, at: int, condition: "Condition", y: float, width: float
+def _draw_condition(
+    context: RenderContext, i: int, condition: "Condition", y: float, width: float
 ) -> Iterator[Shape]:
     """Draw a condition with a tick if it holds, a cross if it does not, or a dot if it is unknown or skipped."""
-    theme, key = context.theme, f"condition {at}"
+    theme, key = context.theme, f"condition {i}"
     match condition.holds:
         case True:
-            yield Polygon(key, EDGE + 5, y, glyphs.scaled(glyphs.TICK, 5.5), theme.live, layer=Layer.NODES)
+            yield Polygon(
+                key, PADDING + 5, y, glyphs.scale(glyphs.TICK, 5.5), theme.success, layer=Layer.NODES
+            )
         case False:
-            yield Polygon(key, EDGE + 5, y, glyphs.scaled(glyphs.CROSS, 5), theme.ink, layer=Layer.NODES)
+            yield Polygon(key, PADDING + 5, y, glyphs.scale(glyphs.CROSS, 5), theme.ink, layer=Layer.NODES)
         case None:
-            yield Circle(key, EDGE + 5, y, 1.6, theme.faint)
+            yield Circle(key, PADDING + 5, y, 1.6, theme.faint)
     ink = theme.faint if condition.holds is None else theme.ink
-    room = width - MARK - 2 * EDGE - context.measure(condition.words, "body")
-    yield Text(f"{key} words", MARK, y, condition.words, ink, "body")
-    yield Text(f"{key} values", width - EDGE, y, condition.values, theme.muted, "mono", "e", max_width=room)
+    max_width = width - CONDITION_INDENT - 2 * PADDING - context.measure(condition.words, "body")
+    yield Text(f"{key} words", CONDITION_INDENT, y, condition.words, ink, "body")
+    yield Text(
+        f"{key} values", width - PADDING, y, condition.values, theme.muted, "mono", "e", max_width=max_width
+    )

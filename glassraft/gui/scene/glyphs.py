@@ -18,83 +18,98 @@ CROWN: tuple[Point, ...] = (
 )
 
 
-def scaled(corners: tuple[Point, ...], size: float) -> tuple[Point, ...]:
+def scale(corners: tuple[Point, ...], size: float) -> tuple[Point, ...]:
     return tuple((x * size, y * size) for x, y in corners)
 
 
-def _stroke(points: tuple[Point, ...], half: float) -> tuple[Point, ...]:
+def _stroke_outline(points: tuple[Point, ...], half_width: float) -> tuple[Point, ...]:
     """Return the outline of a polyline that is `2 * half_width` thick, as the corners of a polygon."""
-    there: list[Point] = []
-    back: list[Point] = []
-    for at, (x, y) in enumerate(points):
-        before, after = points[max(at - 1, 0)], points[min(at + 1, len(points) - 1)]
-        across, along = after[0] - before[0], after[1] - before[1]
-        length = math.hypot(across, along) or 1.0
-        there.append((x - along / length * half, y + across / length * half))
-        back.append((x + along / length * half, y - across / length * half))
-    return (*there, *reversed(back))
+    one_side: list[Point] = []
+    other_side: list[Point] = []
+    for i, (x, y) in enumerate(points):
+        before, after = points[max(i - 1, 0)], points[min(i + 1, len(points) - 1)]
+        dx, dy = after[0] - before[0], after[1] - before[1]
+        length = math.hypot(dx, dy) or 1.0
+        one_side.append((x - dy / length * half_width, y + dx / length * half_width))
+        other_side.append((x + dy / length * half_width, y - dx / length * half_width))
+    return (*one_side, *reversed(other_side))
 
 
-TICK = _stroke(((-0.62, 0.05), (-0.18, 0.48), (0.62, -0.42)), 0.17)
+TICK = _stroke_outline(((-0.62, 0.05), (-0.18, 0.48), (0.62, -0.42)), 0.17)
 
 
-def _cross(half: float) -> tuple[Point, ...]:
+def _cross_outline(half_width: float) -> tuple[Point, ...]:
     """Return the corners of a diagonal cross whose arms are `2 * half_width` thick."""
-    arm: list[Point] = [(half, half), (0.7, half), (0.7, -half), (half, -half)]
+    arm: list[Point] = [
+        (half_width, half_width),
+        (0.7, half_width),
+        (0.7, -half_width),
+        (half_width, -half_width),
+    ]
     corners = []
-    for turn in range(4):
-        angle = -math.pi / 2 * turn + math.pi / 4
+    for quarter in range(4):
+        angle = -math.pi / 2 * quarter + math.pi / 4
         cos, sin = math.cos(angle), math.sin(angle)
         corners += [(x * cos - y * sin, x * sin + y * cos) for x, y in arm[:-1]]
     return tuple(corners)
 
 
-CROSS = _cross(0.17)
+CROSS = _cross_outline(0.17)
 
-BARRED: tuple[Point, ...] = (
+BLOCKED_ARROW: tuple[Point, ...] = (
     (-1, -0.14), (-0.25, -0.14), (-0.25, -0.6), (0.45, 0), (0.45, -0.8), (0.75, -0.8),
     (0.75, 0.8), (0.45, 0.8), (0.45, 0), (-0.25, 0.6), (-0.25, 0.14), (-1, 0.14),
 )  # fmt: skip
 """Corners of an arrow that points right and ends at a bar. It marks a link that is cut in one direction."""
 
 
-def turned(corners: tuple[Point, ...], angle: float) -> tuple[Point, ...]:
+def rotate(corners: tuple[Point, ...], angle: float) -> tuple[Point, ...]:
     """Rotate a polygon's corners about the origin by `angle` radians, clockwise on the screen."""
     cos, sin = math.cos(angle), math.sin(angle)
     return tuple((round(x * cos - y * sin, 3), round(x * sin + y * cos, 3)) for x, y in corners)
 
 
-def crown(key: str, x: float, y: float, size: float, colour: str, layer: int = Layer.TOP) -> Polygon:
+def draw_crown(key: str, x: float, y: float, size: float, colour: str, layer: int = Layer.TOP) -> Polygon:
     """Draw the crown that marks a leader. `size` is half its width."""
-    return Polygon(key, x, y, scaled(CROWN, size), fill=colour, layer=layer)
+    return Polygon(key, x, y, scale(CROWN, size), fill=colour, layer=layer)
 
 
-def chip(key: str, x: float, y: float, id: int, term: int, theme: Theme) -> tuple[Shape, Shape]:
+def draw_node_badge(key: str, x: float, y: float, id: int, term: int, theme: Theme) -> tuple[Shape, Shape]:
     """Draw a node's name on a badge tinted with its term's colour. (x, y) is the middle of the left edge."""
     return (
-        Rect(f"{key} chip", x, y - 10, x + 31, y + 10, fill=theme.tint(term, 0.2), radius=4),
+        Rect(f"{key} chip", x, y - 10, x + 31, y + 10, fill=theme.term_tint(term, 0.2), radius=4),
         Text(f"{key} name", x + 15.5, y, f"n{id}", theme.ink, "strong", "center"),
     )
 
 
-def vote_request(key: str, x: float, y: float, colour: str, ink: str) -> tuple[Shape, ...]:
+def draw_vote_request(key: str, x: float, y: float, colour: str, ink: str) -> tuple[Shape, ...]:
     """Draw a RequestVote request as a filled diamond with a question mark."""
     return (
-        Polygon(key, x, y, scaled(DIAMOND, 11), fill=colour, layer=Layer.MESSAGES),
+        Polygon(key, x, y, scale(DIAMOND, 11), fill=colour, layer=Layer.MESSAGES),
         Text(f"{key} text", x, y, "?", ink, "cell", "center", layer=Layer.MESSAGE_TEXT),
     )
 
 
-def vote_reply(key: str, x: float, y: float, colour: str, granted: bool, ground: str) -> tuple[Shape, ...]:
+def draw_vote_reply(
+    key: str, x: float, y: float, colour: str, granted: bool, background: str
+) -> tuple[Shape, ...]:
     """Draw a RequestVote reply as an outlined diamond with a tick or a cross."""
     mark = TICK if granted else CROSS
     return (
-        Polygon(key, x, y, scaled(DIAMOND, 11), ground, colour, 2, layer=Layer.MESSAGES),
-        Polygon(f"{key} mark", x, y, scaled(mark, 5.5), fill=colour, ground=ground, layer=Layer.MESSAGE_TEXT),
+        Polygon(key, x, y, scale(DIAMOND, 11), background, colour, 2, layer=Layer.MESSAGES),
+        Polygon(
+            f"{key} mark",
+            x,
+            y,
+            scale(mark, 5.5),
+            fill=colour,
+            background=background,
+            layer=Layer.MESSAGE_TEXT,
+        ),
     )
 
 
-def append_request(key: str, x: float, y: float, colour: str, ink: str, count: int) -> tuple[Shape, ...]:
+def draw_append_request(key: str, x: float, y: float, colour: str, ink: str, count: int) -> tuple[Shape, ...]:
     """Draw an AppendEntries request as a filled label that shows the number of entries."""
     text = f"+{count}"
     half = 15 if len(text) <= 3 else 18
@@ -104,44 +119,50 @@ def append_request(key: str, x: float, y: float, colour: str, ink: str, count: i
     )
 
 
-def snapshot_chunk(key: str, x: float, y: float, colour: str, ink: str, share: float) -> tuple[Shape, ...]:
+def draw_snapshot_chunk(
+    key: str, x: float, y: float, colour: str, ink: str, progress: float
+) -> tuple[Shape, ...]:
     """Draw an InstallSnapshot request as a filled box that shows the percentage of the snapshot sent."""
     return (
         Rect(key, x - 18, y - 11, x + 18, y + 11, fill=colour, layer=Layer.MESSAGES),
-        Text(f"{key} text", x, y, f"{share:.0%}", ink, "cell", "center", layer=Layer.MESSAGE_TEXT),
+        Text(f"{key} text", x, y, f"{progress:.0%}", ink, "cell", "center", layer=Layer.MESSAGE_TEXT),
     )
 
 
-def timeout_request(key: str, x: float, y: float, colour: str, ink: str) -> tuple[Shape, ...]:
+def draw_timeout_now(key: str, x: float, y: float, colour: str, ink: str) -> tuple[Shape, ...]:
     """Draw a TimeoutNow request as a filled disc with a crown, because it offers leadership."""
     return (
         Circle(key, x, y, 11, fill=colour, layer=Layer.MESSAGES),
-        crown(f"{key} mark", x, y, 6, ink, Layer.MESSAGE_TEXT),
+        draw_crown(f"{key} mark", x, y, 6, ink, Layer.MESSAGE_TEXT),
     )
 
 
-def timeout_reply(key: str, x: float, y: float, colour: str, ground: str) -> tuple[Shape, ...]:
+def draw_timeout_now_reply(key: str, x: float, y: float, colour: str, background: str) -> tuple[Shape, ...]:
     """Draw a TimeoutNow reply as a ring with a crown."""
     return (
-        Circle(key, x, y, 10, ground, colour, 2, layer=Layer.MESSAGES),
-        crown(f"{key} mark", x, y, 5.5, colour, Layer.MESSAGE_TEXT),
+        Circle(key, x, y, 10, background, colour, 2, layer=Layer.MESSAGES),
+        draw_crown(f"{key} mark", x, y, 5.5, colour, Layer.MESSAGE_TEXT),
     )
 
 
-def heartbeat(key: str, x: float, y: float, colour: str) -> tuple[Shape, ...]:
+def draw_heartbeat(key: str, x: float, y: float, colour: str) -> tuple[Shape, ...]:
     """Draw a heartbeat (an AppendEntries request without entries) as a small disc."""
     return (Circle(key, x, y, 4.5, fill=colour, layer=Layer.MESSAGES),)
 
 
-def heartbeat_reply(key: str, x: float, y: float, colour: str, ground: str) -> tuple[Shape, ...]:
+def draw_heartbeat_reply(key: str, x: float, y: float, colour: str, background: str) -> tuple[Shape, ...]:
     """Draw a heartbeat reply as a small ring."""
-    return (Circle(key, x, y, 5.5, ground, colour, 2, layer=Layer.MESSAGES),)
+    return (Circle(key, x, y, 5.5, background, colour, 2, layer=Layer.MESSAGES),)
 
 
-def append_reply(key: str, x: float, y: float, colour: str, success: bool, ground: str) -> tuple[Shape, ...]:
+def draw_append_reply(
+    key: str, x: float, y: float, colour: str, success: bool, background: str
+) -> tuple[Shape, ...]:
     """Draw an AppendEntries reply as a ring with a tick, or with a cross for a rejection."""
     mark = TICK if success else CROSS
     return (
-        Circle(key, x, y, 8.5, ground, colour, 2, layer=Layer.MESSAGES),
-        Polygon(f"{key} mark", x, y, scaled(mark, 5), fill=colour, ground=ground, layer=Layer.MESSAGE_TEXT),
+        Circle(key, x, y, 8.5, background, colour, 2, layer=Layer.MESSAGES),
+        Polygon(
+            f"{key} mark", x, y, scale(mark, 5), fill=colour, background=background, layer=Layer.MESSAGE_TEXT
+        ),
     )

@@ -9,99 +9,101 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import Circle, DisplayList, Layer, Line, Polygon, Rect, Shape, Spot, Text
+from glassraft.gui.drawing.shapes import Circle, DisplayList, HitArea, Layer, Line, Polygon, Rect, Shape, Text
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.context import RenderContext
-from glassraft.playground.goal import progress
-from glassraft.playground.history_tree import runs
+from glassraft.playground.goal import evaluate_goal
+from glassraft.playground.history_tree import list_branches
 
 if TYPE_CHECKING:
-    from glassraft.playground.history_tree import Step
+    from glassraft.playground.history_tree import HistoryStep
 
-LEFT, RIGHT, TOP = 36.0, 36.0, 40.0
-PITCH: Final = 46.0
+LEFT_MARGIN, RIGHT_MARGIN, CONTENT_TOP = 36.0, 36.0, 40.0
+MAX_ROW_HEIGHT: Final = 46.0
 """Vertical distance between runs if the panel is high enough."""
 
-TIGHT: Final = 26.0
+MIN_ROW_HEIGHT: Final = 26.0
 """Minimum vertical distance between runs. If not all runs fit, those around the displayed one are drawn."""
 
-WIDEST_STEP: Final = 58.0
-LEAST_NAMES: Final = 90.0
-MOST_NAMES: Final = 260.0
+MAX_STEP_WIDTH: Final = 58.0
+MIN_NAME_WIDTH: Final = 90.0
+MAX_NAME_WIDTH: Final = 260.0
 """Maximum width reserved for the names of runs, to the right of the longest run."""
 
-BEND: Final = 12
+CURVE_SEGMENTS: Final = 12
 """Number of line segments in the curve that connects a run to its parent."""
 
-REACH: Final = 9.0
+STEP_HIT_RADIUS: Final = 9.0
 """Maximum horizontal distance in pixels at which the pointer selects a step."""
 
 
-class Mark(NamedTuple):
+class StepLabel(NamedTuple):
     """The label of a notable step. `term` is the term of the leader elected in that step, or 0."""
 
-    words: str
+    text: str
     term: int = 0
 
 
-def picture(context: RenderContext, here: "Step") -> DisplayList:
-    rows = runs(here.path[0])
-    on_path = {step.serial for step in here.path}
-    current = next(at for at, row in enumerate(rows) if here in row.steps)
-    fits = max(1, int((context.height - TOP - 14) / TIGHT))
-    first = max(0, min(current - fits // 2 + context.view.runs_down, len(rows) - fits))
-    shown = range(first, min(len(rows), first + fits))
-    pitch = min(PITCH, (context.height - TOP - 14) / len(shown))
+def draw(context: RenderContext, current_step: "HistoryStep") -> DisplayList:
+    rows = list_branches(current_step.path[0])
+    on_path = {step.serial for step in current_step.path}
+    current_row = next(i for i, row in enumerate(rows) if current_step in row.steps)
+    max_rows = max(1, int((context.height - CONTENT_TOP - 14) / MIN_ROW_HEIGHT))
+    first = max(0, min(current_row - max_rows // 2 + context.view.runs_scroll, len(rows) - max_rows))
+    shown = range(first, min(len(rows), first + max_rows))
+    pitch = min(MAX_ROW_HEIGHT, (context.height - CONTENT_TOP - 14) / len(shown))
     deepest = max(len(row.steps[-1].path) for row in rows) - 1
-    names = max(context.measure(row.steps[0].name, "label") for row in rows) + 18
-    room = context.width - LEFT - RIGHT - min(MOST_NAMES, max(LEAST_NAMES, names))
-    step_px = min(WIDEST_STEP, room / max(1, deepest))
+    name_width = max(context.measure(row.steps[0].branch_name, "label") for row in rows) + 18
+    available = (
+        context.width - LEFT_MARGIN - RIGHT_MARGIN - min(MAX_NAME_WIDTH, max(MIN_NAME_WIDTH, name_width))
+    )
+    step_px = min(MAX_STEP_WIDTH, available / max(1, deepest))
     count = f"{len(rows)} runs" if len(rows) > 1 else ""
-    if fits < len(rows):
-        count = f"runs {first + 1} to {first + fits} of {len(rows)}: the wheel shows more"
-    title = _title(context, here, count)
-    shapes, spots = list(title.shapes), list(title.spots)
-    for at in shown:
-        y = TOP + (at - first + 0.62) * pitch
-        parent = TOP + (rows[at].parent - first + 0.62) * pitch
-        run = _Run(context, rows[at].steps, y, step_px, on_path)
-        shapes += run.line(parent if rows[at].parent >= first else None)
-        shapes += run.steps_and_words(here)
-        spots += run.spots()
-    return DisplayList(tuple(shapes), tuple(spots))
+    if max_rows < len(rows):
+        count = f"runs {first + 1} to {first + max_rows} of {len(rows)}: the wheel shows more"
+    title = _draw_title_row(context, current_step, count)
+    shapes, areas = list(title.shapes), list(title.hit_areas)
+    for i in shown:
+        y = CONTENT_TOP + (i - first + 0.62) * pitch
+        parent = CONTENT_TOP + (rows[i].parent - first + 0.62) * pitch
+        run = _RunRow(context, rows[i].steps, y, step_px, on_path)
+        shapes += run.draw_line(parent if rows[i].parent >= first else None)
+        shapes += run.draw_steps(current_step)
+        areas += run.hit_areas()
+    return DisplayList(tuple(shapes), tuple(areas))
 
 
-CONTROLS: Final = ((",", "◀"), (".", "▶"), (" ", "Next message"), ("f", "All messages"), ("g", "Lose them"))
+BUTTONS: Final = ((",", "◀"), (".", "▶"), (" ", "Next message"), ("f", "All messages"), ("g", "Lose them"))
 """The shortcut key and label of each button above the tree of runs."""
 
 
-def _title(context: RenderContext, here: "Step", count: str) -> DisplayList:
+def _draw_title_row(context: RenderContext, current_step: "HistoryStep", count: str) -> DisplayList:
     """Draw the title, the buttons, and either a hint or the progress towards the lesson's goal."""
     theme = context.theme
     shapes: list[Shape] = [Text("title", 20, 22, "Runs", theme.ink, "panel")]
-    spots, x = [], 70.0
-    for key, words in CONTROLS:
-        box = Box(x, 9, x + context.measure(words, "strong") + 18, 35)
-        fill = theme.halo if context.view.over == ("key", key) else theme.panel
+    areas, x = [], 70.0
+    for key, label in BUTTONS:
+        box = Box(x, 9, x + context.measure(label, "strong") + 18, 35)
+        fill = theme.highlight if context.view.hovered == ("key", key) else theme.panel
         shapes.append(Rect(f"control {key}", *box, fill=fill, outline=theme.border, width=1, radius=5))
         middle = (box.x0 + box.x1) / 2
         shapes.append(
-            Text(f"control {key} text", middle, 22, words, theme.ink, "strong", "center", layer=Layer.TOP)
+            Text(f"control {key} text", middle, 22, label, theme.ink, "strong", "center", layer=Layer.TOP)
         )
-        spots.append(Spot(("key", key), box))
+        areas.append(HitArea(("key", key), box))
         x = box.x1 + 6
-    room = context.width - x - context.measure(count, "label") - 50
-    asked = progress(here)
-    if asked is None:
+    available = context.width - x - context.measure(count, "label") - 50
+    goal = evaluate_goal(current_step)
+    if goal is None:
         hint, colour, font = "what you do in the past begins a branch; none is lost", theme.muted, "label"
     else:
-        hint, colour, font = asked.words, theme.live if asked.is_over else theme.ink, "strong"
-    shapes.append(Text("runs hint", x + 10, 22, hint, colour, font, max_width=room))
+        hint, colour, font = goal.message, theme.success if goal.is_over else theme.ink, "strong"
+    shapes.append(Text("runs hint", x + 10, 22, hint, colour, font, max_width=available))
     shapes.append(Text("runs count", context.width - 24, 22, count, theme.muted, "label", "e"))
-    return DisplayList(tuple(shapes), tuple(spots))
+    return DisplayList(tuple(shapes), tuple(areas))
 
 
-SAID: Final = {
+COMMAND_LABELS: Final = {
     "crash": "killed",
     "unplug": "lost power",
     "restart": "returns",
@@ -111,93 +113,105 @@ SAID: Final = {
 """The label for a step that affects a node, by scenario command."""
 
 
-def mark(step: "Step") -> Mark | None:
+def label_step(step: "HistoryStep") -> StepLabel | None:
     """Return a label if the step elects a leader, stops or restarts a node, or cuts links; otherwise None."""
     for event in reversed(step.events):
         if event["event"] == "role" and event["role"] == "leader":
-            return Mark(f"n{event['node']} leads", event["term"])
-    done = [line.partition("#")[0].strip().partition(" ") for line in step.line.splitlines()]
-    word = next((word for word, _, _ in done if word in SAID), "")
-    if not word or step.before is None:
+            return StepLabel(f"n{event['node']} leads", event["term"])
+    commands = [line.partition("#")[0].strip().partition(" ") for line in step.line.splitlines()]
+    command = next((command for command, _, _ in commands if command in COMMAND_LABELS), "")
+    if not command or step.parent is None:
         return None
-    whom = [rest for each, _, rest in done if each == word]
-    return Mark(_links_cut(whom) if word == "cut" else f"{' '.join(whom)} {SAID[word]}")
+    targets = [rest for name, _, rest in commands if name == command]
+    return StepLabel(
+        _describe_cut_links(targets) if command == "cut" else f"{' '.join(targets)} {COMMAND_LABELS[command]}"
+    )
 
 
-def _links_cut(links: Sequence[str]) -> str:
+def _describe_cut_links(links: Sequence[str]) -> str:
     """Summarise a step's cut links, as in "n1 n2 cut off" if they separate those two nodes from the rest."""
     if len(links) == 1:
         return f"{links[0]} cut" if "|" in links[0] or "->" in links[0] else f"{links[0]} cut off"
     ends = [link.replace("->", "|").partition("|") for link in links]
-    apart, others = ({end[side].strip(): None for end in ends} for side in (0, 2))
-    is_group = len(apart) * len(others) == len(links)
-    return f"{' '.join(apart)} cut off" if is_group else f"{len(links)} links cut"
+    isolated, others = ({end[side].strip(): None for end in ends} for side in (0, 2))
+    is_group = len(isolated) * len(others) == len(links)
+    return f"{' '.join(isolated)} cut off" if is_group else f"{len(links)} links cut"
 
 
-class _Run:
+class _RunRow:
     """One run of a playground, drawn as a row of steps."""
 
     def __init__(
-        self, context: RenderContext, steps: "Sequence[Step]", y: float, step_px: float, on_path: set[int]
+        self,
+        context: RenderContext,
+        steps: "Sequence[HistoryStep]",
+        y: float,
+        step_px: float,
+        on_path: set[int],
     ) -> None:
-        self._context, self._steps, self._y, self._px = context, steps, round(y), step_px
-        self._first = len(steps[0].path) - 1
-        self._done = sum(step.serial in on_path for step in steps)
+        self._context, self._steps, self._y, self._step_width = context, steps, round(y), step_px
+        self._start_depth = len(steps[0].path) - 1
+        self._steps_on_path = sum(step.serial in on_path for step in steps)
         """Number of this run's steps that are on the path to the displayed step."""
 
-    def _x(self, at: int) -> float:
-        return round(LEFT + (self._first + at) * self._px)
+    def _step_x(self, i: int) -> float:
+        return round(LEFT_MARGIN + (self._start_depth + i) * self._step_width)
 
-    def line(self, parent_y: float | None) -> Iterator[Shape]:
+    def draw_line(self, parent_y: float | None) -> Iterator[Shape]:
         """Draw the run's line, starting at its parent run. The part that leads to the displayed step is dark."""
         theme, y, key = self._context.theme, self._y, f"run {self._steps[0].serial}"
         last = len(self._steps) - 1
-        if self._first:
-            x0, colour = self._x(-1), theme.ink if self._done else theme.timer
-            top = TOP if parent_y is None else parent_y
+        if self._start_depth:
+            x0, colour = self._step_x(-1), theme.ink if self._steps_on_path else theme.timer
+            top = CONTENT_TOP if parent_y is None else parent_y
             points = tuple(
                 (
-                    x0 + (self._x(0) - x0) * at / BEND,
-                    top + (y - top) * (1 - math.cos(math.pi * at / BEND)) / 2,
+                    x0 + (self._step_x(0) - x0) * i / CURVE_SEGMENTS,
+                    top + (y - top) * (1 - math.cos(math.pi * i / CURVE_SEGMENTS)) / 2,
                 )
-                for at in range(BEND + 1)
+                for i in range(CURVE_SEGMENTS + 1)
             )
-            yield Line(f"{key} leaves", points, colour, 3 if self._done else 2)
+            yield Line(f"{key} leaves", points, colour, 3 if self._steps_on_path else 2)
         if last:
-            yield Line(f"{key} all", ((self._x(0), y), (self._x(last), y)), theme.timer, 2)
-        if self._done > 1:
-            yield Line(f"{key} done", ((self._x(0), y), (self._x(self._done - 1), y)), theme.ink, 3)
+            yield Line(f"{key} all", ((self._step_x(0), y), (self._step_x(last), y)), theme.timer, 2)
+        if self._steps_on_path > 1:
+            yield Line(
+                f"{key} done",
+                ((self._step_x(0), y), (self._step_x(self._steps_on_path - 1), y)),
+                theme.ink,
+                3,
+            )
 
-    def steps_and_words(self, here: "Step") -> Iterator[Shape]:
+    def draw_steps(self, current_step: "HistoryStep") -> Iterator[Shape]:
         """Draw a dot per step, a larger mark for notable steps, the labels that fit, and the run's name."""
         context, theme, y = self._context, self._context.theme, self._y
-        free = 6.0
-        stands = next((at for at, step in enumerate(self._steps) if step is here), None)
-        for at, step in enumerate(self._steps):
-            x, key, told = self._x(at), f"step {step.serial}", mark(step)
-            is_over = context.view.over == ("step", step.serial)
-            colour = theme.ink if at < self._done or is_over else theme.timer
-            if told and told.term:
-                yield Circle(key, x, y, 6, theme.term(told.term), theme.panel, 1.5, layer=Layer.NODES)
-            elif told:
-                yield Polygon(key, x, y, glyphs.scaled(glyphs.CROSS, 5.5), fill=colour, layer=Layer.NODES)
-            elif self._px >= 7 or is_over:
-                yield Circle(key, x, y, 3 if not is_over else 5, fill=colour, layer=Layer.NODES)
-            if step is here:
+        free_x = 6.0
+        current_index = next((i for i, step in enumerate(self._steps) if step is current_step), None)
+        for i, step in enumerate(self._steps):
+            x, key, label = self._step_x(i), f"step {step.serial}", label_step(step)
+            is_hovered = context.view.hovered == ("step", step.serial)
+            colour = theme.ink if i < self._steps_on_path or is_hovered else theme.timer
+            if label and label.term:
+                yield Circle(key, x, y, 6, theme.term_colour(label.term), theme.panel, 1.5, layer=Layer.NODES)
+            elif label:
+                yield Polygon(key, x, y, glyphs.scale(glyphs.CROSS, 5.5), fill=colour, layer=Layer.NODES)
+            elif self._step_width >= 7 or is_hovered:
+                yield Circle(key, x, y, 3 if not is_hovered else 5, fill=colour, layer=Layer.NODES)
+            if step is current_step:
                 yield Polygon("here", x, y - 12, ((-6, -5), (6, -5), (0, 4)), fill=theme.ink, layer=Layer.TOP)
-            if told is None:
+            if label is None:
                 continue
-            width = context.measure(told.words, "label")
+            width = context.measure(label.text, "label")
             left = max(6.0, x - width / 2)
-            if stands is not None:  # Keep the label clear of the displayed step's marker.
-                middle = self._x(stands)
-                left = min(left, middle - 10 - width) if at < stands else max(left, middle + 10)
-            if left >= free:
-                yield Text(f"{key} words", left, y - 14, told.words, theme.muted, "label")
-                free = left + width + 8
-        name = self._steps[0].name
+            if current_index is not None:  # Keep the label clear of the displayed step's marker.
+                middle = self._step_x(current_index)
+                left = min(left, middle - 10 - width) if i < current_index else max(left, middle + 10)
+            if left >= free_x:
+                yield Text(f"{key} words", left, y - 14, label.text, theme.muted, "label")
+                free_x = left + width + 8
+        name = self._steps[0].branch_name
         if name:
-            x = self._x(len(self._steps) - 1) + 12
+            x = self._step_x(len(self._steps) - 1) + 12
             yield Text(
                 f"run {self._steps[0].serial} name",
                 x,
@@ -208,8 +222,8 @@ class _Run:
                 max_width=context.width - x - 12,
             )
 
-    def spots(self) -> Iterator[Spot]:
-        reach = max(2.0, min(REACH, self._px / 2))
-        for at, step in enumerate(self._steps):
-            x = self._x(at)
-            yield Spot(("step", step.serial), Box(x - reach, self._y - 12, x + reach, self._y + 12))
+    def hit_areas(self) -> Iterator[HitArea]:
+        radius = max(2.0, min(STEP_HIT_RADIUS, self._step_width / 2))
+        for i, step in enumerate(self._steps):
+            x = self._step_x(i)
+            yield HitArea(("step", step.serial), Box(x - radius, self._y - 12, x + radius, self._y + 12))

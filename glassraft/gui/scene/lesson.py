@@ -5,153 +5,191 @@ from collections.abc import Iterator
 from typing import TYPE_CHECKING, Final, NamedTuple
 
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import Circle, DisplayList, Layer, Polygon, Rect, Shape, Spot, Text, wrap
+from glassraft.gui.drawing.shapes import (
+    Circle,
+    DisplayList,
+    HitArea,
+    Layer,
+    Polygon,
+    Rect,
+    Shape,
+    Text,
+    wrap_text,
+)
 from glassraft.gui.scene import glyphs
-from glassraft.gui.scene.buttons import button
+from glassraft.gui.scene.buttons import draw_button
 from glassraft.gui.scene.context import RenderContext
 from glassraft.learning import ui_strings
 
 if TYPE_CHECKING:
-    from glassraft.learning.runner import Way
+    from glassraft.learning.runner import LessonRunner
 
-TOP: Final = 56.0
-EDGE: Final = 16.0
-BUTTONS: Final = 44.0
+CONTENT_TOP: Final = 56.0
+PADDING: Final = 16.0
+FOOTER_HEIGHT: Final = 44.0
 """Distance from the top of the navigation buttons to the bottom of the panel."""
 
-MOST_DOTS: Final = 24
+MAX_PROGRESS_DOTS: Final = 24
 
 
-class Type(NamedTuple):
+class TextStyle(NamedTuple):
     """The fonts, line height and height of an answer row for one size of lesson text."""
 
-    plain: str
-    strong: str
-    line: float
-    row: float
+    regular_font: str
+    bold_font: str
+    line_height: float
+    choice_height: float
 
 
-SIZES: Final = (Type("lesson", "lesson strong", 20.0, 28.0), Type("body", "strong", 16.0, 23.0))
+TEXT_STYLES: Final = (
+    TextStyle("lesson", "lesson strong", 20.0, 28.0),
+    TextStyle("body", "strong", 16.0, 23.0),
+)
 """The sizes of lesson text, largest first. The first that fits the panel is used."""
 
 
-def picture(context: RenderContext) -> DisplayList:
-    guide, theme = context.guide, context.theme
-    if guide is None:
+def draw(context: RenderContext) -> DisplayList:
+    runner, theme = context.lesson_runner, context.theme
+    if runner is None:
         return DisplayList(())
-    room, ways = context.width - 2 * EDGE, _ways(context, guide)
-    title = guide.title.rpartition(": ")[2]  # The course page already shows the lesson's number and section.
+    max_width, buttons = context.width - 2 * PADDING, _draw_navigation_buttons(context, runner)
+    title = runner.title.rpartition(": ")[2]  # The course page already shows the lesson's number and section.
     head = (
-        Text("lesson title", EDGE, TOP, title, theme.ink, "panel", max_width=room - 170),
-        Text("lesson place", EDGE + room, TOP, _place(guide), theme.muted, "label", "e"),
+        Text("lesson title", PADDING, CONTENT_TOP, title, theme.ink, "panel", max_width=max_width - 170),
+        Text(
+            "lesson place",
+            PADDING + max_width,
+            CONTENT_TOP,
+            _progress_label(runner),
+            theme.muted,
+            "label",
+            "e",
+        ),
     )
-    for size in SIZES:
-        body, bottom = _body(context, guide, size)
-        if bottom <= context.height - BUTTONS:
+    for style in TEXT_STYLES:
+        body, bottom = _draw_body(context, runner, style)
+        if bottom <= context.height - FOOTER_HEIGHT:
             break
-    shapes = (*head, *body.shapes, *_dots(context, guide), *ways.shapes)
-    return DisplayList(shapes, (*body.spots, *ways.spots))
+    shapes = (*head, *body.shapes, *_draw_progress_dots(context, runner), *buttons.shapes)
+    return DisplayList(shapes, (*body.hit_areas, *buttons.hit_areas))
 
 
-def _body(context: RenderContext, guide: "Way", size: Type) -> tuple[DisplayList, float]:
+def _draw_body(context: RenderContext, runner: "LessonRunner", style: TextStyle) -> tuple[DisplayList, float]:
     """Draw the step's text, choices and outcome. Return the display list and the y coordinate of its bottom."""
-    room, ink = context.width - 2 * EDGE, context.theme.ink
+    max_width, ink = context.width - 2 * PADDING, context.theme.ink
     shapes: list[Shape] = []
-    spots: list[Spot] = []
-    y = TOP + size.line + 4
-    for at, line in enumerate(wrap(_said(guide), size.plain, room, context.measure)):
-        shapes.append(Text(f"said {at}", EDGE, y, line, ink, size.plain))
-        y += size.line
-    if guide.is_over or guide.is_off:
+    areas: list[HitArea] = []
+    y = CONTENT_TOP + style.line_height + 4
+    for i, line in enumerate(wrap_text(_body_text(runner), style.regular_font, max_width, context.measure)):
+        shapes.append(Text(f"said {i}", PADDING, y, line, ink, style.regular_font))
+        y += style.line_height
+    if runner.is_finished or runner.is_off_script:
         return DisplayList(tuple(shapes), ()), y
-    y += size.line * 0.3
-    is_shown = _is_shown(context, guide)
-    for at in range(len(guide.step.choices)):
-        if is_shown and at not in (guide.guess, guide.right):
+    y += style.line_height * 0.3
+    is_revealed = _is_answer_revealed(context, runner)
+    for i in range(len(runner.step.choices)):
+        if is_revealed and i not in (runner.selected_choice, runner.correct_choice):
             continue  # Keep only the chosen and the correct answer.
-        box = Box(EDGE, y - 6, EDGE + room, y - 6 + size.row - 4)
-        shapes += _choice(context, guide, at, box)
-        spots.append(Spot(("choice", at), box))
-        y += size.row
-    if is_shown and guide.step.seen:
+        box = Box(PADDING, y - 6, PADDING + max_width, y - 6 + style.choice_height - 4)
+        shapes += _draw_choice(context, runner, i, box)
+        areas.append(HitArea(("choice", i), box))
+        y += style.choice_height
+    if is_revealed and runner.step.explanation:
         y += 4
-        for at, line in enumerate(wrap(guide.step.seen, size.strong, room, context.measure)):
-            shapes.append(Text(f"seen {at}", EDGE, y, line, ink, size.strong))
-            y += size.line
-    return DisplayList(tuple(shapes), tuple(spots)), y - size.line / 2
+        for i, line in enumerate(
+            wrap_text(runner.step.explanation, style.bold_font, max_width, context.measure)
+        ):
+            shapes.append(Text(f"seen {i}", PADDING, y, line, ink, style.bold_font))
+            y += style.line_height
+    return DisplayList(tuple(shapes), tuple(areas)), y - style.line_height / 2
 
 
-def _is_shown(context: RenderContext, guide: "Way") -> bool:
+def _is_answer_revealed(context: RenderContext, runner: "LessonRunner") -> bool:
     """Return whether the step has run and its animation has finished, so that its answer can be revealed."""
-    return guide.has_happened and (context.playback is None or not context.playback.plays)
+    return runner.has_step_run and (context.playback is None or not context.playback.is_playing)
 
 
-def _place(guide: "Way") -> str:
-    if guide.is_over:
-        return guide.say(ui_strings.DONE)
-    minutes = math.ceil(guide.seconds_left / 60)
-    return guide.say(ui_strings.STEP, at=guide.at + 1, count=guide.count, minutes=minutes)
-
-
-def _said(guide: "Way") -> str:
-    if guide.is_off:
-        return guide.say(ui_strings.ON_YOUR_OWN)
-    if not guide.is_over:
-        return guide.step.text
-    right, asked = guide.score
-    return (
-        guide.say(ui_strings.OVER_WITH_SCORE, right=right, asked=asked)
-        if asked
-        else guide.say(ui_strings.OVER)
+def _progress_label(runner: "LessonRunner") -> str:
+    if runner.is_finished:
+        return runner.translate(ui_strings.LESSON_DONE_LABEL)
+    minutes = math.ceil(runner.seconds_left / 60)
+    return runner.translate(
+        ui_strings.LESSON_PROGRESS, at=runner.step_index + 1, count=runner.step_count, minutes=minutes
     )
 
 
-def _choice(context: RenderContext, guide: "Way", at: int, box: Box) -> Iterator[Shape]:
+def _body_text(runner: "LessonRunner") -> str:
+    if runner.is_off_script:
+        return runner.translate(ui_strings.OFF_SCRIPT_MESSAGE)
+    if not runner.is_finished:
+        return runner.step.text
+    correct, asked = runner.score
+    return (
+        runner.translate(ui_strings.LESSON_END_WITH_SCORE_MESSAGE, right=correct, asked=asked)
+        if asked
+        else runner.translate(ui_strings.LESSON_END_MESSAGE)
+    )
+
+
+def _draw_choice(context: RenderContext, runner: "LessonRunner", i: int, box: Box) -> Iterator[Shape]:
     """Draw one multiple-choice answer. The chosen one is outlined, and the correct one is ticked once revealed."""
-    theme, is_chosen = context.theme, guide.guess == at
-    right = guide.right if _is_shown(context, guide) else None
-    is_over = context.view.over == ("choice", at) and right is None
-    fill = theme.halo if is_chosen or is_over else theme.panel
-    line = theme.ink if is_chosen else theme.border
-    yield Rect(f"choice {at}", *box, fill=fill, outline=line, width=1, radius=5, ground=theme.panel)
+    theme, is_chosen = context.theme, runner.selected_choice == i
+    correct = runner.correct_choice if _is_answer_revealed(context, runner) else None
+    is_hovered = context.view.hovered == ("choice", i) and correct is None
+    fill = theme.highlight if is_chosen or is_hovered else theme.panel
+    outline = theme.ink if is_chosen else theme.border
+    yield Rect(f"choice {i}", *box, fill=fill, outline=outline, width=1, radius=5, background=theme.panel)
     middle = (box.y0 + box.y1) / 2
-    if right is None or at not in (right, guide.guess):
+    if correct is None or i not in (correct, runner.selected_choice):
         yield Text(
-            f"choice {at} letter", box.x0 + 12, middle, "ABCDEF"[at], theme.muted, "mono", layer=Layer.TOP
+            f"choice {i} letter", box.x0 + 12, middle, "ABCDEF"[i], theme.muted, "mono", layer=Layer.TOP
         )
     else:
-        figure, colour = (glyphs.TICK, theme.live) if at == right else (glyphs.CROSS, theme.ink)
-        mark = glyphs.scaled(figure, 5.5)
-        yield Polygon(f"choice {at} mark", box.x0 + 16, middle, mark, colour, ground=fill, layer=Layer.TOP)
-    text = guide.step.choices[at].text
-    ink = theme.ink if right in (None, at) else theme.muted
-    room = box.width - 44
-    yield Text(f"choice {at} words", box.x0 + 34, middle, text, ink, "body", max_width=room, layer=Layer.TOP)
+        figure, colour = (glyphs.TICK, theme.success) if i == correct else (glyphs.CROSS, theme.ink)
+        mark = glyphs.scale(figure, 5.5)
+        yield Polygon(f"choice {i} mark", box.x0 + 16, middle, mark, colour, background=fill, layer=Layer.TOP)
+    text = runner.step.choices[i].text
+    ink = theme.ink if correct in (None, i) else theme.muted
+    max_width = box.width - 44
+    yield Text(
+        f"choice {i} words", box.x0 + 34, middle, text, ink, "body", max_width=max_width, layer=Layer.TOP
+    )
 
 
-def _dots(context: RenderContext, guide: "Way") -> Iterator[Shape]:
+def _draw_progress_dots(context: RenderContext, runner: "LessonRunner") -> Iterator[Shape]:
     """Draw one dot per lesson step, filled up to the current step."""
-    if guide.count > MOST_DOTS:
+    if runner.step_count > MAX_PROGRESS_DOTS:
         return
-    theme, y = context.theme, context.height - BUTTONS + 14
-    for at in range(guide.count):
-        fill, line = (theme.ink, theme.ink) if at <= guide.at else (theme.panel, theme.faint)
-        yield Circle(f"dot {at}", EDGE + 5 + at * 13, y, 4, fill, line, 1)
+    theme, y = context.theme, context.height - FOOTER_HEIGHT + 14
+    for i in range(runner.step_count):
+        fill, line = (theme.ink, theme.ink) if i <= runner.step_index else (theme.panel, theme.faint)
+        yield Circle(f"dot {i}", PADDING + 5 + i * 13, y, 4, fill, line, 1)
 
 
-def _ways(context: RenderContext, guide: "Way") -> DisplayList:
+def _draw_navigation_buttons(context: RenderContext, runner: "LessonRunner") -> DisplayList:
     """Draw the back and continue buttons, whose positions do not depend on their current labels."""
-    theme, y, say = context.theme, context.height - BUTTONS, guide.say
-    on = ui_strings.TO_LESSON if guide.is_off else ui_strings.CLOSE if guide.is_over else ui_strings.GO_ON
-    if guide.is_happening:
-        on = ui_strings.HAPPENS
-    elif context.playback is not None and context.playback.plays:
-        on = ui_strings.SKIP
-    elif not guide.is_off and not guide.is_over and guide.step.lines and not guide.has_happened:
-        on = ui_strings.LET_IT_HAPPEN
-    right = context.width - EDGE
+    theme, y, translate = context.theme, context.height - FOOTER_HEIGHT, runner.translate
+    next_label = (
+        ui_strings.RETURN_TO_LESSON_BUTTON
+        if runner.is_off_script
+        else ui_strings.CLOSE_BUTTON
+        if runner.is_finished
+        else ui_strings.CONTINUE_BUTTON
+    )
+    if runner.is_step_running:
+        next_label = ui_strings.STEP_RUNNING_LABEL
+    elif context.playback is not None and context.playback.is_playing:
+        next_label = ui_strings.SKIP_BUTTON
+    elif (
+        not runner.is_off_script and not runner.is_finished and runner.step.lines and not runner.has_step_run
+    ):
+        next_label = ui_strings.RUN_STEP_BUTTON
+    right = context.width - PADDING
     width = (
-        max(context.measure(say(each), "strong") for each in (ui_strings.TO_LESSON, ui_strings.LET_IT_HAPPEN))
+        max(
+            context.measure(translate(each), "strong")
+            for each in (ui_strings.RETURN_TO_LESSON_BUTTON, ui_strings.RUN_STEP_BUTTON)
+        )
         + 24
     )
     boxes = {
@@ -159,15 +197,15 @@ def _ways(context: RenderContext, guide: "Way") -> DisplayList:
         "back": Box(right - width - 78, y, right - width - 8, y + 30),
     }
     shapes: list[Shape] = []
-    for what, text in (("back", ui_strings.BACK), ("on", on)):
-        is_over = context.view.over == ("lesson", what)
-        shapes += button(
+    for name, text in (("back", ui_strings.BACK_BUTTON), ("on", next_label)):
+        is_hovered = context.view.hovered == ("lesson", name)
+        shapes += draw_button(
             theme,
-            f"lesson {what}",
-            say(text),
-            boxes[what],
-            ground=theme.panel,
-            is_over=is_over,
-            is_dark=what == "on",
+            f"lesson {name}",
+            translate(text),
+            boxes[name],
+            background=theme.panel,
+            is_hovered=is_hovered,
+            is_primary=name == "on",
         )
-    return DisplayList(tuple(shapes), tuple(Spot(("lesson", what), box) for what, box in boxes.items()))
+    return DisplayList(tuple(shapes), tuple(HitArea(("lesson", name), box) for name, box in boxes.items()))

@@ -2,71 +2,78 @@
 
 from collections.abc import Iterator
 
-from glassraft.events import NodeFold
+from glassraft.events import ReplayedNode
 from glassraft.gui.drawing.shapes import DisplayList, Shape, Text
-from glassraft.gui.narration.phrases import STATES
+from glassraft.gui.narration.phrases import NODE_STATE_LABELS
 from glassraft.gui.scene import glyphs
 from glassraft.gui.scene.context import RenderContext
 
-TOP = 41.0
+CONTENT_TOP = 41.0
 
-Facts = tuple[tuple[str, str], ...]
+FieldRows = tuple[tuple[str, str], ...]
 
 
-def picture(context: RenderContext) -> DisplayList:
+def draw(context: RenderContext) -> DisplayList:
     """Draw the details of the selected node, falling back to the leader and then to the first node."""
     leader = context.model.leader
-    usual = leader.id if leader else context.model.ids[0]
+    default_id = leader.id if leader else context.model.ids[0]
     return DisplayList(
-        tuple(_shapes(context, usual if context.view.selected is None else context.view.selected))
+        tuple(
+            _draw_node_details(
+                context, default_id if context.view.selected is None else context.view.selected
+            )
+        )
     )
 
 
-def _shapes(context: RenderContext, id: int) -> Iterator[Shape]:
+def _draw_node_details(context: RenderContext, id: int) -> Iterator[Shape]:
     node, theme = context.model.node(id), context.theme
-    y = TOP + 16
-    yield from glyphs.chip("node", 16, y, id, node.term, theme)
-    state = context.model.state(id)
-    words = node.role
+    y = CONTENT_TOP + 16
+    yield from glyphs.draw_node_badge("node", 16, y, id, node.term, theme)
+    state = context.model.node_state(id)
+    status = node.role
     if state != "running":
         # Both parts can be "not heard yet", so remove the duplicate.
-        words = ", ".join(dict.fromkeys((STATES[state], context.last_heard(id))))
-    yield Text("node state", 58, y, words, theme.ink, "strong")
+        status = ", ".join(dict.fromkeys((NODE_STATE_LABELS[state], context.format_last_heard(id))))
+    yield Text("node state", 58, y, status, theme.ink, "strong")
     if context.view.selected is None:
         yield Text("node hint", context.width - 17, y, "keys 1 to 9 choose a node", theme.muted, "label", "e")
-    rows, wide = facts(context, node), peers(node)
-    room = context.height - y - 22
-    pitch = min(21.0, room / (-(-len(rows) // 2) + len(wide)))
-    yield from _columns(context, rows, y + 23, pitch)
+    rows, wide = state_fields(context, node), peer_fields(node)
+    available = context.height - y - 22
+    pitch = min(21.0, available / (-(-len(rows) // 2) + len(wide)))
+    yield from _draw_field_columns(context, rows, y + 23, pitch)
     top = y + 23 + -(-len(rows) // 2) * pitch
-    for at, (name, value) in enumerate(wide):
-        yield Text(f"peer {at} name", 16, top + at * pitch, name, context.theme.muted, "label")
-        room = context.width - 128
+    for i, (name, value) in enumerate(wide):
+        yield Text(f"peer {i} name", 16, top + i * pitch, name, context.theme.muted, "label")
+        available = context.width - 128
         yield Text(
-            f"peer {at} value", 112, top + at * pitch, value, context.theme.ink, "mono", max_width=room
+            f"peer {i} value", 112, top + i * pitch, value, context.theme.ink, "mono", max_width=available
         )
 
 
-def _columns(context: RenderContext, rows: Facts, top: float, pitch: float) -> Iterator[Shape]:
-    fits, step = -(-len(rows) // 2), (context.width - 32) / 2
-    for at, (name, value) in enumerate(rows):
-        x, y, key = 16 + at // fits * step, top + at % fits * pitch, f"fact {at}"
+def _draw_field_columns(context: RenderContext, rows: FieldRows, top: float, pitch: float) -> Iterator[Shape]:
+    per_column, step = -(-len(rows) // 2), (context.width - 32) / 2
+    for i, (name, value) in enumerate(rows):
+        x, y, key = 16 + i // per_column * step, top + i % per_column * pitch, f"fact {i}"
         yield Text(f"{key} name", x, y, name, context.theme.muted, "label")
         yield Text(f"{key} value", x + 96, y, value, context.theme.ink, "mono", max_width=step - 104)
 
 
-def facts(context: RenderContext, node: NodeFold) -> Facts:
+def state_fields(context: RenderContext, node: ReplayedNode) -> FieldRows:
     """Return a node's state as (name, value) pairs, using the Raft paper's names."""
-    timer, commit, all_committed = "-", context.commit_index(node.id), context.model.commit_index
-    if node.timer_duration and node.role != "leader" and context.model.runs(node.id):
+    timer, commit, highest_commit = "-", context.commit_index(node.id), context.model.commit_index
+    if node.timer_duration and node.role != "leader" and context.model.is_running(node.id):
         timer = f"{node.timer_duration:.2f} s"
     return (
         ("term", str(node.term)),
-        ("voted for", _name(node.voted_for)),
-        ("leader", _name(node.leader_id)),
+        ("voted for", _format_node_id(node.voted_for)),
+        ("leader", _format_node_id(node.leader_id)),
         ("members", " ".join(f"n{id}" for id in node.members) or "-"),
         ("election timer", timer),
-        ("commit index", f"{commit:,}" + (f" of {all_committed:,}" if context.is_behind(node.id) else "")),
+        (
+            "commit index",
+            f"{commit:,}" + (f" of {highest_commit:,}" if context.is_commit_lagging(node.id) else ""),
+        ),
         ("last applied", f"{node.last_applied:,}"),
         ("last entry", f"{node.last_index:,} of term {node.last_term}" if node.last_index else "none"),
         ("process", str(node.pid) if node.pid else "-"),
@@ -74,7 +81,7 @@ def facts(context: RenderContext, node: NodeFold) -> Facts:
     )
 
 
-def peers(node: NodeFold) -> Facts:
+def peer_fields(node: ReplayedNode) -> FieldRows:
     """Return a leader's nextIndex and matchIndex, or a candidate's votes, as (name, value) pairs."""
     if node.role == "candidate":
         return (("votes", " ".join(f"n{id}" for id in node.votes_granted) or "none"),)
@@ -86,5 +93,5 @@ def peers(node: NodeFold) -> Facts:
     )
 
 
-def _name(id: int | None) -> str:
+def _format_node_id(id: int | None) -> str:
     return f"n{id}" if id else "nobody"

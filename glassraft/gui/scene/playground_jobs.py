@@ -7,54 +7,60 @@ from glassraft.gui.drawing.shapes import Shape, Text
 from glassraft.gui.scene.context import RenderContext
 
 if TYPE_CHECKING:
-    from glassraft.playground.history_tree import Step
+    from glassraft.playground.history_tree import HistoryStep
 
-ROW = 22.0
+ROW_HEIGHT = 22.0
 
 
-class Asked(NamedTuple):
+class Submission(NamedTuple):
     """A job submitted in a playground, the node that received it, and a description of the response."""
 
     job: str
     node: str
-    heard: str
+    outcome: str
 
 
-def asked(here: "Step") -> list[Asked]:
+def find_submissions(last_step: "HistoryStep") -> list[Submission]:
     """Return the jobs submitted on the path to a playground step, oldest first."""
-    found: list[Asked] = []
-    for step in here.path:
+    submissions: list[Submission] = []
+    for step in last_step.path:
         for line in step.line.splitlines():
-            word, *rest = line.split()
-            if word == "propose" and not step.problem:
-                found += [Asked(job, rest[0], "its client waits for an answer") for job in rest[1:]]
-        for told in step.told:
-            found = [_answered(each, told) for each in found]
-    return found
+            command, *args = line.split()
+            if command == "propose" and not step.error:
+                submissions += [
+                    Submission(job, args[0], "its client waits for an answer") for job in args[1:]
+                ]
+        for output in step.transcript:
+            submissions = [_update_outcome(submission, output) for submission in submissions]
+    return submissions
 
 
-def _answered(each: Asked, told: str) -> Asked:
-    if told.startswith(f"{each.node} answers {each.job}"):
-        more = told.removeprefix(f"{each.node} answers {each.job}").lstrip(":, ")
-        return each._replace(
-            heard=f"its client heard: {more}" if more else "its client heard that it is committed"
+def _update_outcome(submission: Submission, output: str) -> Submission:
+    if output.startswith(f"{submission.node} answers {submission.job}"):
+        detail = output.removeprefix(f"{submission.node} answers {submission.job}").lstrip(":, ")
+        return submission._replace(
+            outcome=f"its client heard: {detail}" if detail else "its client heard that it is committed"
         )
-    if told.startswith(f"{each.node} leaves {each.job} in doubt"):
-        return each._replace(heard="its client heard that it may be lost, and may submit it again")
-    return each
+    if output.startswith(f"{submission.node} leaves {submission.job} in doubt"):
+        return submission._replace(outcome="its client heard that it may be lost, and may submit it again")
+    return submission
 
 
-def shapes(context: RenderContext, top: float) -> Iterator[Shape]:
+def draw_submissions(context: RenderContext, top: float) -> Iterator[Shape]:
     """Draw as many of the newest submissions as fit below `top`."""
-    if context.here is None:
+    if context.playground_step is None:
         return
-    rows = asked(context.here)[::-1][: max(1, int((context.height - top) / ROW))]
+    rows = find_submissions(context.playground_step)[::-1][: max(1, int((context.height - top) / ROW_HEIGHT))]
     if not rows:
         yield Text(
             "clients empty", 16, top + 18, "nobody has submitted a job yet", context.theme.muted, "body"
         )
-    for row, each in enumerate(rows):
-        y = top + ROW / 2 + row * ROW
-        yield Text(f"client {row}", 16, y, f"{each.job} to {each.node}", context.theme.ink, "mono")
-        room = context.width - 140
-        yield Text(f"client {row} heard", 124, y, each.heard, context.theme.ink, "body", max_width=room)
+    for row, submission in enumerate(rows):
+        y = top + ROW_HEIGHT / 2 + row * ROW_HEIGHT
+        yield Text(
+            f"client {row}", 16, y, f"{submission.job} to {submission.node}", context.theme.ink, "mono"
+        )
+        max_width = context.width - 140
+        yield Text(
+            f"client {row} heard", 124, y, submission.outcome, context.theme.ink, "body", max_width=max_width
+        )

@@ -8,20 +8,20 @@ import math
 from collections.abc import Iterator
 from dataclasses import dataclass
 
-from glassraft.gui.drawing.layout import Box, Strip, strip
-from glassraft.gui.drawing.shapes import DisplayList, Layer, Line, Polygon, Rect, Shape, Spot, Text
-from glassraft.gui.drawing.theme import mix
+from glassraft.gui.drawing.layout import Box, TimelineLayout, layout_timeline
+from glassraft.gui.drawing.shapes import DisplayList, HitArea, Layer, Line, Polygon, Rect, Shape, Text
+from glassraft.gui.drawing.theme import blend
 from glassraft.gui.scene import glyphs, playback_controls
 from glassraft.gui.scene.context import RenderContext
-from glassraft.gui.state.role_timeline import Lane, Mark, Span
+from glassraft.gui.state.role_timeline import Marker, RoleSpan, RoleTimeline
 
-SPAN_S = 30.0
-NOW_AT = 0.96
+LIVE_SPAN_S = 30.0
+PRESENT_POSITION = 0.96
 """Position of the present as a fraction of the timeline's width, once a live timeline has started to scroll."""
 
-PALE = 0.28
-TICK_PX = 120
-STEPS_S = (
+NON_LEADER_OPACITY = 0.28
+TICK_SPACING_PX = 120
+TICK_INTERVALS_S = (
     0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5, 10, 20, 30,
     60, 120, 300, 600, 1800, 3600, 7200, 21600, 86400,
 )  # fmt: skip
@@ -29,169 +29,190 @@ STEPS_S = (
 
 
 @dataclass(frozen=True, slots=True)
-class Times:
+class TimeScale:
     """The timeline's layout, its visible time range and the current time, in wall-clock seconds."""
 
-    strip: Strip
+    layout: TimelineLayout
     start: float
     end: float
     now: float
 
-    def x(self, time: float) -> float:
+    def time_to_x(self, time: float) -> float:
         """Return the x coordinate of a timestamp, clamped to the timeline's edges."""
-        return self.strip.x(time, self.start, self.end)
+        return self.layout.time_to_x(time, self.start, self.end)
 
 
-def picture(context: RenderContext) -> DisplayList:
-    ids = context.present.ids
-    times = _times(context)
-    controls = playback_controls.picture(context)
+def draw(context: RenderContext) -> DisplayList:
+    ids = context.latest_model.ids
+    scale = _compute_time_scale(context)
+    controls = playback_controls.draw(context)
     shapes: list[Shape] = [Text("title", 20, 22, "Time", context.theme.ink, "panel"), *controls.shapes]
     for row, id in enumerate(ids):
-        y = times.strip.lane_middle(row)
-        there = context.present.state(id) in ("running", "paused", "stopped")
-        font = "strong" if times.strip.pitch >= 13 else "cell"
+        y = scale.layout.lane_centre_y(row)
+        is_up = context.latest_model.node_state(id) in ("running", "paused", "stopped")
+        font = "strong" if scale.layout.row_pitch >= 13 else "cell"
         shapes.append(
-            Text(f"lane {id}", 20, y, f"n{id}", context.theme.ink if there else context.theme.faint, font)
+            Text(f"lane {id}", 20, y, f"n{id}", context.theme.ink if is_up else context.theme.faint, font)
         )
-        shapes += _lane(context, times, context.present.lanes.get(id) or Lane(), id, y)
-    if _has_calls(context):
-        shapes += _calls(context, times, times.strip.lane_middle(len(ids)))
-    shapes += _axis(context, times)
-    shapes += _shown(context, times)
-    lanes = times.strip
-    spot = Spot(("moment",), Box(lanes.left - 12, lanes.top - 10, lanes.right + 12, lanes.axis + 8))
-    return DisplayList(tuple(shapes), (*controls.spots, spot))
+        shapes += _draw_lane(context, scale, context.latest_model.timelines.get(id) or RoleTimeline(), id, y)
+    if _has_client_lane(context):
+        shapes += _draw_client_lane(context, scale, scale.layout.lane_centre_y(len(ids)))
+    shapes += _draw_time_axis(context, scale)
+    shapes += _draw_playhead(context, scale)
+    layout = scale.layout
+    area = HitArea(("moment",), Box(layout.left - 12, layout.top - 10, layout.right + 12, layout.axis_y + 8))
+    return DisplayList(tuple(shapes), (*controls.hit_areas, area))
 
 
-def moment_at(context: RenderContext, x: float) -> float:
+def time_at_x(context: RenderContext, x: float) -> float:
     """Return the wall-clock time, in seconds, at an x coordinate of the timeline."""
-    times = _times(context)
-    share = (x - times.strip.left) / (times.strip.right - times.strip.left)
-    return times.start + (times.end - times.start) * min(1.0, max(0.0, share))
+    scale = _compute_time_scale(context)
+    fraction = (x - scale.layout.left) / (scale.layout.right - scale.layout.left)
+    return scale.start + (scale.end - scale.start) * min(1.0, max(0.0, fraction))
 
 
-def _times(context: RenderContext) -> Times:
-    present = context.present
-    rows = len(present.ids) + _has_calls(context)
-    return Times(strip(context.width, context.height, rows), *span(context), present.now)
+def _compute_time_scale(context: RenderContext) -> TimeScale:
+    present = context.latest_model
+    rows = len(present.ids) + _has_client_lane(context)
+    return TimeScale(
+        layout_timeline(context.width, context.height, rows), *visible_time_range(context), present.now
+    )
 
 
-def _has_calls(context: RenderContext) -> bool:
+def _has_client_lane(context: RenderContext) -> bool:
     """Return whether the timeline has a lane for client requests. A scenario has none."""
-    return context.offer.live or bool(context.present.calls)
+    return context.features.is_live or bool(context.latest_model.client_latency)
 
 
-def span(context: RenderContext) -> tuple[float, float]:
+def visible_time_range(context: RenderContext) -> tuple[float, float]:
     """Return the timeline's start and end times: 30 seconds of a live run, or the whole of a recorded run."""
-    now, zero = context.present.now, context.present.zero
-    if not context.offer.live:
+    now, zero = context.latest_model.now, context.latest_model.start_time
+    if not context.features.is_live:
         return min(now - 1.0, now if zero is None else zero), now
-    start = now - SPAN_S * NOW_AT
+    start = now - LIVE_SPAN_S * PRESENT_POSITION
     start = start if zero is None else max(start, min(zero, now))
-    past = None if context.is_present else context.model.now
-    start = context.view.time_window.begins(start, SPAN_S, past)
-    return start, start + SPAN_S
+    past = None if context.shows_latest else context.model.now
+    start = context.view.timeline_viewport.update_start(start, LIVE_SPAN_S, past)
+    return start, start + LIVE_SPAN_S
 
 
-def _lane(context: RenderContext, times: Times, lane: Lane, id: int, y: float) -> Iterator[Shape]:
-    for each in lane.spans:
-        if each.start <= times.now and (each.end is None or each.end >= times.start):
-            yield from _span(context, times, each, id, y)
-    for mark in lane.marks:
-        if times.start <= mark.ts <= times.now:
-            yield from _mark(context, times, lane, mark, id, y)
+def _draw_lane(
+    context: RenderContext, scale: TimeScale, lane: RoleTimeline, id: int, y: float
+) -> Iterator[Shape]:
+    for period in lane.spans:
+        if period.start <= scale.now and (period.end is None or period.end >= scale.start):
+            yield from _draw_role_span(context, scale, period, id, y)
+    for mark in lane.markers:
+        if scale.start <= mark.ts <= scale.now:
+            yield from _draw_event_marker(context, scale, lane, mark, id, y)
 
 
-def _span(context: RenderContext, times: Times, each: Span, id: int, y: float) -> Iterator[Shape]:
-    theme, lanes = context.theme, times.strip
-    x0, x1 = times.x(each.start), times.x(times.now if each.end is None else min(each.end, times.now))
+def _draw_role_span(
+    context: RenderContext, scale: TimeScale, period: RoleSpan, id: int, y: float
+) -> Iterator[Shape]:
+    theme, layout = context.theme, scale.layout
+    x0, x1 = (
+        scale.time_to_x(period.start),
+        scale.time_to_x(scale.now if period.end is None else min(period.end, scale.now)),
+    )
     if x1 - x0 < 0.4:
         return
-    half = lanes.lane / 2
-    colour = theme.term(each.term) if each.role == "leader" else theme.tint(each.term, PALE)
-    key = f"span {id} {each.serial}"
-    if not each.paused:
+    half = layout.lane_height / 2
+    colour = (
+        theme.term_colour(period.term)
+        if period.role == "leader"
+        else theme.term_tint(period.term, NON_LEADER_OPACITY)
+    )
+    key = f"span {id} {period.serial}"
+    if not period.paused:
         yield Rect(key, x0, y - half, x1, y + half, fill=colour)
         return
-    yield Rect(key, x0, y - half, x1, y + half, theme.panel, mix(colour, theme.muted, 0.6), 1)
-    if x1 - x0 > 60 and lanes.pitch >= 12:
+    yield Rect(key, x0, y - half, x1, y + half, theme.panel, blend(colour, theme.muted, 0.6), 1)
+    if x1 - x0 > 60 and layout.row_pitch >= 12:
         yield Rect(f"{key} mask", x0 + 6, y - 7, x0 + 55, y + 7, fill=theme.panel, layer=Layer.TEXT)
         yield Text(f"{key} word", x0 + 10, y, "paused", theme.muted, "label")
 
 
-def _mark(context: RenderContext, times: Times, lane: Lane, mark: Mark, id: int, y: float) -> Iterator[Shape]:
-    theme, x, key = context.theme, times.x(mark.ts), f"mark {id} {mark.serial}"
+def _draw_event_marker(
+    context: RenderContext, scale: TimeScale, lane: RoleTimeline, mark: Marker, id: int, y: float
+) -> Iterator[Shape]:
+    theme, x, key = context.theme, scale.time_to_x(mark.ts), f"mark {id} {mark.serial}"
     if mark.kind == "candidate":
-        size = min(8.0, times.strip.pitch * 0.36)
-        yield Polygon(key, x, y, glyphs.scaled(glyphs.DIAMOND, size), theme.term(mark.term), layer=Layer.TOP)
+        size = min(8.0, scale.layout.row_pitch * 0.36)
+        yield Polygon(
+            key, x, y, glyphs.scale(glyphs.DIAMOND, size), theme.term_colour(mark.term), layer=Layer.TOP
+        )
         return
-    if x + 14 > times.strip.right:
+    if x + 14 > scale.layout.right:
         return
-    size = min(5.5, times.strip.pitch * 0.32)
-    yield Polygon(key, x + 8, y, glyphs.scaled(glyphs.CROSS, size), fill=theme.muted, layer=Layer.TOP)
-    back = next((each.start for each in lane.spans if each.start > mark.ts), times.now)
-    width, left, shown = context.measure(mark.kind, "label"), x + 16, times.x(context.model.now)
-    if left - 3 < shown < left + width + 3:
-        left = shown + 6  # The playhead would cross the label.
-    if times.x(back) - left - 6 >= width:
+    size = min(5.5, scale.layout.row_pitch * 0.32)
+    yield Polygon(key, x + 8, y, glyphs.scale(glyphs.CROSS, size), fill=theme.muted, layer=Layer.TOP)
+    restarted_at = next((period.start for period in lane.spans if period.start > mark.ts), scale.now)
+    width, left, playhead_x = context.measure(mark.kind, "label"), x + 16, scale.time_to_x(context.model.now)
+    if left - 3 < playhead_x < left + width + 3:
+        left = playhead_x + 6  # The playhead would cross the label.
+    if scale.time_to_x(restarted_at) - left - 6 >= width:
         yield Text(f"{key} word", left, y, mark.kind, theme.muted, "label")
 
 
-def _calls(context: RenderContext, times: Times, y: float) -> Iterator[Shape]:
+def _draw_client_lane(context: RenderContext, scale: TimeScale, y: float) -> Iterator[Shape]:
     """Draw client latencies as bars on a logarithmic scale, and shade the periods in which no client was served."""
-    theme, lanes, calls = context.theme, times.strip, context.present.calls
+    theme, layout, calls = context.theme, scale.layout, context.latest_model.client_latency
     yield Text("calls", 20, y, "clients", theme.muted, "label")
-    half = lanes.pitch * 0.42
+    half = layout.row_pitch * 0.42
     for number, outage in enumerate(calls.outages):
-        x0, x1 = times.x(outage.start), times.x(outage.end)
+        x0, x1 = scale.time_to_x(outage.start), scale.time_to_x(outage.end)
         if x1 - x0 >= 1:
             yield Rect(
-                f"outage {number}", x0, y - half, x1, y + half, fill=mix(theme.muted, theme.panel, 0.3)
+                f"outage {number}", x0, y - half, x1, y + half, fill=blend(theme.muted, theme.panel, 0.3)
             )
-    points = [(lanes.left, y + half)]
-    for at, ms in calls.slowest(times.start, min(times.end, times.now), int((lanes.right - lanes.left) / 3)):
-        x, top = times.x(at), y + half - 2 * half * _height(ms)
+    points = [(layout.left, y + half)]
+    for ts, ms in calls.peak_latencies(
+        scale.start, min(scale.end, scale.now), int((layout.right - layout.left) / 3)
+    ):
+        x, top = scale.time_to_x(ts), y + half - 2 * half * _latency_bar_height(ms)
         points += [(x, y + half), (x, top), (x, y + half)]
-    points.append((times.x(times.now), y + half))
+    points.append((scale.time_to_x(scale.now), y + half))
     yield Line("answers", tuple(points), theme.timer, 2, layer=Layer.NODES)
 
 
-def _height(ms: float) -> float:
+def _latency_bar_height(ms: float) -> float:
     """Return a latency bar's height as a fraction of its lane: 0.2 at 1 ms, plus 0.2 per factor of ten, up to 10 s."""
     return min(1.0, max(0.1, 0.2 + 0.2 * math.log10(max(ms, 0.001))))
 
 
-def _axis(context: RenderContext, times: Times) -> Iterator[Shape]:
-    lanes = times.strip
-    zero = context.present.zero if context.present.zero is not None else times.start
-    for moment, words in ticks(times.start, times.end, zero, (lanes.right - lanes.left) / TICK_PX):
-        x = times.x(moment)
-        if lanes.left <= x <= lanes.right - 14:
-            yield Text(f"tick {words}", x, lanes.axis, words, context.theme.muted, "mono", "center")
+def _draw_time_axis(context: RenderContext, scale: TimeScale) -> Iterator[Shape]:
+    layout = scale.layout
+    zero = context.latest_model.start_time if context.latest_model.start_time is not None else scale.start
+    for ts, label in axis_ticks(scale.start, scale.end, zero, (layout.right - layout.left) / TICK_SPACING_PX):
+        x = scale.time_to_x(ts)
+        if layout.left <= x <= layout.right - 14:
+            yield Text(f"tick {label}", x, layout.axis_y, label, context.theme.muted, "mono", "center")
 
 
-def _shown(context: RenderContext, times: Times) -> Iterator[Shape]:
+def _draw_playhead(context: RenderContext, scale: TimeScale) -> Iterator[Shape]:
     """Draw the playhead at the displayed time and, if that is in the past, a dashed line at the present."""
-    lanes, ink = times.strip, context.theme.ink
-    x = round(times.x(context.model.now))
-    bottom = lanes.top + lanes.rows * lanes.pitch + 2
-    if not context.is_present and times.now <= times.end:
-        end = round(times.x(times.now))
-        yield Line("present", ((end, lanes.top - 4), (end, bottom)), context.theme.live, 1, (3, 3), Layer.TOP)
-    yield Line("now", ((x, lanes.top - 4), (x, bottom)), ink, 2, layer=Layer.TOP)
-    yield Polygon("now head", x, lanes.top - 5, ((-6, -4), (6, -4), (0, 4)), fill=ink, layer=Layer.TOP)
+    layout, ink = scale.layout, context.theme.ink
+    x = round(scale.time_to_x(context.model.now))
+    bottom = layout.top + layout.rows * layout.row_pitch + 2
+    if not context.shows_latest and scale.now <= scale.end:
+        end = round(scale.time_to_x(scale.now))
+        yield Line(
+            "present", ((end, layout.top - 4), (end, bottom)), context.theme.success, 1, (3, 3), Layer.TOP
+        )
+    yield Line("now", ((x, layout.top - 4), (x, bottom)), ink, 2, layer=Layer.TOP)
+    yield Polygon("now head", x, layout.top - 5, ((-6, -4), (6, -4), (0, 4)), fill=ink, layer=Layer.TOP)
 
 
-def ticks(start: float, end: float, zero: float, most: float) -> Iterator[tuple[float, str]]:
+def axis_ticks(start: float, end: float, zero: float, max_ticks: float) -> Iterator[tuple[float, str]]:
     """Yield (time, label) for about `max_ticks` or fewer round times. Labels count the seconds since `zero`."""
-    step = nice_step((end - start) / max(2.0, most))
+    step = round_tick_interval((end - start) / max(2.0, max_ticks))
     decimals = max(0, math.ceil(-math.log10(step)))
     for tick in range(max(0, math.ceil((start - zero) / step)), math.floor((end - zero) / step) + 1):
         yield zero + tick * step, f"{tick * step:,.{decimals}f} s"
 
 
-def nice_step(wanted: float) -> float:
+def round_tick_interval(min_step_s: float) -> float:
     """Return the smallest round tick interval (1 s, 2 s, 5 s, 10 s and so on) that is at least `min_step_s`."""
-    rounded = next((step for step in STEPS_S if step >= wanted), None)
-    return float(rounded if rounded is not None else math.ceil(wanted / 86400) * 86400)
+    rounded = next((step for step in TICK_INTERVALS_S if step >= min_step_s), None)
+    return float(rounded if rounded is not None else math.ceil(min_step_s / 86400) * 86400)

@@ -4,20 +4,20 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
 from glassraft.events import Event
-from glassraft.gui.state.event_history import Thing
+from glassraft.gui.state.event_history import TimedItem
 
 
 @dataclass(slots=True)
-class Arrow:
+class MessageArrow:
     """One message in the space-time diagram. Times are in seconds, and clocks are Lamport clocks."""
 
     event: Event
     """The message's `send` or `receive` event. Both contain its kind and its fields."""
     src: int
     dst: int
-    sent: float
+    sent_at: float
     sent_clock: int
-    ended: float | None = None
+    ended_at: float | None = None
     """The time at which the message was received or lost, or None while it is in flight."""
     received_clock: int | None = None
     """The receiver's Lamport clock on receipt, or None if the message was not received."""
@@ -25,36 +25,36 @@ class Arrow:
     @property
     def is_lost(self) -> bool:
         """Whether the sender reported the message as lost."""
-        return self.ended is not None and self.received_clock is None
+        return self.ended_at is not None and self.received_clock is None
 
 
-def arrows(things: Iterable[Thing]) -> Mapping[str, Arrow]:
+def build_arrows(items: Iterable[TimedItem]) -> Mapping[str, MessageArrow]:
     """Return an arrow for each message that is sent or received in `items`, by message ID."""
-    found: dict[str, Arrow] = {}
-    for at, event in things:
+    found: dict[str, MessageArrow] = {}
+    for at, event in items:
         if not isinstance(event, dict) or event["event"] not in ("send", "receive", "lost"):
             continue
         id, node, clock = event["id"], event["node"], event["clock"]
         if event["event"] == "send":
-            found[id] = Arrow(event, node, event["to"], at, clock)
+            found[id] = MessageArrow(event, node, event["to"], at, clock)
         elif event["event"] == "receive":
             known = found.get(id)  # The sender may have been killed before it wrote the `send` event.
-            sent = min(at, event["sent_ts"]) if known is None else known.sent
-            found[id] = Arrow(event, event["from"], node, sent, event["sent"], at, clock)
-        elif id in found and found[id].ended is None:
-            found[id].ended = at
+            sent = min(at, event["sent_ts"]) if known is None else known.sent_at
+            found[id] = MessageArrow(event, event["from"], node, sent, event["sent"], at, clock)
+        elif id in found and found[id].ended_at is None:
+            found[id].ended_at = at
     return found
 
 
-def led_to(node: int, clock: int, messages: Iterable[Arrow]) -> Mapping[int, int]:
+def causal_past(node: int, clock: int, messages: Iterable[MessageArrow]) -> Mapping[int, int]:
     """Return, for each node, the Lamport clock of its last event that happened before the given event.
 
     The causal past consists of the node's own earlier events and, transitively, of everything that the senders of
     its received messages did before sending them.
     """
     last = {node: clock}
-    received = [each for each in messages if each.received_clock is not None]
-    for each in sorted(received, key=lambda each: each.received_clock or 0, reverse=True):
-        if (each.received_clock or 0) <= last.get(each.dst, 0):
-            last[each.src] = max(last.get(each.src, 0), each.sent_clock)
+    received = [arrow for arrow in messages if arrow.received_clock is not None]
+    for arrow in sorted(received, key=lambda arrow: arrow.received_clock or 0, reverse=True):
+        if (arrow.received_clock or 0) <= last.get(arrow.dst, 0):
+            last[arrow.src] = max(last.get(arrow.src, 0), arrow.sent_clock)
     return last

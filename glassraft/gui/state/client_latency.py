@@ -10,16 +10,16 @@ from typing import Final
 
 from glassraft.events import Event
 
-SLOT_S: Final = 0.1
-SLOTS_KEPT: Final = 36_000
+BUCKET_S: Final = 0.1
+MAX_BUCKETS: Final = 36_000
 """Number of latency buckets to retain, which covers one hour."""
 
-OUTAGES_KEPT: Final = 1000
+MAX_OUTAGES: Final = 1000
 
-ASKS_AGAIN_S: Final = 2.0
+MAX_RETRY_GAP_S: Final = 2.0
 """Upper bound on a rejected client's retry delay. After a longer gap, no client is assumed to be waiting."""
 
-NOT_SERVED: Final = frozenset(
+UNAVAILABLE_FAULTS: Final = frozenset(
     ("not_leader", "no_quorum", "outcome_unknown", "timeout", "busy", "shutting_down")
 )
 """RPC faults that reflect the cluster's state rather than the request, so that a retry may succeed."""
@@ -34,55 +34,55 @@ class Outage:
     is_over: bool = False
 
 
-class Calls:
+class ClientLatency:
     """Command latencies and outages, computed from `answer` events in chronological order."""
 
     def __init__(self) -> None:
         self.outages: list[Outage] = []
-        self._slots: list[tuple[int, float]] = []
+        self._buckets: list[tuple[int, float]] = []
         """The pairs (bucket number, maximum latency in milliseconds), one for each `BUCKET_S` with a served command."""
 
     def __bool__(self) -> bool:
-        return bool(self._slots or self.outages)
+        return bool(self._buckets or self.outages)
 
-    def take(self, event: Event, at: float) -> None:
+    def record_event(self, event: Event, at: float) -> None:
         ms, outcome = event["ms"], event["outcome"]
         if outcome == "ok" and "index" in event:
-            self._served(at, ms)
-        elif outcome in NOT_SERVED:
-            self._refused(at, ms / 1000)
+            self._record_success(at, ms)
+        elif outcome in UNAVAILABLE_FAULTS:
+            self._record_rejection(at, ms / 1000)
 
-    def _served(self, at: float, ms: float) -> None:
-        slot = int(at / SLOT_S)
-        if self._slots and self._slots[-1][0] >= slot:
-            self._slots[-1] = self._slots[-1][0], max(ms, self._slots[-1][1])
+    def _record_success(self, at: float, ms: float) -> None:
+        bucket = int(at / BUCKET_S)
+        if self._buckets and self._buckets[-1][0] >= bucket:
+            self._buckets[-1] = self._buckets[-1][0], max(ms, self._buckets[-1][1])
         else:
-            self._slots.append((slot, ms))
-            if len(self._slots) > 2 * SLOTS_KEPT:
-                del self._slots[:-SLOTS_KEPT]
+            self._buckets.append((bucket, ms))
+            if len(self._buckets) > 2 * MAX_BUCKETS:
+                del self._buckets[:-MAX_BUCKETS]
         last = self.outages[-1] if self.outages else None
         if last is not None and not last.is_over:
             # Do not extend a brief outage: a client that was only redirected may be long-polling the leader.
-            if at - last.end < ASKS_AGAIN_S and last.end - last.start > SLOT_S:
+            if at - last.end < MAX_RETRY_GAP_S and last.end - last.start > BUCKET_S:
                 last.end = at
             last.is_over = True
 
-    def _refused(self, at: float, took_s: float) -> None:
+    def _record_rejection(self, at: float, duration_s: float) -> None:
         last = self.outages[-1] if self.outages else None
-        if last is not None and not last.is_over and at - took_s - last.end < ASKS_AGAIN_S:
+        if last is not None and not last.is_over and at - duration_s - last.end < MAX_RETRY_GAP_S:
             last.end = at
         else:
-            self.outages.append(Outage(at - took_s, at))
-            del self.outages[:-OUTAGES_KEPT]
+            self.outages.append(Outage(at - duration_s, at))
+            del self.outages[:-MAX_OUTAGES]
 
-    def slowest(self, start: float, end: float, most: int) -> list[tuple[float, float]]:
+    def peak_latencies(self, start: float, end: float, limit: int) -> list[tuple[float, float]]:
         """Return the peak latencies from `start` to `end` as about `limit` or fewer (time, milliseconds) pairs."""
-        together = max(1, math.ceil((end - start) / SLOT_S / most))
+        group_size = max(1, math.ceil((end - start) / BUCKET_S / limit))
         found: dict[int, float] = {}
-        for at in range(bisect_left(self._slots, (int(start / SLOT_S), 0.0)), len(self._slots)):
-            slot, ms = self._slots[at]
-            if slot * SLOT_S > end:
+        for index in range(bisect_left(self._buckets, (int(start / BUCKET_S), 0.0)), len(self._buckets)):
+            bucket, ms = self._buckets[index]
+            if bucket * BUCKET_S > end:
                 break
-            part = slot // together
-            found[part] = max(ms, found.get(part, 0.0))
-        return [((part + 0.5) * together * SLOT_S, ms) for part, ms in found.items()]
+            group = bucket // group_size
+            found[group] = max(ms, found.get(group, 0.0))
+        return [((group + 0.5) * group_size * BUCKET_S, ms) for group, ms in found.items()]

@@ -15,205 +15,216 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final, NamedTuple
 
 from glassraft.events import Event, Fold
-from glassraft.gui.event_sources.base import Overview, Standing
-from glassraft.gui.event_sources.fast_scan import Skimmed
+from glassraft.gui.event_sources.base import NodeStatus, QueueOverview
+from glassraft.gui.event_sources.fast_scan import ScannedBatch
 
 if TYPE_CHECKING:
     from glassraft.gui.state.model import Model
 
-PIECE = 1024
+CHUNK_SIZE = 1024
 """Number of items per chunk. Replaying one chunk takes a few tens of milliseconds."""
 
-PIECES_KEPT = 1000
+MAX_CHUNKS = 1000
 """Maximum number of chunks retained: about 40 MB, which covers over an hour when idle or minutes under load."""
 
-PIECES_AT_HAND = 5
+MAX_CACHED_CHUNKS = 5
 """Number of chunks to cache uncompressed, because a panel reads the same ones again in the next frame."""
 
-LEAD_S = 2.0
+REPLAY_LEAD_IN_S = 2.0
 """Minimum seconds to replay before a target time, so that messages in flight at that time are included."""
 
-ENTRIES_KEPT = 64
+MAX_CHECKPOINT_ENTRIES = 64
 """Number of entries at the end of each log whose details a checkpoint retains."""
 
-FREQUENT: Final = "AppendEntries"
+FREQUENT_MESSAGE_KIND: Final = "AppendEntries"
 """Message kind that checkpoints omit unless in flight. A busy cluster sends thousands, and later ones supersede them.
 """
 
-What = Event | Standing | Overview
+HistoryItem = Event | NodeStatus | QueueOverview
 
 
-class Place(NamedTuple):
+class HistoryPosition(NamedTuple):
     """A position just after a history item: the item's wall-clock time in seconds and its arrival number."""
 
     at: float
     number: int
 
 
-BEGINNING: Final = Place(-math.inf, 0)
+START_POSITION: Final = HistoryPosition(-math.inf, 0)
 
 
-def end_of(moment: float) -> Place:
+def position_after(timestamp: float) -> HistoryPosition:
     """Return the history position after all items up to and including `timestamp`."""
-    return Place(moment, sys.maxsize)
+    return HistoryPosition(timestamp, sys.maxsize)
 
 
-class Thing(NamedTuple):
+class TimedItem(NamedTuple):
     """A history item with its wall-clock time in seconds."""
 
     at: float
-    what: What
+    item: HistoryItem
 
 
-Row = tuple[float, int, What]
+HistoryRow = tuple[float, int, HistoryItem]
 """A history item as (time, arrival number, item)."""
 
-Kept = tuple[float, int, What | Skimmed]
+StoredRow = tuple[float, int, HistoryItem | ScannedBatch]
 """A stored row. It may hold a whole `ScannedBatch` at its first position, which is parsed only on demand."""
 
 
-class Piece(NamedTuple):
+class Chunk(NamedTuple):
     """A sequence of consecutively received items, compressed once full, with a checkpoint of the preceding model.
 
     No item in an earlier chunk is later than `start_time`.
     """
 
-    began: float
-    model: bytes
-    earliest: Place = BEGINNING
-    things: bytes = b""
+    start_time: float
+    checkpoint: bytes
+    earliest: HistoryPosition = START_POSITION
+    compressed_rows: bytes = b""
 
 
 class EventHistory:
     """A bounded store of events, node statuses and queue overviews, ordered by time rather than by arrival."""
 
-    def __init__(self, lead_s: float = LEAD_S) -> None:
+    def __init__(self, lead_in_s: float = REPLAY_LEAD_IN_S) -> None:
         """Create an empty history. A replay starts at least `lead_in_s` seconds before its target time."""
-        self.lead_s = lead_s
-        self.first = self.last = BEGINNING
+        self.lead_in_s = lead_in_s
+        self.first = self.last = START_POSITION
         """The earliest position that can be replayed, and the position after the last item."""
         self._length = 0
-        self._has_forgotten = False
+        self._is_truncated = False
         """Whether a chunk has been discarded. If so, an item that arrives late cannot move `first` back."""
-        self._pieces: list[Piece] = []
-        self._newest: list[Kept] = []
-        self._newest_from = 0
+        self._chunks: list[Chunk] = []
+        self._current_rows: list[StoredRow] = []
+        self._current_chunk_offset = 0
         """Number of items received before the current chunk."""
-        self._unpacked: dict[int, list[Row]] = {}
+        self._chunk_cache: dict[int, list[HistoryRow]] = {}
         """Recently read chunks, keyed by the arrival number of their earliest item."""
 
     @property
-    def begins(self) -> float | None:
+    def start_time(self) -> float | None:
         """The earliest time that can be replayed, or None if the history is empty."""
-        return self.first.at if self._pieces else None
+        return self.first.at if self._chunks else None
 
-    def add(self, at: float, what: What | Skimmed, model: "Model") -> Place:
+    def add(self, at: float, item: HistoryItem | ScannedBatch, model: "Model") -> HistoryPosition:
         """Add an item that is about to be applied to `model`, and return the position after it."""
-        if not self._newest or self._length - self._newest_from >= PIECE:
-            self._begin_piece(max(at, self.last.at), model)
-        place = end = Place(at, self._length + 1)
-        if isinstance(what, Skimmed):
-            place, end = place._replace(at=what.begins), place._replace(number=self._length + what.count)
+        if not self._current_rows or self._length - self._current_chunk_offset >= CHUNK_SIZE:
+            self._start_chunk(max(at, self.last.at), model)
+        position = end = HistoryPosition(at, self._length + 1)
+        if isinstance(item, ScannedBatch):
+            position, end = (
+                position._replace(at=item.first_ts),
+                position._replace(number=self._length + item.count),
+            )
         self._length = end.number
-        if place.number == 1 or (place < self.first and not self._has_forgotten):
-            self.first = place
-        if place > self.last:
-            self._newest.append((*place, what))
+        if position.number == 1 or (position < self.first and not self._is_truncated):
+            self.first = position
+        if position > self.last:
+            self._current_rows.append((*position, item))
         else:  # The item arrived out of order.
-            insort(self._newest, (*place, what))
+            insort(self._current_rows, (*position, item))
         self.last = max(self.last, end)
         return end
 
-    def _begin_piece(self, at: float, model: "Model") -> None:
-        if self._pieces:
-            earliest = self._earliest(len(self._pieces) - 1)
-            self._pieces[-1] = self._pieces[-1]._replace(things=_packed(self._newest), earliest=earliest)
-        self._newest, self._newest_from = [], self._length
-        self._pieces.append(Piece(at, _packed(_lean(model))))
-        if len(self._pieces) > PIECES_KEPT:
-            del self._pieces[0]
-            self._has_forgotten = True
-            self.first = Place(self._pieces[0].began, 0)
+    def _start_chunk(self, at: float, model: "Model") -> None:
+        if self._chunks:
+            earliest = self._earliest_position(len(self._chunks) - 1)
+            self._chunks[-1] = self._chunks[-1]._replace(
+                compressed_rows=_pickle_and_compress(self._current_rows), earliest=earliest
+            )
+        self._current_rows, self._current_chunk_offset = [], self._length
+        self._chunks.append(Chunk(at, _pickle_and_compress(_make_checkpoint(model))))
+        if len(self._chunks) > MAX_CHUNKS:
+            del self._chunks[0]
+            self._is_truncated = True
+            self.first = HistoryPosition(self._chunks[0].start_time, 0)
 
-    def again(self, end: Place) -> "tuple[Model, list[Thing]]":
+    def load_checkpoint(self, end: HistoryPosition) -> "tuple[Model, list[TimedItem]]":
         """Return a checkpoint from at least `lead_in_s` before `end` if possible, and the items to replay up to
         `end`.
         """
-        number = max(0, bisect_right(self._pieces, end.at - self.lead_s, key=_began) - 1)
-        model: Model = pickle.loads(zlib.decompress(self._pieces[number].model))
-        return model, self._found(number, BEGINNING, end)
+        number = max(0, bisect_right(self._chunks, end.at - self.lead_in_s, key=_chunk_start_time) - 1)
+        model: Model = pickle.loads(zlib.decompress(self._chunks[number].checkpoint))
+        return model, self._find_items(number, START_POSITION, end)
 
-    def between(self, start: Place, end: Place, most: int = sys.maxsize) -> list[Thing]:
+    def items_between(
+        self, start: HistoryPosition, end: HistoryPosition, limit: int = sys.maxsize
+    ) -> list[TimedItem]:
         """Return the last `limit` items after position `start`, up to and including position `end`."""
-        return self._found(0, start, end, most)
+        return self._find_items(0, start, end, limit)
 
-    def _found(self, first: int, start: Place, end: Place, most: int = sys.maxsize) -> list[Thing]:
+    def _find_items(
+        self, first: int, start: HistoryPosition, end: HistoryPosition, limit: int = sys.maxsize
+    ) -> list[TimedItem]:
         """Return the last `limit` items in (`start`, `end`], searching the chunks from index `first` onwards."""
-        after, behind = (start.at, start.number + 1), (end.at, end.number + 1)
-        found: list[Row] = []
-        for number in range(len(self._pieces) - 1, first - 1, -1):
-            is_over = number + 1 < len(self._pieces) and self._pieces[number + 1].began < start.at
-            if is_over or len(found) >= most:
+        lower, upper = (start.at, start.number + 1), (end.at, end.number + 1)
+        found: list[HistoryRow] = []
+        for number in range(len(self._chunks) - 1, first - 1, -1):
+            is_before_start = (
+                number + 1 < len(self._chunks) and self._chunks[number + 1].start_time < start.at
+            )
+            if is_before_start or len(found) >= limit:
                 break
-            if self._earliest(number) <= end:
-                rows = self._rows(number)
-                found += rows[bisect_left(rows, after) : bisect_left(rows, behind)]
+            if self._earliest_position(number) <= end:
+                rows = self._read_chunk(number)
+                found += rows[bisect_left(rows, lower) : bisect_left(rows, upper)]
         found.sort()
-        return [Thing(at, what) for at, _, what in found[-most:]]
+        return [TimedItem(at, item) for at, _, item in found[-limit:]]
 
-    def _earliest(self, number: int) -> Place:
-        piece = self._pieces[number]
-        return piece.earliest if piece.things else Place(*self._newest[0][:2])
+    def _earliest_position(self, number: int) -> HistoryPosition:
+        chunk = self._chunks[number]
+        return chunk.earliest if chunk.compressed_rows else HistoryPosition(*self._current_rows[0][:2])
 
-    def _rows(self, number: int) -> list[Row]:
-        piece = self._pieces[number]
-        if not piece.things:
-            return _all_read(self._newest)
-        key = piece.earliest.number
-        found = self._unpacked.pop(key, None)
+    def _read_chunk(self, number: int) -> list[HistoryRow]:
+        chunk = self._chunks[number]
+        if not chunk.compressed_rows:
+            return _expand_scanned_batches(self._current_rows)
+        key = chunk.earliest.number
+        found = self._chunk_cache.pop(key, None)
         if found is None:
-            found = _all_read(pickle.loads(zlib.decompress(piece.things)))
-            if len(self._unpacked) >= PIECES_AT_HAND:
-                del self._unpacked[next(iter(self._unpacked))]
-        self._unpacked[key] = found
+            found = _expand_scanned_batches(pickle.loads(zlib.decompress(chunk.compressed_rows)))
+            if len(self._chunk_cache) >= MAX_CACHED_CHUNKS:
+                del self._chunk_cache[next(iter(self._chunk_cache))]
+        self._chunk_cache[key] = found
         return found
 
 
-def _all_read(kept: list[Kept]) -> list[Row]:
-    rows: list[Row] = []
-    for at, first, what in kept:
-        if isinstance(what, Skimmed):
+def _expand_scanned_batches(stored: list[StoredRow]) -> list[HistoryRow]:
+    rows: list[HistoryRow] = []
+    for at, first, item in stored:
+        if isinstance(item, ScannedBatch):
             rows += [
-                (event["ts"], number, event) for number, event in enumerate(json.loads(what.text), first)
+                (event["ts"], number, event) for number, event in enumerate(json.loads(item.text), first)
             ]
         else:
-            rows.append((at, first, what))
+            rows.append((at, first, item))
     return sorted(rows)
 
 
-def _began(piece: Piece) -> float:
-    return piece.began
+def _chunk_start_time(chunk: Chunk) -> float:
+    return chunk.start_time
 
 
-def _packed(what: Any) -> bytes:
-    return zlib.compress(pickle.dumps(what, pickle.HIGHEST_PROTOCOL), 1)
+def _pickle_and_compress(value: Any) -> bytes:
+    return zlib.compress(pickle.dumps(value, pickle.HIGHEST_PROTOCOL), 1)
 
 
-def _lean(model: "Model") -> "Model":
+def _make_checkpoint(model: "Model") -> "Model":
     """Return a copy of the model with only the state needed to replay later events. It takes a few kilobytes."""
-    lean = copy(model)
-    lean.forget_past()
-    fold = lean.fold = Fold()
+    checkpoint = copy(model)
+    checkpoint.strip_for_checkpoint()
+    fold = checkpoint.fold = Fold()
     for id, node in model.fold.nodes.items():
         last = node.last_index
-        indexes = range(last - ENTRIES_KEPT + 1, last + 1)
+        indexes = range(last - MAX_CHECKPOINT_ENTRIES + 1, last + 1)
         recent = {index: node.recent[index] for index in indexes if index in node.recent}
         fold.nodes[id] = replace(node, recent=recent)
     kept = []
     for flight in reversed(model.fold.messages.values()):
-        if flight.sent_ts < model.now - LEAD_S:
+        if flight.sent_ts < model.now - REPLAY_LEAD_IN_S:
             break
-        if flight.under_way or not flight.kind.startswith(FREQUENT):
+        if flight.under_way or not flight.kind.startswith(FREQUENT_MESSAGE_KIND):
             kept.append((flight.id, flight))
     fold.messages.update(reversed(kept))
-    return lean
+    return checkpoint

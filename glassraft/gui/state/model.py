@@ -15,41 +15,41 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from glassraft.events import Event, Flight, Fold, Invariants, NodeFold
-from glassraft.events.link_faults import WHOLE, LinkFault
-from glassraft.gui.event_sources.base import Item, Overview, Standing
-from glassraft.gui.event_sources.end_of_run import Endings
-from glassraft.gui.event_sources.fast_scan import Skimmed, gist
-from glassraft.gui.event_sources.reorder_buffer import Arrivals
-from glassraft.gui.narration.narrator import Narrator, Sentence, insert
-from glassraft.gui.state.client_latency import Calls
-from glassraft.gui.state.event_history import BEGINNING, end_of
-from glassraft.gui.state.metrics import Measures
-from glassraft.gui.state.role_timeline import Lane
-from glassraft.gui.state.traffic import Traffic
+from glassraft.events import Event, Fold, InvariantChecker, MessageRecord, ReplayedNode
+from glassraft.events.link_faults import NO_FAULT, LinkFault
+from glassraft.gui.event_sources.base import NodeStatus, QueueOverview, SourceItem
+from glassraft.gui.event_sources.end_of_run import DownNodeDetector
+from glassraft.gui.event_sources.fast_scan import ScannedBatch, summarise_batch
+from glassraft.gui.event_sources.reorder_buffer import ReorderBuffer
+from glassraft.gui.narration.narrator import Narrator, Sentence, insert_sentence
+from glassraft.gui.state.client_latency import ClientLatency
+from glassraft.gui.state.event_history import START_POSITION, position_after
+from glassraft.gui.state.metrics import Metrics
+from glassraft.gui.state.role_timeline import RoleTimeline
+from glassraft.gui.state.traffic import MessageAnimator
 
 if TYPE_CHECKING:
-    from glassraft.gui.state.event_history import EventHistory, What
+    from glassraft.gui.state.event_history import EventHistory, HistoryItem
 
-DELAY_S = 0.18
-SETTLE_S = 0.4
+DISPLAY_DELAY_S = 0.18
+STARTUP_DELAY_S = 0.4
 """Seconds to wait at startup for all responsive nodes, so that their earlier events are applied in order."""
 
 MAX_SENTENCES = 2000
-HURRY_ABOVE = 4000
+MAX_ANIMATED_BACKLOG = 4000
 """Number of buffered events of a node above which its messages are not animated."""
 
-FOLLOWED_S = 1.0
+MAX_ANIMATED_AGE_S = 1.0
 """Maximum age of a message that is still animated."""
 
-BUDGET_S = 0.008
+REPLAY_BUDGET_S = 0.008
 """Default CPU time that one call of `Model.advance` spends on replaying events."""
 
-CATCH_UP_S = 0.05
+CATCH_UP_STEP_S = 0.05
 """Seconds by which a lagging model advances per step, so that each frame shows a consistent past state."""
 
-_MESSAGES = frozenset(("send", "receive", "lost"))
-_LOOK_EVERY = 64
+_MESSAGE_EVENTS = frozenset(("send", "receive", "lost"))
+_EVENTS_PER_DEADLINE_CHECK = 64
 
 
 class Model:
@@ -57,33 +57,33 @@ class Model:
 
     def __init__(self, members: Sequence[int], history: "EventHistory | None" = None) -> None:
         self._history = history
-        self._position = BEGINNING
+        self._position = START_POSITION
         """The position in the event history of the item that is being applied."""
         self._members = self.voters = tuple(members)
         self._members_term = 0
         """The term of the leader that reported the current members, or 0 if no leader has."""
         self.fold = Fold()
-        self.invariants: Invariants | None = Invariants()
+        self.invariants: InvariantChecker | None = InvariantChecker()
         """The invariant checker. None in a past model, whose events the present model has already checked."""
-        self.alarms: list[Sentence] = []
+        self.violations: list[Sentence] = []
         """The sentences that report invariant violations. They are never discarded."""
-        self.lanes: dict[int, Lane] = {id: Lane() for id in members}
-        self.calls = Calls()
-        self.traffic = Traffic()
-        self.measures = Measures()
+        self.timelines: dict[int, RoleTimeline] = {id: RoleTimeline() for id in members}
+        self.client_latency = ClientLatency()
+        self.traffic = MessageAnimator()
+        self.metrics = Metrics()
         self.sentences: deque[Sentence] = deque(maxlen=MAX_SENTENCES)
-        self.standings: dict[int, Standing] = {}
-        self.now = self._due = self._advanced_at = 0.0
-        self.zero: float | None = None
+        self.statuses: dict[int, NodeStatus] = {}
+        self.now = self._target_time = self._advanced_at = 0.0
+        self.start_time: float | None = None
         self.version = 0
         """A counter that increases whenever anything but the time changes."""
         self._narrator = Narrator()
-        self._arrivals = Arrivals()
-        self._endings = Endings()
-        self._reached: dict[int, float] = {}
+        self._buffer = ReorderBuffer()
+        self._down_detector = DownNodeDetector()
+        self._last_active: dict[int, float] = {}
         """The time of each node's last known activity, from its own events or from messages that others received."""
-        self._begun: float | None = None
-        self._longest_timer = 0.0
+        self._first_advance_at: float | None = None
+        self._max_election_timeout_s = 0.0
 
     @property
     def ids(self) -> tuple[int, ...]:
@@ -91,9 +91,11 @@ class Model:
         return tuple(sorted({*self._members, *self.fold.nodes}))
 
     @property
-    def leader(self) -> NodeFold | None:
+    def leader(self) -> ReplayedNode | None:
         """The running leader with the highest term, or None."""
-        leaders = [node for node in self.fold.nodes.values() if node.role == "leader" and self.runs(node.id)]
+        leaders = [
+            node for node in self.fold.nodes.values() if node.role == "leader" and self.is_running(node.id)
+        ]
         return max(leaders, key=lambda node: node.term, default=None)
 
     @property
@@ -101,325 +103,345 @@ class Model:
         """The highest commit index on any node. An entry that one node knows to be committed is committed for all."""
         return max((node.commit_index for node in self.fold.nodes.values()), default=0)
 
-    def is_cut_short(self, id: int) -> bool:
+    def has_unreported_entries(self, id: int) -> bool:
         """Return whether a leader that is down appended entries that its events omit but other nodes hold."""
         node = self.node(id)
-        if self.runs(id) or node.role != "leader":
+        if self.is_running(id) or node.role != "leader":
             return False
         return any(other.term_at(node.last_index + 1) == node.term for other in self.fold.nodes.values())
 
     @property
-    def longest_timer_s(self) -> float:
+    def max_election_timeout_s(self) -> float:
         """The longest election timeout seen so far, used as the common scale of all timer arcs."""
-        return self._longest_timer or 1.0
+        return self._max_election_timeout_s or 1.0
 
     @property
-    def behind_s(self) -> float:
+    def lag_s(self) -> float:
         """Seconds by which the model lags behind the received events, in addition to `DISPLAY_DELAY_S`."""
-        oldest = self._arrivals.oldest
-        return 0.0 if oldest is None else max(0.0, self._due - oldest)
+        oldest = self._buffer.oldest_time
+        return 0.0 if oldest is None else max(0.0, self._target_time - oldest)
 
-    def node(self, id: int) -> NodeFold:
+    def node(self, id: int) -> ReplayedNode:
         """Return a node's replayed state, which is empty if the node has no events yet."""
-        return self.fold.nodes.get(id) or NodeFold(id)
+        return self.fold.nodes.get(id) or ReplayedNode(id)
 
-    def state(self, id: int) -> str:
+    def node_state(self, id: int) -> str:
         """Return a node's state: running, killed, stopped, paused, unreachable, down, unknown or outside (removed)."""
         if self._members_term and id not in self._members:
             return "outside"
-        node, standing = self.node(id), self.standings.get(id)
-        met = standing.state if standing else "running"
-        if met == "silent":
+        node, status = self.node(id), self.statuses.get(id)
+        connection = status.state if status else "running"
+        if connection == "silent":
             return "paused"
-        if met == "unreachable":
+        if connection == "unreachable":
             return "unreachable"
         if node.last_seq and not node.alive:
             return "stopped"
-        if met == "refusing":
+        if connection == "refusing":
             return "killed" if node.last_seq else "down"
         return "running" if node.alive else "unknown"
 
-    def runs(self, id: int) -> bool:
-        return self.state(id) == "running"
+    def is_running(self, id: int) -> bool:
+        return self.node_state(id) == "running"
 
-    def is_cut(self, one: int, other: int) -> bool:
+    def is_link_cut(self, one: int, other: int) -> bool:
         """Return whether fault injection has cut the link between two nodes in both directions."""
-        return self.way(one, other).is_cut and self.way(other, one).is_cut
+        return self.link_fault(one, other).is_cut and self.link_fault(other, one).is_cut
 
-    def is_disturbed(self, one: int, other: int) -> bool:
+    def has_link_fault(self, one: int, other: int) -> bool:
         """Return whether a fault is injected on the link between two nodes in either direction."""
-        return self.way(one, other) != WHOLE or self.way(other, one) != WHOLE
+        return self.link_fault(one, other) != NO_FAULT or self.link_fault(other, one) != NO_FAULT
 
-    def way(self, src: int, dst: int) -> LinkFault:
+    def link_fault(self, src: int, dst: int) -> LinkFault:
         """Return the fault injected on messages from `src` to `dst`, combining the worst settings of both nodes."""
         ends = [id for id in (src, dst) if (src, dst) in self.node(id).ways]
-        ways = [self.node(id).ways[src, dst] for id in ends if self.state(id) in ("running", "paused")]
-        return LinkFault(*map(max, zip(*ways, strict=True))) if ways else WHOLE
+        faults = [self.node(id).ways[src, dst] for id in ends if self.node_state(id) in ("running", "paused")]
+        return LinkFault(*map(max, zip(*faults, strict=True))) if faults else NO_FAULT
 
-    def links_of(self, id: int) -> list[tuple[int, int]]:
+    def node_links(self, id: int) -> list[tuple[int, int]]:
         """Return a node's links to other members, except links with both ends down, which cannot be configured."""
-        there = [other for other in self.ids if other != id and self.state(other) != "outside"]
-        runs = self.state(id) in ("running", "paused")
-        return [(id, other) for other in there if runs or self.state(other) in ("running", "paused")]
+        others = [other for other in self.ids if other != id and self.node_state(other) != "outside"]
+        is_up = self.node_state(id) in ("running", "paused")
+        return [(id, other) for other in others if is_up or self.node_state(other) in ("running", "paused")]
 
-    def last_heard_s(self, id: int) -> float | None:
+    def seconds_since_activity(self, id: int) -> float | None:
         """Return the seconds since a node's last known activity, or None if it has had none."""
-        heard = self._reached.get(id)
-        return None if heard is None else max(0.0, self.now - heard)
+        last_active = self._last_active.get(id)
+        return None if last_active is None else max(0.0, self.now - last_active)
 
-    def put(self, items: Iterable[Item]) -> None:
+    def enqueue(self, items: Iterable[SourceItem]) -> None:
         """Accept items from a source. Queue overviews apply immediately; other items are buffered until due."""
         for item in items:
-            if isinstance(item, Overview):
-                self.happens(self.now, item, following=False)
+            if isinstance(item, QueueOverview):
+                self.apply_item(self.now, item, animate=False)
             else:
-                self._arrivals.put(item)
+                self._buffer.put(item)
 
-    def advance(self, wall: float, budget_s: float = BUDGET_S) -> None:
+    def advance(self, wall_time: float, budget_s: float = REPLAY_BUDGET_S) -> None:
         """Apply the buffered items up to `wall_time` minus the display delay, using at most `budget_s` of CPU time.
 
         The budget counts only this thread's CPU time, because otherwise the model would never catch up on a busy
         host.
         """
-        if self._begun is None:
-            self._begun = wall
-        if wall < self._begun + SETTLE_S:
+        if self._first_advance_at is None:
+            self._first_advance_at = wall_time
+        if wall_time < self._first_advance_at + STARTUP_DELAY_S:
             return
-        self._due = max(self.now, wall - DELAY_S)
+        self._target_time = max(self.now, wall_time - DISPLAY_DELAY_S)
         deadline = time.thread_time() + budget_s
         is_late = True
         while is_late:
-            oldest = self._arrivals.oldest
-            is_late = oldest is not None and oldest < self._due - FOLLOWED_S
-            self.now = max(self.now, oldest + CATCH_UP_S if is_late and oldest is not None else self._due)
-            if not self._take_what_is_due(deadline) or time.thread_time() > deadline:
+            oldest = self._buffer.oldest_time
+            is_late = oldest is not None and oldest < self._target_time - MAX_ANIMATED_AGE_S
+            self.now = max(
+                self.now, oldest + CATCH_UP_STEP_S if is_late and oldest is not None else self._target_time
+            )
+            if not self._apply_due_items(deadline) or time.thread_time() > deadline:
                 break
         self.traffic.advance(self.now)
-        self._tell(self._narrator.due(self.now))
+        self._add_sentences(self._narrator.flush_overdue(self.now))
 
     @property
-    def has_more(self) -> bool:
+    def has_due_items(self) -> bool:
         """Whether any buffered item is due but has not been applied."""
-        oldest = self._arrivals.oldest
-        return oldest is not None and oldest <= self._due
+        oldest = self._buffer.oldest_time
+        return oldest is not None and oldest <= self._target_time
 
-    def _take_what_is_due(self, deadline: float) -> bool:
+    def _apply_due_items(self, deadline: float) -> bool:
         """Apply the buffered items up to `now`. Return False if the deadline passed first."""
         done = 0
-        while (arrived := self._arrivals.next(self.now)) is not None:
-            (at, what), behind = arrived
-            if isinstance(what, Standing) and self._has_gone(what) and not self._is_paused(what.node):
-                at = self._reached.get(what.node, at)  # A kill is detected late, so backdate it.
-                what = replace(what, since=at)
-            self.happens(at, what, following=at > self._due - FOLLOWED_S and behind < HURRY_ABOVE)
+        while (popped := self._buffer.pop_due(self.now)) is not None:
+            (at, item), backlog = popped
+            if isinstance(item, NodeStatus) and self._indicates_kill(item) and not self._is_paused(item.node):
+                at = self._last_active.get(item.node, at)  # A kill is detected late, so backdate it.
+                item = replace(item, since=at)
+            self.apply_item(
+                at,
+                item,
+                animate=at > self._target_time - MAX_ANIMATED_AGE_S and backlog < MAX_ANIMATED_BACKLOG,
+            )
             done += 1
-            if done % _LOOK_EVERY == 0 and time.thread_time() > deadline:
+            if done % _EVENTS_PER_DEADLINE_CHECK == 0 and time.thread_time() > deadline:
                 return False
         return True
 
-    def load(self, events: Iterator[Event], budget_s: float = 0.04) -> bool:
+    def load_events(self, events: Iterator[Event], budget_s: float = 0.04) -> bool:
         """Replay a recorded run's events for up to `budget_s`. Return True once `now` is the end of the run."""
         deadline = time.perf_counter() + budget_s
         for count, event in enumerate(events, start=1):
-            at = self._arrivals.time_of(event)
+            at = self._buffer.assign_time(event)
             self.now = max(self.now, at)
-            self.happens(at, event, following=False)
-            self._endings.take(event)
-            if count % _LOOK_EVERY == 0 and time.perf_counter() > deadline:
+            self.apply_item(at, event, animate=False)
+            self._down_detector.record_event(event)
+            if count % _EVENTS_PER_DEADLINE_CHECK == 0 and time.perf_counter() > deadline:
                 return False
-        self._tell(self._narrator.rest())
-        for id, since in self._reached.items():
-            if self.runs(id) and self._endings.was_gone(id, self.now - since):
-                self.happens(since, Standing(id, "refusing", since), following=False)
+        self._add_sentences(self._narrator.flush())
+        for id, since in self._last_active.items():
+            if self.is_running(id) and self._down_detector.was_down(id, self.now - since):
+                self.apply_item(since, NodeStatus(id, "refusing", since), animate=False)
         return True
 
-    def go_on(self, events: Iterable[Event], standings: Iterable[Standing]) -> None:
+    def apply_step(self, events: Iterable[Event], statuses: Iterable[NodeStatus]) -> None:
         """Apply the events and node statuses of one playground step, and finalise the sentences that describe them."""
         for event in events:
             self.now = max(self.now, event["ts"])
-            self.happens(event["ts"], event, following=True)
-        for standing in standings:
-            self.happens(self.now, standing, following=True)
-        self._tell(self._narrator.rest())
-        self.end_sentences()
+            self.apply_item(event["ts"], event, animate=True)
+        for status in statuses:
+            self.apply_item(self.now, status, animate=True)
+        self._add_sentences(self._narrator.flush())
+        self.finalise_sentences()
 
-    def happens(self, at: float, what: "What | Skimmed", *, following: bool) -> None:
+    def apply_item(self, at: float, item: "HistoryItem | ScannedBatch", *, animate: bool) -> None:
         """Record and apply one item that occurred at time `at`. Messages are animated only if `animate` is True."""
         # There is no state to return to before the first timestamp.
         if self._history is not None and self.now:
-            self._position = self._history.add(at, what, self)
-        if isinstance(what, Standing):
-            self._stands(what)
-        elif isinstance(what, Overview):
-            self.measures.overview(what)
+            self._position = self._history.add(at, item, self)
+        if isinstance(item, NodeStatus):
+            self._apply_status(item)
+        elif isinstance(item, QueueOverview):
+            self.metrics.record_overview(item)
             self.version += 1
-        elif isinstance(what, Skimmed):
-            self._glance_at(what)
+        elif isinstance(item, ScannedBatch):
+            self._apply_scanned_batch(item)
         else:
-            self._apply(what, at, following=following)
+            self._apply_event(item, at, animate=animate)
 
-    def _glance_at(self, skimmed: Skimmed) -> None:
-        self.traffic.glides.clear()  # The scan does not reveal whether these messages arrived.
+    def _apply_scanned_batch(self, batch: ScannedBatch) -> None:
+        self.traffic.animations.clear()  # The scan does not reveal whether these messages arrived.
         if self.invariants is not None:
-            self.invariants.go_on_at(skimmed.node, skimmed.seq)
-        for event in gist(skimmed, self.node(skimmed.node)):
-            self._apply(event, skimmed.ends, following=True)
+            self.invariants.go_on_at(batch.node, batch.seq)
+        for event in summarise_batch(batch, self.node(batch.node)):
+            self._apply_event(event, batch.last_ts, animate=True)
 
-    def stand_at(self, moment: float) -> None:
+    def set_time(self, timestamp: float) -> None:
         """Set the displayed time. All items up to `timestamp` must already have been applied."""
-        self.now = moment
-        self.traffic.advance(moment)
+        self.now = timestamp
+        self.traffic.advance(timestamp)
 
-    def forget_past(self) -> None:
+    def strip_for_checkpoint(self) -> None:
         """Discard the history, timelines, narration and animations, which replaying later events does not need."""
         self._history = self.invariants = None
-        self.lanes, self.sentences, self.alarms = {}, deque(maxlen=0), []
-        self.calls = Calls()
-        self.traffic, self._narrator = Traffic(), Narrator()
-        self._arrivals = Arrivals()
+        self.timelines, self.sentences, self.violations = {}, deque(maxlen=0), []
+        self.client_latency = ClientLatency()
+        self.traffic, self._narrator = MessageAnimator(), Narrator()
+        self._buffer = ReorderBuffer()
 
-    def _apply(self, event: Event, at: float, *, following: bool) -> None:
+    def _apply_event(self, event: Event, at: float, *, animate: bool) -> None:
         id, name = event["node"], event["event"]
-        if self.zero is None or at < self.zero:  # A node that is contacted later may report earlier events.
-            self.zero = at
+        if (
+            self.start_time is None or at < self.start_time
+        ):  # A node that is contacted later may report earlier events.
+            self.start_time = at
         if "pid" in event:
-            self._lives(id, event, at)
-        elif (standing := self.standings.get(id)) and standing.state == "silent" and at > standing.since:
-            self._stands(Standing(id, "running", at))  # Polling would detect this only later.
-        self._reached[id] = at
+            self._detect_restart(id, event, at)
+        elif (status := self.statuses.get(id)) and status.state == "silent" and at > status.since:
+            self._apply_status(NodeStatus(id, "running", at))  # Polling would detect this only later.
+        self._last_active[id] = at
         # The sender's own event file may end before it sent this message.
-        if name == "receive" and event["from"] in self._reached:
-            self._reached[event["from"]] = max(self._reached[event["from"]], event["sent_ts"])
-        if name in _MESSAGES and not following:
+        if name == "receive" and event["from"] in self._last_active:
+            self._last_active[event["from"]] = max(self._last_active[event["from"]], event["sent_ts"])
+        if name in _MESSAGE_EVENTS and not animate:
             if name != "send" or "why" in event or event["kind"] == "RequestVote":
                 self._narrate(event, at)  # Other messages produce no sentences.
-            self._check(event, at)
+            self._check_invariants(event, at)
             return  # A message event does not change the node's state.
         if (
             name == "answer" and event["outcome"] == "ok"
         ):  # The most frequent event in a busy cluster, so it takes a shortcut.
-            self.calls.take(event, at)
-            self._check(event, at)
+            self.client_latency.record_event(event, at)
+            self._check_invariants(event, at)
             return
-        self._follow(event, name, at, following=following)
+        self._replay_event(event, name, at, animate=animate)
         node = self.fold.nodes.get(id)
         if node is None:
             return
         if name in ("role", "state", "membership"):
-            self._learn_members(node)
+            self._update_members(node)
         if name == "answer":
-            self.calls.take(event, at)
+            self.client_latency.record_event(event, at)
         if name == "timer" and event["kind"] == "election":
-            self._longest_timer = max(self._longest_timer, event["duration"])
-        lane = self.lanes.get(id)
-        if lane is None:
-            lane = self.lanes[id] = Lane()
+            self._max_election_timeout_s = max(self._max_election_timeout_s, event["duration"])
+        timeline = self.timelines.get(id)
+        if timeline is None:
+            timeline = self.timelines[id] = RoleTimeline()
         if name == "stop":
-            lane.ends(at, "stopped")
-        elif node.alive and not self._was_before_pause(id, lane, at):
-            lane.is_now(at, node.term, node.role)
+            timeline.end_span(at, "stopped")
+        elif node.alive and not self._predates_pause(id, timeline, at):
+            timeline.record_role(at, node.term, node.role)
         if name == "role" and event["role"] == "candidate":
-            lane.mark(at, "candidate", event["term"])
+            timeline.add_marker(at, "candidate", event["term"])
 
-    def _follow(self, event: Event, name: str, at: float, *, following: bool) -> None:
+    def _replay_event(self, event: Event, name: str, at: float, *, animate: bool) -> None:
         self._narrate(event, at)
-        self.measures.take(event, self.fold)
+        self.metrics.record_event(event, self.fold)
         self.fold.apply(event)
-        self._check(event, at)
+        self._check_invariants(event, at)
         self.version += 1
-        if following and name in ("send", "lost"):
-            flight: Flight | None = self.fold.messages.get(event["id"])
+        if animate and name in ("send", "lost"):
+            flight: MessageRecord | None = self.fold.messages.get(event["id"])
             if flight is not None:
-                (self.traffic.sent if name == "send" else self.traffic.lost)(flight, self.now)
+                (self.traffic.record_sent if name == "send" else self.traffic.record_lost)(flight, self.now)
 
     def _narrate(self, event: Event, at: float) -> None:
-        for sentence in self._narrator.take(event, self.fold, at, self._position):
-            insert(self.sentences, sentence)
+        for sentence in self._narrator.narrate(event, self.fold, at, self._position):
+            insert_sentence(self.sentences, sentence)
 
-    def end_sentences(self) -> None:
+    def finalise_sentences(self) -> None:
         """Finalise the existing sentences, so that similar later events are not merged into them."""
-        self._narrator.end_sentences()
+        self._narrator.end_burst()
 
-    def _check(self, event: Event, at: float) -> None:
+    def _check_invariants(self, event: Event, at: float) -> None:
         """Check Raft's invariants after an event, and add a sentence for each violation."""
         node = self.fold.nodes.get(event["node"])
         if self.invariants is not None and node is not None:
             for violation in self.invariants.take(event, node):
-                said = replace(self._narrator.alarm(event, violation, at), position=self._position)
-                insert(self.sentences, said)
-                self.alarms.append(said)
+                sentence = replace(
+                    self._narrator.describe_violation(event, violation, at), position=self._position
+                )
+                insert_sentence(self.sentences, sentence)
+                self.violations.append(sentence)
 
-    def _learn_members(self, node: NodeFold) -> None:
+    def _update_members(self, node: ReplayedNode) -> None:
         """Adopt a node's member list if it is the newest leader, or if no leader has reported one yet."""
         term = node.term if node.role == "leader" else 0
         if node.members and term >= self._members_term:
             self._members, self._members_term = (*node.members, *node.learners), term
             self.voters = tuple(node.members)
 
-    def _was_before_pause(self, id: int, lane: Lane, at: float) -> bool:
+    def _predates_pause(self, id: int, timeline: RoleTimeline, at: float) -> bool:
         """Return whether an event predates a node's current pause. Such events arrive only after the node resumes."""
-        return lane.open is not None and lane.open.paused and at <= self.standings[id].since
+        return (
+            timeline.current_span is not None
+            and timeline.current_span.paused
+            and at <= self.statuses[id].since
+        )
 
-    def _lives(self, id: int, event: Event, at: float) -> None:
+    def _detect_restart(self, id: int, event: Event, at: float) -> None:
         """Record a kill if an event comes from a new process and the node's previous process did not stop cleanly."""
-        node, lane, pid = self.fold.nodes.get(id), self.lanes.get(id), event["pid"]
-        if node is None or lane is None or node.pid in (0, pid):
+        node, timeline, pid = self.fold.nodes.get(id), self.timelines.get(id), event["pid"]
+        if node is None or timeline is None or node.pid in (0, pid):
             return
-        if node.alive and lane.open is not None:
-            killed_at = self._reached[id]
-            lane.ends(killed_at, "killed")
+        if node.alive and timeline.current_span is not None:
+            killed_at = self._last_active[id]
+            timeline.end_span(killed_at, "killed")
             text = "was killed; its log stays on disk"
-            self._tell_late(self._narrator.say(killed_at, id, node.term, text, is_turn=True))
+            self._add_backdated_sentence(
+                self._narrator.create_sentence(killed_at, id, node.term, text, is_milestone=True)
+            )
         if event["event"] == "state":  # The `start` event was no longer available.
             text = f"comes up again as process {pid}"
-            self._tell([self._narrator.say(at, id, event["term"], text, position=self._position)])
+            self._add_sentences(
+                [self._narrator.create_sentence(at, id, event["term"], text, position=self._position)]
+            )
 
-    def _stands(self, standing: Standing) -> None:
-        id, was, has_gone = standing.node, self.standings.get(standing.node), self._has_gone(standing)
-        self.standings[id] = standing
-        if (was.state if was else None) == standing.state:
+    def _apply_status(self, status: NodeStatus) -> None:
+        id, previous, was_killed = status.node, self.statuses.get(status.node), self._indicates_kill(status)
+        self.statuses[id] = status
+        if (previous.state if previous else None) == status.state:
             return
         self.version += 1
-        node, lane = self.node(id), self.lanes.setdefault(id, Lane())
-        heard = self._reached.get(id, standing.since)
-        if standing.state == "silent" and lane.open is not None:
-            lane.is_now(heard, node.term, node.role, paused=True)
-            self._say(standing, "is silent: it is paused, or its machine is")
-        elif standing.state == "running" and was is not None and was.state == "silent":
-            if lane.open is not None:
-                lane.is_now(standing.since, node.term, node.role)
-            self._say(standing, "answers again")
-            self._narrator.came_back(id)
-        elif has_gone:
-            lane.ends(standing.since, "killed")
-            self._say(standing, "was killed; its log stays on disk")
-        elif standing.state == "unreachable":
-            self._say(standing, f"cannot be reached: {standing.why or 'no way to it'}")
-        elif standing.state == "closed":
-            self._say(standing, f"tells nothing: {standing.why}")
+        node, timeline = self.node(id), self.timelines.setdefault(id, RoleTimeline())
+        last_active = self._last_active.get(id, status.since)
+        if status.state == "silent" and timeline.current_span is not None:
+            timeline.record_role(last_active, node.term, node.role, paused=True)
+            self._narrate_status(status, "is silent: it is paused, or its machine is")
+        elif status.state == "running" and previous is not None and previous.state == "silent":
+            if timeline.current_span is not None:
+                timeline.record_role(status.since, node.term, node.role)
+            self._narrate_status(status, "answers again")
+            self._narrator.on_node_returned(id)
+        elif was_killed:
+            timeline.end_span(status.since, "killed")
+            self._narrate_status(status, "was killed; its log stays on disk")
+        elif status.state == "unreachable":
+            self._narrate_status(status, f"cannot be reached: {status.error or 'no way to it'}")
+        elif status.state == "closed":
+            self._narrate_status(status, f"tells nothing: {status.error}")
 
-    def _say(self, standing: Standing, text: str) -> None:
-        self._tell(self._narrator.rest())
-        term = self.node(standing.node).term
-        said = self._narrator.say(
-            standing.since, standing.node, term, text, is_turn=True, position=self._position
+    def _narrate_status(self, status: NodeStatus, text: str) -> None:
+        self._add_sentences(self._narrator.flush())
+        term = self.node(status.node).term
+        sentence = self._narrator.create_sentence(
+            status.since, status.node, term, text, is_milestone=True, position=self._position
         )
-        insert(self.sentences, said)
+        insert_sentence(self.sentences, sentence)
 
-    def _has_gone(self, standing: Standing) -> bool:
+    def _indicates_kill(self, status: NodeStatus) -> bool:
         """Return whether `status` shows that a running node has been killed."""
-        lane = self.lanes.get(standing.node)
-        runs = self.node(standing.node).alive and lane is not None and lane.open is not None
-        return standing.state == "refusing" and runs
+        timeline = self.timelines.get(status.node)
+        was_running = (
+            self.node(status.node).alive and timeline is not None and timeline.current_span is not None
+        )
+        return status.state == "refusing" and was_running
 
     def _is_paused(self, id: int) -> bool:
-        span = self.lanes[id].open
+        span = self.timelines[id].current_span
         return span is not None and span.paused
 
-    def _tell_late(self, sentence: Sentence) -> None:
+    def _add_backdated_sentence(self, sentence: Sentence) -> None:
         """Insert a sentence about an event that was discovered late, at the history position of that event."""
-        insert(self.sentences, replace(sentence, position=end_of(sentence.ts)))
+        insert_sentence(self.sentences, replace(sentence, position=position_after(sentence.ts)))
 
-    def _tell(self, sentences: Iterable[Sentence]) -> None:
+    def _add_sentences(self, sentences: Iterable[Sentence]) -> None:
         for sentence in sentences:
-            insert(self.sentences, sentence)
+            insert_sentence(self.sentences, sentence)

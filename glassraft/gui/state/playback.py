@@ -6,16 +6,22 @@ The present model continues to receive events while the past is shown.
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Final
 
-from glassraft.gui.event_sources.base import Standing, State
+from glassraft.gui.event_sources.base import ConnectionState, NodeStatus
 from glassraft.gui.narration.narrator import Sentence
-from glassraft.gui.state.event_history import BEGINNING, EventHistory, Place, Thing, end_of
+from glassraft.gui.state.event_history import (
+    START_POSITION,
+    EventHistory,
+    HistoryPosition,
+    TimedItem,
+    position_after,
+)
 from glassraft.gui.state.model import Model
-from glassraft.gui.state.traffic import NOT_KNOWN, Traffic
+from glassraft.gui.state.traffic import NO_ARRIVAL_TIMES, MessageAnimator
 
 SPEEDS: Final = (1.0, 1 / 3, 0.1, 1 / 30, 0.01)
 """Playback speeds as fractions of real time. Slow motion is needed because messages take under a millisecond."""
 
-READING_S: Final = 0.2
+READING_TIME_PER_WORD_S: Final = 0.2
 """Seconds for which playback pauses per word of a scenario's remark, so that the user can read it."""
 
 
@@ -23,17 +29,22 @@ class Playback:
     """The playback position and speed of a window. `model` is the model to draw."""
 
     def __init__(
-        self, present: Model, history: EventHistory, *, live: bool, arrivals: Mapping[str, float] = NOT_KNOWN
+        self,
+        present: Model,
+        history: EventHistory,
+        *,
+        live: bool,
+        arrival_times: Mapping[str, float] = NO_ARRIVAL_TIMES,
     ) -> None:
         """Start at the present. For a recorded scenario, `arrival_times` maps message IDs to their receive times."""
         self.present = present
         self.model = present
-        self.plays = False
+        self.is_playing = False
         self.speed = SPEEDS[0]
         self._history, self._live = history, live
-        self._arrivals = arrivals
-        self._position = BEGINNING
-        self._reading_s = 0.0
+        self._arrival_times = arrival_times
+        self._position = START_POSITION
+        self._reading_pause_s = 0.0
         """Seconds left in the pause for reading the latest remark."""
 
     @property
@@ -44,7 +55,7 @@ class Playback:
     @property
     def is_scenario(self) -> bool:
         """Whether a recorded scenario is shown. Its timers are fired by script commands, not by the clock."""
-        return self._arrivals is not NOT_KNOWN
+        return self._arrival_times is not NO_ARRIVAL_TIMES
 
     def sentences(self) -> Sequence[Sentence]:
         """Return the retained event descriptions up to the displayed time."""
@@ -52,123 +63,129 @@ class Playback:
             return self.present.sentences
         return [each for each in self.present.sentences if each.position <= self._position]
 
-    def broken(self) -> Sequence[str]:
+    def violated_invariants(self) -> Sequence[str]:
         """Return the names of the invariants that were violated up to the displayed time."""
-        alarms = self.present.alarms
-        return [each.broken for each in alarms if self.is_present or each.position <= self._position]
+        violations = self.present.violations
+        return [
+            each.violated_invariant
+            for each in violations
+            if self.is_present or each.position <= self._position
+        ]
 
-    def happened(self, start: float, end: float, most: int) -> list[Thing]:
+    def items_between(self, start: float, end: float, limit: int) -> list[TimedItem]:
         """Return the last `limit` history items between two times. The range may extend past the displayed time."""
-        return self._history.between(end_of(start), end_of(end), most)
+        return self._history.items_between(position_after(start), position_after(end), limit)
 
-    def then(self, position: Place) -> Model:
+    def model_at(self, position: HistoryPosition) -> Model:
         """Return a model of the cluster at a history position, without changing what is displayed."""
-        if self._history.begins is None:
+        if self._history.start_time is None:
             return self.model
-        model, things = self._history.again(position)
-        self._go_on(model, things, position.at)
+        model, items = self._history.load_checkpoint(position)
+        self._replay_items(model, items, position.at)
         return model
 
     # Navigation
 
-    def to_present(self) -> None:
-        self.model, self.plays = self.present, False
+    def go_to_present(self) -> None:
+        self.model, self.is_playing = self.present, False
 
-    def hold(self) -> None:
+    def toggle_pause(self) -> None:
         """Pause or resume playback. At the end of a recorded run, play it from the beginning."""
-        self._reading_s = 0.0
+        self._reading_pause_s = 0.0
         if not self.is_present:
-            self.plays = not self.plays
+            self.is_playing = not self.is_playing
         elif self._live:
-            self.go_to(self.present.now)
+            self.seek(self.present.now)
         else:
-            self.go_to(self._history.begins or self.present.now)
-            self.plays = True
+            self.seek(self._history.start_time or self.present.now)
+            self.is_playing = True
 
-    def go_to(self, moment: float) -> None:
+    def seek(self, timestamp: float) -> None:
         """Pause at a wall-clock time in seconds, or at the nearest time that the history covers."""
-        earliest = self._history.begins
+        earliest = self._history.start_time
         if earliest is None:
             return
-        self.plays = False
-        moment = min(max(moment, earliest), self.present.now)
-        self._show(end_of(moment))
+        self.is_playing = False
+        timestamp = min(max(timestamp, earliest), self.present.now)
+        self._show_position(position_after(timestamp))
 
-    def step(self, by: int, *, turns: bool = False) -> None:
+    def step(self, by: int, *, major_only: bool = False) -> None:
         """Move to the next (`by=1`) or previous (`by=-1`) sentence. With `major_only`, skip all but major events."""
-        if self._history.begins is None:
+        if self._history.start_time is None:
             return
-        here, first = self._history.last if self.is_present else self._position, self._history.first
-        told = {each.position for each in self.present.sentences if each.is_turn or not turns}
-        on = [each for each in told if each > here]
-        back = [each for each in told if first <= each < here]
+        current, first = self._history.last if self.is_present else self._position, self._history.first
+        stops = {each.position for each in self.present.sentences if each.is_milestone or not major_only}
+        later = [each for each in stops if each > current]
+        earlier = [each for each in stops if first <= each < current]
         if by < 0:
-            self._stand_after(max(back, default=first), told)
-        elif on:
-            self._stand_after(min(on), told)
+            self._pause_at(max(earlier, default=first), stops)
+        elif later:
+            self._pause_at(min(later), stops)
         else:
-            self.to_present()
+            self.go_to_present()
 
-    def _stand_after(self, position: Place, told: Collection[Place]) -> None:
+    def _pause_at(self, position: HistoryPosition, stops: Collection[HistoryPosition]) -> None:
         """Pause at `position`, showing only the messages since the preceding position in `stops`."""
-        self.plays = False
-        self._show(position)
-        before = max((each for each in told if each < position), default=self._history.first)
-        self.model.traffic.stand_between(before.at, position.at)
+        self.is_playing = False
+        self._show_position(position)
+        before = max((each for each in stops if each < position), default=self._history.first)
+        self.model.traffic.freeze_at_step(before.at, position.at)
 
-    def slower(self) -> None:
+    def cycle_speed(self) -> None:
         """Switch to the next lower speed, wrapping from the lowest speed to real time."""
         self.speed = SPEEDS[(SPEEDS.index(self.speed) + 1) % len(SPEEDS)]
 
-    def advance(self, passed_s: float) -> None:
+    def advance(self, elapsed_s: float) -> None:
         """Advance playback by `elapsed_s` seconds of real time, unless it is paused."""
-        if not self.plays:
+        if not self.is_playing:
             return
-        if self._reading_s > 0:
-            self._reading_s -= passed_s
+        if self._reading_pause_s > 0:
+            self._reading_pause_s -= elapsed_s
             return
         before = self._position
-        moment = self.model.now + passed_s * self.speed
-        if moment >= self.present.now:
-            self.to_present()
+        timestamp = self.model.now + elapsed_s * self.speed
+        if timestamp >= self.present.now:
+            self.go_to_present()
         else:
-            self._show(end_of(moment))
-            self._reading_s = READING_S * self._words_of_remarks(before)
+            self._show_position(position_after(timestamp))
+            self._reading_pause_s = READING_TIME_PER_WORD_S * self._count_remark_words(before)
 
-    def _words_of_remarks(self, before: Place) -> int:
+    def _count_remark_words(self, before: HistoryPosition) -> int:
         """Count the words in the scenario remarks between `before` and the displayed position."""
         new = (each for each in self.present.sentences if before < each.position <= self._position)
         return sum(len(each.text.split()) for each in new if not each.node)
 
-    def _show(self, position: Place) -> None:
+    def _show_position(self, position: HistoryPosition) -> None:
         """Display the state at a history position, replaying from a checkpoint if it is earlier or far ahead."""
-        self._reading_s = 0.0
+        self._reading_pause_s = 0.0
         model = self.model
         if self.is_present:
-            model.end_sentences()  # Keeps the sentences that are already listed from changing.
-        if self.is_present or position < self._position or position.at > model.now + self._history.lead_s:
-            model, things = self._history.again(position)
-            model.traffic = Traffic(self._arrivals)
+            model.finalise_sentences()  # Keeps the sentences that are already listed from changing.
+        if self.is_present or position < self._position or position.at > model.now + self._history.lead_in_s:
+            model, items = self._history.load_checkpoint(position)
+            model.traffic = MessageAnimator(self._arrival_times)
         else:
-            things = self._history.between(self._position, position)
-        self._go_on(model, things, position.at)
+            items = self._history.items_between(self._position, position)
+        self._replay_items(model, items, position.at)
         self.model, self._position = model, position
 
-    def _go_on(self, model: Model, things: Iterable[Thing], moment: float) -> None:
+    def _replay_items(self, model: Model, items: Iterable[TimedItem], timestamp: float) -> None:
         """Apply `items` to a past model, and set its time to `timestamp`."""
-        for at, what in things:
-            follows = at > moment - self._history.lead_s
-            if follows:
-                model.stand_at(at)
-            model.happens(at, what, following=follows)
-        model.stand_at(moment)
+        for at, item in items:
+            animate = at > timestamp - self._history.lead_in_s
+            if animate:
+                model.set_time(at)
+            model.apply_item(at, item, animate=animate)
+        model.set_time(timestamp)
         if not self._live:
-            self._mark_the_killed(model, moment)
+            self._mark_killed_nodes(model, timestamp)
 
-    def _mark_the_killed(self, model: Model, moment: float) -> None:
+    def _mark_killed_nodes(self, model: Model, timestamp: float) -> None:
         """Set the node statuses of a past model from the full run, since event files reveal a kill only at the
         restart.
         """
-        for id, lane in self.present.lanes.items():
-            state: State = "running" if lane.covers(moment) or not model.node(id).last_seq else "refusing"
-            model.standings[id] = Standing(id, state, moment)
+        for id, timeline in self.present.timelines.items():
+            state: ConnectionState = (
+                "running" if timeline.was_alive_at(timestamp) or not model.node(id).last_seq else "refusing"
+            )
+            model.statuses[id] = NodeStatus(id, state, timestamp)

@@ -7,37 +7,39 @@ from glassraft.gui.narration import phrases
 from glassraft.gui.state.model import Model
 
 
-class Quorum(NamedTuple):
+class QuorumStatus(NamedTuple):
     """The voters, and the largest group of them that one running voter can reach, including itself."""
 
     voters: Collection[int]
-    together: Collection[int]
-    unknown: int
+    reachable: Collection[int]
+    unknown_count: int
     """Number of voters that have not reported yet and may be running."""
 
     @property
     def is_lost(self) -> bool:
         """Whether no voter can reach a majority, even if all unknown voters are running."""
-        return bool(self.voters) and len(self.together) + self.unknown <= len(self.voters) // 2
+        return bool(self.voters) and len(self.reachable) + self.unknown_count <= len(self.voters) // 2
 
 
-def quorum(model: Model) -> Quorum:
+def check_quorum(model: Model) -> QuorumStatus:
     """Return the quorum status at the model's current time."""
-    running = [id for id in model.voters if model.runs(id)]
-    reach = [[other for other in running if _answers(model, id, other)] for id in running]
-    unknown = sum(model.state(id) == "unknown" for id in model.voters)
-    return Quorum(model.voters, max(reach, key=len, default=[]), unknown)
+    running = [id for id in model.voters if model.is_running(id)]
+    groups = [[other for other in running if _can_communicate(model, id, other)] for id in running]
+    unknown = sum(model.node_state(id) == "unknown" for id in model.voters)
+    return QuorumStatus(model.voters, max(groups, key=len, default=[]), unknown)
 
 
-def _answers(model: Model, id: int, other: int) -> bool:
+def _can_communicate(model: Model, id: int, other: int) -> bool:
     """Return whether the link between two nodes is uncut in both directions, so that an RPC can complete."""
-    return not (model.way(id, other).is_cut or model.way(other, id).is_cut)
+    return not (model.link_fault(id, other).is_cut or model.link_fault(other, id).is_cut)
 
 
-def reason(model: Model, lost: Quorum) -> str:
+def describe_missing_voters(model: Model, status: QuorumStatus) -> str:
     """Describe why voters are missing from the quorum, for example "n1 and n2 killed, n4 cut off"."""
     missing: dict[str, list[int]] = {}
-    for id in sorted(set(lost.voters) - set(lost.together)):
-        state = model.state(id)
-        missing.setdefault("cut off" if state == "running" else phrases.STATES[state], []).append(id)
-    return ", ".join(f"{phrases.names(ids)} {why}" for why, ids in missing.items())
+    for id in sorted(set(status.voters) - set(status.reachable)):
+        state = model.node_state(id)
+        missing.setdefault("cut off" if state == "running" else phrases.NODE_STATE_LABELS[state], []).append(
+            id
+        )
+    return ", ".join(f"{phrases.format_nodes(ids)} {cause}" for cause, ids in missing.items())

@@ -9,11 +9,11 @@ from typing import Literal
 
 MAX_SPANS = 4000
 
-MarkKind = Literal["candidate", "killed", "stopped"]
+MarkerKind = Literal["candidate", "killed", "stopped"]
 
 
 @dataclass(slots=True)
-class Span:
+class RoleSpan:
     """A period with a constant term and role. Times are wall-clock seconds, and `end` is None while it lasts."""
 
     serial: int
@@ -25,52 +25,52 @@ class Span:
 
 
 @dataclass(frozen=True, slots=True)
-class Mark:
+class Marker:
     """A marker on a node's timeline for the start of an election, a kill or a clean stop."""
 
     serial: int
     ts: float
-    kind: MarkKind
+    kind: MarkerKind
     term: int
 
 
-class Lane:
+class RoleTimeline:
     """The spans and markers of one node. Updates must arrive in chronological order."""
 
     def __init__(self) -> None:
-        self.spans: list[Span] = []
-        self.marks: list[Mark] = []
+        self.spans: list[RoleSpan] = []
+        self.markers: list[Marker] = []
         self._serial = 0
 
     @property
-    def open(self) -> Span | None:
+    def current_span(self) -> RoleSpan | None:
         """The span that has not ended yet, or None if the node is down."""
         return self.spans[-1] if self.spans and self.spans[-1].end is None else None
 
-    def covers(self, ts: float) -> bool:
+    def was_alive_at(self, ts: float) -> bool:
         return any(span.start <= ts and (span.end is None or ts < span.end) for span in self.spans)
 
-    def is_now(self, ts: float, term: int, role: str, *, paused: bool = False) -> None:
+    def record_role(self, ts: float, term: int, role: str, *, paused: bool = False) -> None:
         """Start a new span at time `ts`, unless the term, role and paused flag are unchanged."""
-        span = self.open
+        span = self.current_span
         if span is not None:
             if (span.term, span.role, span.paused) == (term, role, paused):
                 return
             span.end = max(ts, span.start)
-        self.spans.append(Span(self._next(), ts, None, term, role, paused))
+        self.spans.append(RoleSpan(self._next_serial(), ts, None, term, role, paused))
         if len(self.spans) > MAX_SPANS:
-            del self.spans[0], self.marks[:-MAX_SPANS]
+            del self.spans[0], self.markers[:-MAX_SPANS]
 
-    def ends(self, ts: float, kind: MarkKind) -> None:
+    def end_span(self, ts: float, kind: MarkerKind) -> None:
         """End the current span at time `ts`, and add a marker of the given kind."""
-        span = self.open
+        span = self.current_span
         if span is not None:
             span.end = max(ts, span.start)
-            self.mark(span.end, kind, span.term)
+            self.add_marker(span.end, kind, span.term)
 
-    def mark(self, ts: float, kind: MarkKind, term: int) -> None:
-        self.marks.append(Mark(self._next(), ts, kind, term))
+    def add_marker(self, ts: float, kind: MarkerKind, term: int) -> None:
+        self.markers.append(Marker(self._next_serial(), ts, kind, term))
 
-    def _next(self) -> int:
+    def _next_serial(self) -> int:
         self._serial += 1
         return self._serial

@@ -11,44 +11,44 @@ from collections.abc import Iterator, Mapping, Sequence
 from types import TracebackType
 
 from glassraft.events import Event
-from glassraft.explain import known_by
+from glassraft.explain import get_peer_knowledge
 from glassraft.gui.controllers.actions import ActionRunner
 from glassraft.gui.controllers.base import Controls
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.theme import LIGHT, Theme
-from glassraft.gui.event_sources.base import NOT_ALL, RecordedSource, Source, wall_clock
+from glassraft.gui.event_sources.base import INCOMPLETE_LABEL_SUFFIX, EventSource, RecordedSource, wall_clock
 from glassraft.gui.event_sources.live import LiveSource
-from glassraft.gui.lesson_catalog import NO_LESSONS, Lessons
+from glassraft.gui.lesson_catalog import NO_LAUNCHERS, WindowLaunchers
 from glassraft.gui.narration import explanations
 from glassraft.gui.scene import RenderContext
-from glassraft.gui.scene.context import Offer
+from glassraft.gui.scene.context import WindowFeatures
 from glassraft.gui.state.event_history import EventHistory
-from glassraft.gui.state.model import BUDGET_S, DELAY_S, Model
+from glassraft.gui.state.model import DISPLAY_DELAY_S, REPLAY_BUDGET_S, Model
 from glassraft.gui.state.playback import Playback
-from glassraft.gui.state.traffic import NOT_KNOWN, arrivals_in
-from glassraft.gui.state.view_state import LogWindow, View
-from glassraft.gui.windows.canvas import give_usual_size, open_root
+from glassraft.gui.state.traffic import NO_ARRIVAL_TIMES, find_arrival_times
+from glassraft.gui.state.view_state import LogViewport, ViewState
+from glassraft.gui.windows.canvas import create_root_window, set_default_size
 from glassraft.gui.windows.panels import Panels
 
-FRAME_S = 1 / 60
-STILL_FRAME_S = 1 / 12
-REST_SHARE = 0.6
+FRAME_INTERVAL_S = 1 / 60
+IDLE_FRAME_INTERVAL_S = 1 / 12
+MIN_IDLE_FRACTION = 0.6
 """Minimum idle time after a live frame, as a fraction of the frame's work time. It leaves CPU time for local nodes."""
 
-FOLDING, MOST_FOLDING = 0.1, 7
+REPLAY_TIME_FRACTION, MAX_REPLAY_STEPS = 0.1, 7
 """Fraction of the time between frames to spend on replaying events, and the maximum number of extra replay steps.
 
 A window that is short of CPU time therefore draws less often but does not fall behind.
 """
 
-TOUCHES = ("<Motion>", "<Button>", "<MouseWheel>", "<Key>")
+USER_INPUT_EVENTS = ("<Motion>", "<Button>", "<MouseWheel>", "<Key>")
 
-READING_SHOWN_S = 0.5
+LOADING_REDRAW_INTERVAL_S = 0.5
 """Seconds between redraws while a recorded run loads. One redraw costs as much as replaying hundreds of events."""
 
 
-class FramedWindow:
+class WindowBase:
     """A window that draws an event source but handles no input. Raises `DisplayMissing` without a display."""
 
     model: Model
@@ -60,11 +60,11 @@ class FramedWindow:
         title: str,
         members: Sequence[int],
         controls: Controls,
-        source: Source,
+        source: EventSource,
         label: str = "",
-        lessons: Lessons = NO_LESSONS,
+        launchers: WindowLaunchers = NO_LAUNCHERS,
         *,
-        plays: bool = False,
+        autoplay: bool = False,
         theme: Theme = LIGHT,
     ) -> None:
         """Create the window. `label` describes a source that is not a live cluster.
@@ -72,36 +72,42 @@ class FramedWindow:
         With `autoplay`, a recorded scenario plays slowly from its beginning, and messages are animated with their
         actual durations. Otherwise a recorded run opens at its end.
         """
-        self.root = open_root()
-        self._members, self._controls, self.view, self.theme = members, controls, View(), theme
-        arrivals = arrivals_in(source.events()) if plays and isinstance(source, RecordedSource) else NOT_KNOWN
-        self._begin(source, arrivals)
-        self.frames = 0
-        self._glanced: float | None = None
+        self.root = create_root_window()
+        self._members, self._controls, self.view, self.theme = members, controls, ViewState(), theme
+        arrival_times = (
+            find_arrival_times(source.events())
+            if autoplay and isinstance(source, RecordedSource)
+            else NO_ARRIVAL_TIMES
+        )
+        self._attach_source(source, arrival_times)
+        self.frame_count = 0
+        self._low_rate_time: float | None = None
         """The displayed time during low-rate polling, or None at full rate."""
-        self._steps: Iterator[None] = iter(())
+        self._pending_steps: Iterator[None] = iter(())
         """The remaining steps of the current frame."""
-        self._worked_s, self._framed_at = 0.0, time.perf_counter()
+        self._frame_work_s, self._last_frame_at = 0.0, time.perf_counter()
         self._is_open = True
-        self._next = ""
+        self._after_id = ""
         """The Tk `after` ID of the next frame or frame step."""
-        self._live, self._label, self._lessons, self._plays = source.live, label, lessons, plays
+        self._live, self._label, self._launchers, self._autoplay = source.live, label, launchers, autoplay
         self.panels = Panels(self.root, self.theme)
-        self._unread: Iterator[Event] | None = None
-        self._dragged_to: float | None = None
+        self._unloaded_events: Iterator[Event] | None = None
+        self._seek_time: float | None = None
         self._advanced_at = time.monotonic()
-        self._failures: set[str] = set()
+        self._reported_tracebacks: set[str] = set()
         self._interrupted: BaseException | None = None
-        self._arrange(title)
-        self._bind()
-        for touch in TOUCHES:
-            self.root.bind(touch, lambda _: self._attend(), add="+")
+        self._configure_root(title)
+        self._bind_events()
+        for sequence in USER_INPUT_EVENTS:
+            self.root.bind(sequence, lambda _: self._request_full_rate(), add="+")
 
-    def _begin(self, source: Source, arrivals: Mapping[str, float] = NOT_KNOWN) -> None:
+    def _attach_source(
+        self, source: EventSource, arrival_times: Mapping[str, float] = NO_ARRIVAL_TIMES
+    ) -> None:
         """Switch to `source`, with a new and empty model, history, playback and action runner."""
         history = EventHistory()
         self._source, self.model = source, Model(self._members, history)
-        self.playback = Playback(self.model, history, live=source.live, arrivals=arrivals)
+        self.playback = Playback(self.model, history, live=source.live, arrival_times=arrival_times)
         self.runner = ActionRunner(self._controls, self.model)
 
     def run(self) -> None:
@@ -119,8 +125,8 @@ class FramedWindow:
         """Start the event source and schedule the first frame in Tk's main loop."""
         self._source.start()
         if isinstance(self._source, RecordedSource):
-            self._unread = self._source.events()
-        self._next = self.root.after(0, self._frame)
+            self._unloaded_events = self._source.events()
+        self._after_id = self.root.after(0, self._start_frame)
 
     @property
     def is_open(self) -> bool:
@@ -130,147 +136,165 @@ class FramedWindow:
         """Close the window, which makes `run` return."""
         self._is_open = False
         self._source.stop()
-        self.root.after_cancel(self._next)
+        self.root.after_cancel(self._after_id)
         self.root.quit()  # Otherwise the main loop would run until all windows of this process are closed.
         self.root.destroy()
-        self.panels.forget()
+        self.panels.release_resources()
 
     # Frames
 
-    def _frame(self) -> None:
+    def _start_frame(self) -> None:
         """Start a frame. It runs in steps, so that Tk can handle user input in between."""
-        self._steps = self._parts(time.perf_counter())
-        self._worked_s = 0.0
-        self._step()
+        self._pending_steps = self._frame_steps(time.perf_counter())
+        self._frame_work_s = 0.0
+        self._run_frame_step()
 
-    def _step(self) -> None:
-        began, is_over = time.perf_counter(), True
+    def _run_frame_step(self) -> None:
+        started_at, is_done = time.perf_counter(), True
         try:
-            is_over = next(self._steps, self) is self  # The steps yield None, so `self` can be the sentinel.
+            is_done = (
+                next(self._pending_steps, self) is self
+            )  # The steps yield None, so `self` can be the sentinel.
         finally:
-            self._worked_s += time.perf_counter() - began
+            self._frame_work_s += time.perf_counter() - started_at
             if self._is_open:
-                self._next = (
-                    self.root.after(self._rest_ms(), self._frame)
-                    if is_over
-                    else self.root.after(0, self._step)
+                self._after_id = (
+                    self.root.after(self._next_frame_delay_ms(), self._start_frame)
+                    if is_done
+                    else self.root.after(0, self._run_frame_step)
                 )
 
-    def _rest_ms(self) -> int:
+    def _next_frame_delay_ms(self) -> int:
         """Return the milliseconds to wait before the next frame."""
-        is_smooth = (self._moves and self._glanced is None) or self._unread is not None
-        wished = FRAME_S if is_smooth else STILL_FRAME_S
-        rest = self._worked_s * (REST_SHARE if self._live else 0.0)
-        return max(1, round(1000 * max(wished - self._worked_s, rest)))
+        is_smooth = (self._is_animating and self._low_rate_time is None) or self._unloaded_events is not None
+        interval_s = FRAME_INTERVAL_S if is_smooth else IDLE_FRAME_INTERVAL_S
+        idle_s = self._frame_work_s * (MIN_IDLE_FRACTION if self._live else 0.0)
+        return max(1, round(1000 * max(interval_s - self._frame_work_s, idle_s)))
 
-    def _parts(self, now: float) -> Iterator[None]:
+    def _frame_steps(self, now: float) -> Iterator[None]:
         """Advance the model and paint the panels, yielding between steps. `now` is a `time.perf_counter` value."""
-        before, self._glanced = self._glanced, self._glance()
-        if before is not None and before == self._glanced and not self.model.has_more:
+        before, self._low_rate_time = self._low_rate_time, self._low_rate_tick()
+        if before is not None and before == self._low_rate_time and not self.model.has_due_items:
             return
-        passed_s, self._framed_at = now - self._framed_at, now
-        self._advance()
+        elapsed_s, self._last_frame_at = now - self._last_frame_at, now
+        self._update_state()
         yield
-        for _ in range(min(MOST_FOLDING, round(passed_s * FOLDING / BUDGET_S))):
-            if not self._live or not self.model.has_more:
+        for _ in range(min(MAX_REPLAY_STEPS, round(elapsed_s * REPLAY_TIME_FRACTION / REPLAY_BUDGET_S))):
+            if not self._live or not self.model.has_due_items:
                 break
             self.model.advance(self._wall_clock())
             yield
         if self.root.winfo_viewable():
-            yield from self.panels.paint(now, self._context, moves=self._moves)
-        self.frames += 1
+            yield from self.panels.paint(now, self._render_context, is_animating=self._is_animating)
+        self.frame_count += 1
 
-    def _attend(self) -> None:
+    def _request_full_rate(self) -> None:
         """Switch a live source to full-rate polling, because the user is active."""
         if isinstance(self._source, LiveSource):
-            self._source.attention.attend()
+            self._source.poll_policy.request_full_rate()
 
-    def _glance(self) -> float | None:
+    def _low_rate_tick(self) -> float | None:
         """Return the time to display during low-rate polling, or None. The Messages tab and the past need full rate."""
         if self.view.tab == "messages" or not self.playback.is_present:
-            self._attend()
+            self._request_full_rate()
         source = self._source
-        return source.attention.glance(wall_clock() - DELAY_S) if isinstance(source, LiveSource) else None
+        return (
+            source.poll_policy.low_rate_tick(wall_clock() - DISPLAY_DELAY_S)
+            if isinstance(source, LiveSource)
+            else None
+        )
 
     def _wall_clock(self) -> float:
         """Return the wall-clock time for `Model.advance`. During low-rate polling it moves in steps."""
-        return wall_clock() if self._glanced is None else self._glanced + DELAY_S
+        return wall_clock() if self._low_rate_time is None else self._low_rate_time + DISPLAY_DELAY_S
 
-    def _begin_anew(self, source: Source) -> None:
+    def _switch_cluster(self, source: EventSource) -> None:
         """Discard all state and switch to `source`, because a different cluster runs at the same addresses."""
-        self.panels.close_list()
-        self.view = View(tabs=self.view.tabs, tab=self.view.tab)
-        self._begin(source)
+        self.panels.close_overlay()
+        self.view = ViewState(tabs=self.view.tabs, tab=self.view.tab)
+        self._attach_source(source)
         source.start()
-        self._say("another cluster runs here now")
+        self._show_notice("another cluster runs here now")
         self.panels.redraw()
 
-    def _advance(self) -> None:
-        if isinstance(self._source, LiveSource) and (successor := self._source.successor()):
-            self._begin_anew(successor)
-        self.model.put(self._source.take())
+    def _update_state(self) -> None:
+        if isinstance(self._source, LiveSource) and (successor := self._source.replace_if_cluster_changed()):
+            self._switch_cluster(successor)
+        self.model.enqueue(self._source.drain())
         if self._live:
             self.model.advance(self._wall_clock())
-        elif self._unread is not None:
-            self._read_on(self._unread)
-        if len(self.model.ids) != self._rows:  # A node has joined.
+        elif self._unloaded_events is not None:
+            self._continue_loading(self._unloaded_events)
+        if len(self.model.ids) != self._node_count:  # A node has joined.
             self._lay_out()
-        self._play()
-        for words in self.runner.said():
-            self._say(words)
-        for job, answer in self.runner.answered():
-            self.panels.open_card(explanations.Card(answer), "tabs", ("job", job), self._context)
-        if self.view.forget_notice(time.monotonic()):
+        self._advance_playback()
+        for notice in self.runner.drain_notices():
+            self._show_notice(notice)
+        for job, answer in self.runner.drain_explanations():
+            self.panels.open_card(
+                explanations.ExplanationCard(answer), "tabs", ("job", job), self._render_context
+            )
+        if self.view.expire_notice(time.monotonic()):
             self.panels.redraw("cluster")
 
-    def _say(self, words: str) -> None:
+    def _show_notice(self, notice: str) -> None:
         """Show a temporary notice in the Cluster panel."""
-        self.view.say(words, time.monotonic())
+        self.view.show_notice(notice, time.monotonic())
         self.panels.redraw("cluster")
 
     @property
-    def _moves(self) -> bool:
+    def _is_animating(self) -> bool:
         """Whether the display changes without user input, because it shows a live cluster or playback is running."""
-        return self.playback.plays or (self._live and self.playback.is_present)
+        return self.playback.is_playing or (self._live and self.playback.is_present)
 
-    def _play(self) -> None:
+    def _advance_playback(self) -> None:
         """Seek to the time that the user dragged to, or else advance a running playback."""
         now = time.monotonic()
-        passed_s, self._advanced_at = now - self._advanced_at, now
-        if self._dragged_to is not None:
-            self.playback.go_to(self._dragged_to)
-            self._dragged_to = None
+        elapsed_s, self._advanced_at = now - self._advanced_at, now
+        if self._seek_time is not None:
+            self.playback.seek(self._seek_time)
+            self._seek_time = None
             self.panels.redraw()
-        elif self.playback.plays:
-            self.playback.advance(passed_s)
+        elif self.playback.is_playing:
+            self.playback.advance(elapsed_s)
             self.panels.redraw()
 
-    def _read_on(self, past: Iterator[Event]) -> None:
+    def _continue_loading(self, remaining: Iterator[Event]) -> None:
         """Load the next portion of a recorded run, small enough to keep the window responsive."""
-        if not self.model.load(past):
-            if time.perf_counter() >= self.panels.drawn_at.get("cluster", 0.0) + READING_SHOWN_S:
+        if not self.model.load_events(remaining):
+            if time.perf_counter() >= self.panels.drawn_at.get("cluster", 0.0) + LOADING_REDRAW_INTERVAL_S:
                 events = sum(node.last_seq for node in self.model.fold.nodes.values())
-                self._say(f"reading: {events:,} events")
+                self._show_notice(f"reading: {events:,} events")
                 self.panels.redraw()
             return
-        self._unread = None
-        self.view.notice, self.view.log_window = "", LogWindow()
-        if isinstance(self._source, RecordedSource) and (unread := self._source.tell_unread()):
-            self._label += NOT_ALL
-            self._say(unread)
-        if self._plays:
-            self.playback.slower()
-            self.playback.hold()
+        self._unloaded_events = None
+        self.view.notice, self.view.log_viewport = "", LogViewport()
+        if isinstance(self._source, RecordedSource) and (warning := self._source.report_read_problems()):
+            self._label += INCOMPLETE_LABEL_SUFFIX
+            self._show_notice(warning)
+        if self._autoplay:
+            self.playback.cycle_speed()
+            self.playback.toggle_pause()
         self.panels.redraw()
 
-    def _context(self, box: Box) -> RenderContext:
+    def _render_context(self, box: Box) -> RenderContext:
         """Return the render context for a panel that occupies `box`."""
-        submits, cuts, adds = (self._controls.can(what, 0)[0] for what in ("submit", "set_links", "add_node"))
-        tries = self._lessons.try_out is not None
-        offer = Offer(submits, cuts, adds, self._lessons.learn is not None, self._live, self._label, tries)
+        can_submit, can_cut, can_add = (
+            self._controls.can_perform(action, 0)[0] for action in ("submit", "set_links", "add_node")
+        )
+        has_playground = self._launchers.open_playground is not None
+        offer = WindowFeatures(
+            can_submit,
+            can_cut,
+            can_add,
+            self._launchers.open_course is not None,
+            self._live,
+            self._label,
+            has_playground,
+        )
         size = box.width, box.height
         shown, measure = self.playback.model, self.panels.fonts.measure
-        eyes, card = self.view.eyes, self.panels.card
+        viewer, card = self.view.perspective_node, self.panels.card
         return RenderContext(
             shown,
             self.view,
@@ -280,34 +304,38 @@ class FramedWindow:
             time.monotonic(),
             offer,
             self.playback,
-            sight=None if eyes is None else known_by(explanations.moment_of(shown), eyes),
+            perspective=None
+            if viewer is None
+            else get_peer_knowledge(explanations.build_cluster_state(shown), viewer),
             majorities=card.majorities if card is not None else None,
-            glances=self._glanced is not None,
+            is_low_rate=self._low_rate_time is not None,
         )
 
-    def _arrange(self, title: str) -> None:
+    def _configure_root(self, title: str) -> None:
         root, scale = self.root, self.panels.scale
         root.title(title)
-        root.minsize(*(round(side * scale) for side in layout.MINIMUM))
-        self._size = give_usual_size(root, scale)
+        root.minsize(*(round(side * scale) for side in layout.MIN_WINDOW_SIZE))
+        self._size = set_default_size(root, scale)
         self._lay_out()
 
     def _lay_out(self) -> None:
-        self._rows = len(self.model.ids)
-        self.panels.lay_out(*self._size, self._rows)
+        self._node_count = len(self.model.ids)
+        self.panels.lay_out(*self._size, self._node_count)
 
-    def _bind(self) -> None:
+    def _bind_events(self) -> None:
         """Bind the pointer and key handlers. Subclasses override this method."""
 
     # Error handling
 
-    def _failed(self, kind: type[BaseException], error: BaseException, trace: TracebackType | None) -> None:
+    def _handle_callback_error(
+        self, kind: type[BaseException], error: BaseException, trace: TracebackType | None
+    ) -> None:
         """Handle an exception from a Tk callback: close on Ctrl-C, or else print each distinct traceback once."""
         if isinstance(error, KeyboardInterrupt):
             self._interrupted = error
             self.close()
             return
-        words = "".join(traceback.format_exception(kind, error, trace))
-        if words not in self._failures:
-            self._failures.add(words)
-            print(f"the window could not draw something; it goes on\n{words}", file=sys.stderr)
+        report = "".join(traceback.format_exception(kind, error, trace))
+        if report not in self._reported_tracebacks:
+            self._reported_tracebacks.add(report)
+            print(f"the window could not draw something; it goes on\n{report}", file=sys.stderr)

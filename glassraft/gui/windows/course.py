@@ -4,195 +4,250 @@ from collections.abc import Callable, Iterable, Sequence
 from pathlib import Path
 
 from glassraft.errors import GlassraftError
-from glassraft.gui.drawing.theme import LARGE, LIGHT, Theme
-from glassraft.gui.lesson_catalog import BY_SECTION, Lessons, chapters
+from glassraft.gui.drawing.theme import LIGHT, PROJECTOR_ZOOM, Theme
+from glassraft.gui.lesson_catalog import PAPER_CHAPTER, WindowLaunchers, read_chapters
 from glassraft.gui.narration.narrator import Sentence
-from glassraft.gui.pages.comparison import DuelPage
-from glassraft.gui.pages.home import FIGURE_2, MOTION, LearnPage
-from glassraft.gui.pages.list_page import Row, RowsPage
-from glassraft.gui.pages.teaching_plan import PlanPage, read_plan
+from glassraft.gui.pages.comparison import ComparisonPage
+from glassraft.gui.pages.home import MOTION_PREFERENCE_KEY, SEEN_RULES_KEY, HomePage
+from glassraft.gui.pages.list_page import ListPage, ListRow
+from glassraft.gui.pages.teaching_plan import TeachingPlanPage, read_plan
 from glassraft.gui.scene.rules import RULES
-from glassraft.gui.state.view_state import What
+from glassraft.gui.state.view_state import Target
 from glassraft.gui.windows import live_lesson
 from glassraft.gui.windows.lesson import LessonWindow
 from glassraft.gui.windows.page_base import Page, PageWindow
 from glassraft.learning import ui_strings
-from glassraft.learning.broken_rules import Rule, read_rules
-from glassraft.learning.comparison import Duel
-from glassraft.learning.course import GAME, POINTS, QUIZ, Lesson, left_out, read_course, read_quiz
-from glassraft.learning.lesson import Part
-from glassraft.learning.playground_runner import Guide
-from glassraft.learning.progress import Progress
-from glassraft.learning.translations import LANGUAGE, Texts, chosen, read_texts
+from glassraft.learning.broken_rules import BrokenRuleLesson, read_rule_lessons
+from glassraft.learning.comparison import RuleComparison
+from glassraft.learning.course import (
+    CHALLENGE_LESSON,
+    MAX_QUIZ_POINTS,
+    QUIZ_DIR,
+    Lesson,
+    find_skipped_lessons,
+    read_course,
+    read_quiz,
+)
+from glassraft.learning.lesson import LessonPart
+from glassraft.learning.playground_runner import PlaygroundLessonRunner
+from glassraft.learning.progress import LearnerProgress
+from glassraft.learning.translations import (
+    LANGUAGE_PREFERENCE_KEY,
+    Translator,
+    load_translators,
+    preferred_translator,
+)
 
-Start = Callable[[str, Sequence[str], Theme], None]
+WindowSpawner = Callable[[str, Sequence[str], Theme], None]
 """A function that starts a script with the given arguments and theme in a separate window, without waiting."""
 
 
-class LearnWindow(PageWindow):
+class CourseWindow(PageWindow):
     """The course window. Raises `DisplayMissing` without a display, and `LessonError` for an unreadable lesson."""
 
     def __init__(
-        self, root: Path, progress: Progress, lessons: Lessons, start: Start, theme: Theme = LIGHT
+        self,
+        root: Path,
+        progress: LearnerProgress,
+        launchers: WindowLaunchers,
+        spawn_window: WindowSpawner,
+        theme: Theme = LIGHT,
     ) -> None:
         """Create the window. `root` contains the lessons directory, and `launchers` is passed to lesson windows."""
         self._root = root
-        self._closes: Callable[[], None] = _nothing
-        self._progress, self._offered, self._start = progress, lessons, start
-        self._languages = {say.language: say for say in read_texts(root / "lessons")}
-        self._speak(chosen(self._languages.values(), progress))
-        super().__init__(self._first(), theme)
-        self._begin()
+        self._release_page: Callable[[], None] = _do_nothing
+        self._progress, self._launchers, self._spawn_window = progress, launchers, spawn_window
+        self._languages = {texts.language: texts for texts in load_translators(root / "lessons")}
+        self._set_language(preferred_translator(self._languages.values(), progress))
+        super().__init__(self._make_home_page(), theme)
+        self._open_home_page()
 
     @property
-    def _is_still(self) -> bool:
+    def _is_motion_disabled(self) -> bool:
         """Whether the user has turned animations off, so that each step shows only its result."""
-        return self._progress.chosen(MOTION) == "none"
+        return self._progress.preference(MOTION_PREFERENCE_KEY) == "none"
 
-    def _speak(self, say: Texts) -> None:
+    def _set_language(self, texts: Translator) -> None:
         """Load the chapters and rules, translated with `texts`."""
-        self.say = say
-        self._chapters = [say.chapter(chapter) for chapter in read_course(self._root / "lessons")]
-        self._rules = [say.rule(rule) for rule in read_rules(self._root / "lessons")]
+        self.texts = texts
+        self._chapters = [texts.translate_chapter(chapter) for chapter in read_course(self._root / "lessons")]
+        self._rules = [
+            texts.translate_rule_lesson(rule) for rule in read_rule_lessons(self._root / "lessons")
+        ]
         self._lessons = {lesson.number: lesson for chapter in self._chapters for lesson in chapter.lessons}
 
-    def _first(self) -> Page:
-        others = [name for name in self._languages if name != self.say.language]
-        live = live_lesson.files(self._root / "lessons")
-        return LearnPage(self._chapters, self._rules, self._progress, self, live=live, languages=others)
+    def _make_home_page(self) -> Page:
+        others = [name for name in self._languages if name != self.texts.language]
+        live = live_lesson.find_live_lessons(self._root / "lessons")
+        return HomePage(self._chapters, self._rules, self._progress, self, live=live, languages=others)
 
-    def _begin(self) -> None:
+    def _open_home_page(self) -> None:
         """Open the home page, with a notice about any lessons that could not be loaded."""
-        self.notice = "; ".join(left_out(self._root / "lessons").values())
-        self.open(self._first())
+        self.notice = "; ".join(find_skipped_lessons(self._root / "lessons").values())
+        self.open_page(self._make_home_page())
 
-    def _all_rules(self) -> Page:
+    def _make_rules_page(self) -> Page:
         """Return the page of broken rules, grouped by whether their counterexample is proved to be the shortest."""
-        rows: dict[bool, list[Row]] = {True: [], False: []}
+        rows: dict[bool, list[ListRow]] = {True: [], False: []}
         for rule in self._rules:
-            about, place = f"{rule.so}: {rule.breaks}", f"{rule.section} · {rule.length}"
-            rows[rule.is_proved].append(Row(("rule", rule.name), rule.title, about, place))
-        chapters = [(self.say(ui_strings.PROVED), rows[True]), (self.say(ui_strings.FOUND), rows[False])]
-        return RowsPage(self.say(ui_strings.BREAK), self.say(ui_strings.BREAK_ABOUT), chapters, self)
+            summary, reference = (
+                f"{rule.consequence}: {rule.violated_property}",
+                f"{rule.section} · {rule.length}",
+            )
+            rows[rule.is_proved].append(ListRow(("rule", rule.name), rule.title, summary, reference))
+        chapters = [
+            (self.texts(ui_strings.PROVED_SHORTEST_HEADING), rows[True]),
+            (self.texts(ui_strings.SHORTEST_FOUND_HEADING), rows[False]),
+        ]
+        return ListPage(
+            self.texts(ui_strings.BROKEN_RULES_TITLE),
+            self.texts(ui_strings.BROKEN_RULES_DESCRIPTION),
+            chapters,
+            self,
+        )
 
-    def _break(self, rule: Rule) -> None:
+    def _open_rule_comparison(self, rule: BrokenRuleLesson) -> None:
         """Open a page that plays the same run side by side with `rule` broken and intact."""
-        duel = Duel(rule.part)
-        self.open(DuelPage(rule, duel, self, moves=not self._is_still))
-        self._closes = duel.close
+        comparison = RuleComparison(rule.part)
+        self.open_page(ComparisonPage(rule, comparison, self, animate=not self._is_motion_disabled))
+        self._release_page = comparison.close
 
-    def open(self, page: Page) -> None:
+    def open_page(self, page: Page) -> None:
         """Release the resources of the current page, and show `page`."""
-        self._closes()
-        self._closes = _nothing
-        super().open(page)
+        self._release_page()
+        self._release_page = _do_nothing
+        super().open_page(page)
 
     def close(self) -> None:
-        self._closes()
+        self._release_page()
         super().close()
 
-    def _paper(self) -> Page:
+    def _make_paper_page(self) -> Page:
         """Return the page that lists the playable scenarios for the paper's rules and figures."""
         rows = [
-            Row(("play", str(each.file), each.part), self.say(each.title))
-            for each in chapters(self._root)[BY_SECTION]
+            ListRow(("play", str(each.file), each.part), self.texts(each.title))
+            for each in read_chapters(self._root)[PAPER_CHAPTER]
         ]
-        return RowsPage(self.say(ui_strings.PAPER), self.say(ui_strings.PAPER_PLAYED), [("", rows)], self)
+        return ListPage(
+            self.texts(ui_strings.PAPER_TITLE),
+            self.texts(ui_strings.PAPER_PAGE_DESCRIPTION),
+            [("", rows)],
+            self,
+        )
 
-    def go(self, what: What) -> None:
+    def navigate(self, target: Target) -> None:
         """Open the page or window for `target`, or apply its setting. Errors are shown as a notice."""
         try:
-            match what:
+            match target:
                 case ("home",) | ("key", "Escape"):
-                    self._begin()
+                    self._open_home_page()
                 case ("lesson", int(number)):
-                    self.teach(self._lessons[number])
+                    self.run_lesson(self._lessons[number])
                 case ("rules",):
-                    self.open(self._all_rules())
+                    self.open_page(self._make_rules_page())
                 case ("rule", str(name)):
-                    self._break(next(rule for rule in self._rules if rule.name == name))
+                    self._open_rule_comparison(next(rule for rule in self._rules if rule.name == name))
                 case ("live", int(number)):
-                    self._start("cluster.py", ["--lesson", str(number)], self.theme)
+                    self._spawn_window("cluster.py", ["--lesson", str(number)], self.theme)
                 case ("quiz",):
-                    self.ask()
+                    self.run_quiz()
                 case ("plan",):
-                    self.open(PlanPage(read_plan(self._root / "docs" / "lessons.md"), self))
+                    self.open_page(TeachingPlanPage(read_plan(self._root / "docs" / "lessons.md"), self))
                 case ("paper",):
-                    self.open(self._paper())
+                    self.open_page(self._make_paper_page())
                 case ("game", int(part)):
-                    self.go(("play", str(self._root / "lessons" / "classic" / f"{GAME}.txt"), part))
+                    self.navigate(
+                        ("play", str(self._root / "lessons" / "classic" / f"{CHALLENGE_LESSON}.txt"), part)
+                    )
                 case ("play", str(file), int(part)):
-                    self._start("visualizer.py", ["--play", file, "--part", str(part)], self.theme)
+                    self._spawn_window("visualizer.py", ["--play", file, "--part", str(part)], self.theme)
                 case ("cluster",):
-                    self._start("visualizer.py", [], self.theme)
+                    self._spawn_window("visualizer.py", [], self.theme)
                 case ("playground",):
-                    self._start("visualizer.py", ["--playground"], self.theme)
+                    self._spawn_window("visualizer.py", ["--playground"], self.theme)
                 case ("language", str(name)):
-                    self._progress.note(LANGUAGE, chosen=name)
-                    self._speak(self._languages[name])
-                    self._begin()
+                    self._progress.update(LANGUAGE_PREFERENCE_KEY, chosen=name)
+                    self._set_language(self._languages[name])
+                    self._open_home_page()
                 case ("motion",):
-                    self._progress.note(MOTION, chosen="" if self._is_still else "none")
+                    self._progress.update(
+                        MOTION_PREFERENCE_KEY, chosen="" if self._is_motion_disabled else "none"
+                    )
                 case ("large",):
-                    self.enlarge(1.0 if self.theme.zoom > 1 else LARGE)
+                    self.set_zoom(1.0 if self.theme.zoom > 1 else PROJECTOR_ZOOM)
         except (GlassraftError, OSError) as error:
             self.notice = str(error)
 
-    def teach(self, lesson: Lesson) -> None:
+    def run_lesson(self, lesson: Lesson) -> None:
         """Run a lesson, resuming at the saved step."""
         name = f"lesson {lesson.number}"
 
-        def note(guide: Guide) -> None:
+        def save_progress(guide: PlaygroundLessonRunner) -> None:
             """Save the current step. A finished lesson stays finished, even if another window finished it."""
-            self._progress.look_again()
-            is_done = guide.is_over or self._progress.is_done(name)
-            self._progress.note(name, step=0 if guide.is_over else guide.at, done=is_done)
+            self._progress.reload()
+            is_done = guide.is_finished or self._progress.is_done(name)
+            self._progress.update(name, step=0 if guide.is_finished else guide.step_index, done=is_done)
 
-        self._lead_through(lesson.parts, lesson.title, note, begin=self._progress.step(name))
+        self._run_lesson_window(
+            lesson.parts, lesson.title, save_progress, first_step=self._progress.saved_step(name)
+        )
 
-    def ask(self) -> None:
+    def run_quiz(self) -> None:
         """Run the quiz from its first question, and save the best score."""
 
-        def note(guide: Guide) -> None:
+        def save_progress(guide: PlaygroundLessonRunner) -> None:
             right, asked = guide.score
-            self._progress.look_again()
-            best = max(round(POINTS * right / asked, 1), self._progress.best(QUIZ) or 0.0)
-            if guide.is_over:
-                self._progress.note(QUIZ, best=best)
+            self._progress.reload()
+            best = max(round(MAX_QUIZ_POINTS * right / asked, 1), self._progress.best_score(QUIZ_DIR) or 0.0)
+            if guide.is_finished:
+                self._progress.update(QUIZ_DIR, best=best)
 
-        questions = [self.say.part(part) for part in read_quiz(self._root / "lessons")]
-        self._lead_through(questions, self.say(ui_strings.TEST), note)
+        questions = [self.texts.translate_part(part) for part in read_quiz(self._root / "lessons")]
+        self._run_lesson_window(questions, self.texts(ui_strings.QUIZ_TITLE), save_progress)
 
-    def _lead_through(
-        self, parts: Sequence[Part], title: str, note: Callable[[Guide], None], begin: int = 0
+    def _run_lesson_window(
+        self,
+        parts: Sequence[LessonPart],
+        title: str,
+        save_progress: Callable[[PlaygroundLessonRunner], None],
+        first_step: int = 0,
     ) -> None:
         """Run `parts` in a lesson window, and hide the course window until that one is closed."""
-        guide = Guide(parts, self.say)
+        guide = PlaygroundLessonRunner(parts, self.texts)
 
-        def note_all(guide: Guide) -> None:
+        def save_progress_and_rules(guide: PlaygroundLessonRunner) -> None:
             """Save the progress and the rules seen so far, because the next part starts with a new model."""
-            note(guide)
-            self._note_rules(window.model.sentences)
+            save_progress(guide)
+            self._save_seen_rules(window.model.sentences)
 
         try:
-            guide.skip_to(begin)
-            moves = not self._is_still
-            window = LessonWindow(guide, self._offered, title, self.theme, note=note_all, moves=moves)
+            guide.skip_to(first_step)
+            animate = not self._is_motion_disabled
+            window = LessonWindow(
+                guide,
+                self._launchers,
+                title,
+                self.theme,
+                save_progress=save_progress_and_rules,
+                animate=animate,
+            )
             self.root.withdraw()
             try:
                 window.run()
             finally:
                 self.root.deiconify()
-                self._note_rules(window.model.sentences)
+                self._save_seen_rules(window.model.sentences)
         finally:
             guide.close()
 
-    def _note_rules(self, told: Iterable[Sentence]) -> None:
+    def _save_seen_rules(self, sentences: Iterable[Sentence]) -> None:
         """Save which rules of Figure 2 the user has seen in `sentences`."""
-        seen = {rule.name for rule in RULES} & {each.rule for each in told}
-        if not seen <= {*self._progress.seen(FIGURE_2)}:  # Write only if a rule is new.
-            self._progress.look_again()
-            self._progress.note(FIGURE_2, seen=sorted(seen | {*self._progress.seen(FIGURE_2)}))
+        seen = {rule.name for rule in RULES} & {each.rule for each in sentences}
+        if not seen <= {*self._progress.seen_items(SEEN_RULES_KEY)}:  # Write only if a rule is new.
+            self._progress.reload()
+            self._progress.update(
+                SEEN_RULES_KEY, seen=sorted(seen | {*self._progress.seen_items(SEEN_RULES_KEY)})
+            )
 
 
-def _nothing() -> None: ...
+def _do_nothing() -> None: ...

@@ -10,130 +10,136 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from glassraft.errors import GlassraftError
-from glassraft.gui.controllers.keys import Key
+from glassraft.gui.controllers.keys import KeyBinding
 from glassraft.gui.drawing import layout
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.theme import LIGHT, Theme
-from glassraft.gui.lesson_catalog import NO_LESSONS, Lessons
+from glassraft.gui.lesson_catalog import NO_LAUNCHERS, WindowLaunchers
 from glassraft.gui.scene import RenderContext
-from glassraft.gui.windows.main import Window
+from glassraft.gui.windows.main import MainWindow
 from glassraft.gui.windows.playground import PlaygroundWindow
-from glassraft.learning.playground_runner import Guide
-from glassraft.learning.runner import Way
+from glassraft.learning.playground_runner import PlaygroundLessonRunner
+from glassraft.learning.runner import LessonRunner
 
 if TYPE_CHECKING:
     import tkinter
 
-LETTERS: Final = "abcdef"
+CHOICE_LETTERS: Final = "abcdef"
 
 
-def with_lesson(keys: Sequence[Key]) -> Sequence[Key]:
+def add_lesson_keys(keys: Sequence[KeyBinding]) -> Sequence[KeyBinding]:
     """Return `keys` with Space and the left and right arrows rebound to lesson navigation."""
-    of_lesson = {" ", "Left", "Right"}
-    on, back = (lambda window: window.go_on()), (lambda window: window.go_back())
+    lesson_keys = {" ", "Left", "Right"}
+    forward, back = (lambda window: window.next_step()), (lambda window: window.previous_step())
     return (
-        Key("Space →", "go on with the lesson, or skip what moves", {" ": on, "Return": on, "Right": on}),
-        Key("←", "back in the lesson", {"Left": back}),
-        *[key for key in keys if not of_lesson & set(key.acts)],
+        KeyBinding(
+            "Space →",
+            "go on with the lesson, or skip what moves",
+            {" ": forward, "Return": forward, "Right": forward},
+        ),
+        KeyBinding("←", "back in the lesson", {"Left": back}),
+        *[key for key in keys if not lesson_keys & set(key.handlers)],
     )
 
 
-class LessonWindowBase(Window, ABC):
+class LessonWindowBase(MainWindow, ABC):
     """The base class of lesson windows, which adds the Lesson tab and its input handling to the main window."""
 
-    guide: Way
+    guide: LessonRunner
 
     @abstractmethod
-    def go_on(self) -> None:
+    def next_step(self) -> None:
         """Perform the current step of the lesson, or move to the next one."""
 
     @abstractmethod
-    def go_back(self) -> None:
+    def previous_step(self) -> None:
         """Return to the previous step of the lesson."""
 
-    def _make_room(self, lowest: float = 112.0) -> None:
+    def _use_lesson_layout(self, bottom_height: float = 112.0) -> None:
         """Switch to the lesson layout and show the Lesson tab. `bottom_height` is the height of the bottom panel."""
-        self.panels.arrange = partial(layout.lesson_panels, lowest=lowest)
+        self.panels.compute_layout = partial(layout.layout_lesson_panels, max_time_height=bottom_height)
         self._lay_out()
         self.view.tabs = (("lesson", "Lesson"), *self.view.tabs)
         self.view.tab = "lesson"
 
-    def _context(self, box: Box) -> RenderContext:
-        return replace(super()._context(box), guide=self.guide)
+    def _render_context(self, box: Box) -> RenderContext:
+        return replace(super()._render_context(box), lesson_runner=self.guide)
 
-    def _clicked(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
-        match self.panels.what_at(name, event):
-            case ("choice", int(at)):
-                self.guide.choose(at)
+    def _on_click(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
+        match self.panels.target_at(name, event):
+            case ("choice", int(index)):
+                self.guide.select_choice(index)
                 self.panels.redraw("tabs")
             case ("lesson", "on"):
-                self.go_on()
+                self.next_step()
             case ("lesson", "back"):
-                self.go_back()
+                self.previous_step()
             case _:
-                super()._clicked(name, event)
+                super()._on_click(name, event)
 
-    def _key(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+    def _on_key(self, event: "tkinter.Event[tkinter.Misc]") -> None:
         """Treat the letters of visible choices only as answers, so that a late key press cannot change the cluster."""
         guide, letter = self.guide, event.char.lower()
-        is_led = not (guide.is_over or guide.is_off)
-        if is_led and letter and letter in LETTERS[: len(guide.step.choices)]:
-            guide.choose(LETTERS.index(letter))
+        is_in_lesson = not (guide.is_finished or guide.is_off_script)
+        if is_in_lesson and letter and letter in CHOICE_LETTERS[: len(guide.step.choices)]:
+            guide.select_choice(CHOICE_LETTERS.index(letter))
             return self.panels.redraw("tabs")
-        super()._key(event)
+        super()._on_key(event)
 
 
 class LessonWindow(LessonWindowBase, PlaygroundWindow):
     """A window that runs a lesson in playgrounds. Raises `DisplayMissing` without a display."""
 
-    keys = with_lesson(PlaygroundWindow.keys)
-    guide: Guide
+    key_bindings = add_lesson_keys(PlaygroundWindow.key_bindings)
+    guide: PlaygroundLessonRunner
 
     def __init__(
         self,
-        guide: Guide,
-        lessons: Lessons = NO_LESSONS,
+        guide: PlaygroundLessonRunner,
+        launchers: WindowLaunchers = NO_LAUNCHERS,
         label: str = "",
         theme: Theme = LIGHT,
         *,
-        note: Callable[[Guide], None] = lambda guide: None,
-        moves: bool = True,
+        save_progress: Callable[[PlaygroundLessonRunner], None] = lambda guide: None,
+        animate: bool = True,
     ) -> None:
         """Create the window. `save_progress` is called after each step. Without `animate`, steps show only their
         result.
         """
-        self.guide, self._note, self._is_lively = guide, note, moves
-        super().__init__(guide.playground, lessons, label, theme)
-        self._make_room()
+        self.guide, self._save_progress, self._animate = guide, save_progress, animate
+        super().__init__(guide.playground, launchers, label, theme)
+        self._use_lesson_layout()
 
-    def go_on(self) -> None:
+    def next_step(self) -> None:
         """Skip a running animation, return to the lesson if the user has left it, or else advance it by one step."""
-        if self.playback.plays:
-            return self.playback.to_present()
-        if self.guide.is_off:
-            self._note(self.guide)  # Record what the user saw outside the lesson before that run is hidden.
-            return self._after(self.guide.follow)
-        if self.guide.is_over:
+        if self.playback.is_playing:
+            return self.playback.go_to_present()
+        if self.guide.is_off_script:
+            self._save_progress(
+                self.guide
+            )  # Record what the user saw outside the lesson before that run is hidden.
+            return self._run_lesson_step(self.guide.return_to_lesson)
+        if self.guide.is_finished:
             return self.close()
-        self._after(self.guide.go_on, is_seen=self._is_lively)
+        self._run_lesson_step(self.guide.advance, animate=self._animate)
 
-    def go_back(self) -> None:
-        self._after(self.guide.go_back)
+    def previous_step(self) -> None:
+        self._run_lesson_step(self.guide.go_back)
 
-    def _after(self, step: Callable[[], None], *, is_seen: bool = False) -> None:
+    def _run_lesson_step(self, step: Callable[[], None], *, animate: bool = False) -> None:
         """Call `step` and show its result, animated if `animate` is True. Show a notice if the step fails."""
-        began = self.model.now
+        start_time = self.model.now
         try:
             step()
         except GlassraftError as error:
-            return self._say(str(error))
+            return self._show_notice(str(error))
         self.view.tab = "lesson"
         if self.guide.playground is not self.playground:
-            self.take_up(self.guide.playground)
-            is_seen = False
-        if self.playground.here is not self._watching.here:
-            self._watching.look()
-            if is_seen and self._watching.model.now > began:
-                self._watching.replay(began)
-        self._show()
-        self._note(self.guide)
+            self.set_playground(self.guide.playground)
+            animate = False
+        if self.playground.current is not self._playground_state.step:
+            self._playground_state.refresh()
+            if animate and self._playground_state.model.now > start_time:
+                self._playground_state.replay(start_time)
+        self._show_current_step()
+        self._save_progress(self.guide)

@@ -7,17 +7,17 @@ from functools import partial
 
 from glassraft.errors import GlassraftError
 from glassraft.events import INVARIANTS
-from glassraft.explain import ClusterState, why_not_leading
+from glassraft.explain import ClusterState, why_not_leader
 from glassraft.gui.controllers import menus
-from glassraft.gui.controllers.keys import KEYS, NAMED, Key, named
+from glassraft.gui.controllers.keys import BINDINGS_BY_NAME, KEY_BINDINGS, KeyBinding, index_by_key_name
 from glassraft.gui.drawing.layout import Box
-from glassraft.gui.drawing.shapes import DisplayList, Measure
-from glassraft.gui.export.screenshot import write
+from glassraft.gui.drawing.shapes import DisplayList, MeasureText
+from glassraft.gui.export.screenshot import write_image
 from glassraft.gui.narration import explanations
-from glassraft.gui.narration.source_code import source_of
+from glassraft.gui.narration.source_code import find_function_source
 from glassraft.gui.scene import (
+    draw_panel,
     event_list,
-    framed,
     help,
     jobs,
     links,
@@ -27,347 +27,383 @@ from glassraft.gui.scene import (
     spacetime,
     timeline,
 )
-from glassraft.gui.state.event_history import Place, end_of
-from glassraft.gui.state.view_state import What
-from glassraft.gui.windows.base import FramedWindow
-from glassraft.gui.windows.panels import is_shortcut, is_up
-from glassraft.playground.state_import import as_printed, lines_of, that_go_along
+from glassraft.gui.state.event_history import HistoryPosition, position_after
+from glassraft.gui.state.view_state import Target
+from glassraft.gui.windows.base import WindowBase
+from glassraft.gui.windows.panels import has_command_modifier, is_wheel_up
+from glassraft.playground.state_import import (
+    state_to_script,
+    with_basic_raft_settings,
+    with_importable_messages,
+)
 
-NO_PRE_VOTES = (
+NO_PRE_VOTE_REMARK = (
     "# Here elections go by Figure 2 alone: a node whose timer runs out stands at once, without a pre-vote."
 )
 """A script comment which warns that the playground, unlike the original cluster, does not use pre-vote."""
 
 
-class Window(FramedWindow):
+class MainWindow(WindowBase):
     """The interactive window for a live or recorded cluster. Raises `DisplayMissing` without a display."""
 
-    keys: Sequence[Key] = KEYS
+    key_bindings: Sequence[KeyBinding] = KEY_BINDINGS
 
     # Pointer
 
-    def _bind(self) -> None:
+    def _bind_events(self) -> None:
         root = self.root
         root.protocol("WM_DELETE_WINDOW", self.close)
-        root.report_callback_exception = self._failed
-        root.bind("<Configure>", self._resized)
-        root.bind("<Key>", self._key)
+        root.report_callback_exception = self._handle_callback_error
+        root.bind("<Configure>", self._on_resize)
+        root.bind("<Key>", self._on_key)
         for name, painter in self.panels.painters.items():
             canvas = painter.canvas
-            canvas.bind("<Motion>", lambda event, name=name: self._moved(name, event))  # type: ignore[misc]
-            canvas.bind("<Leave>", lambda event, name=name: self._left(name))  # type: ignore[misc]
-            canvas.bind("<Button-1>", lambda event, name=name: self._clicked(name, event))  # type: ignore[misc]
-            canvas.bind("<Button-3>", lambda event, name=name: self._clicked(name, event))  # type: ignore[misc]
-        self.panels.painters["time"].canvas.bind("<B1-Motion>", self._dragged)
-        self.panels.painters["cluster"].canvas.bind("<B1-Motion>", self._draws)
-        self.panels.painters["cluster"].canvas.bind("<ButtonRelease-1>", self._let_go)
-        wheels = {"tabs": self._wheel, "logs": self._wheel_in_logs}
+            canvas.bind("<Motion>", lambda event, name=name: self._on_pointer_move(name, event))  # type: ignore[misc]
+            canvas.bind("<Leave>", lambda event, name=name: self._on_pointer_leave(name))  # type: ignore[misc]
+            canvas.bind("<Button-1>", lambda event, name=name: self._on_click(name, event))  # type: ignore[misc]
+            canvas.bind("<Button-3>", lambda event, name=name: self._on_click(name, event))  # type: ignore[misc]
+        self.panels.painters["time"].canvas.bind("<B1-Motion>", self._on_timeline_drag)
+        self.panels.painters["cluster"].canvas.bind("<B1-Motion>", self._on_lasso_drag)
+        self.panels.painters["cluster"].canvas.bind("<ButtonRelease-1>", self._on_button_release)
+        wheel_handlers = {"tabs": self._on_tabs_wheel, "logs": self._on_logs_wheel}
         for wheel in ("<MouseWheel>", "<Button-4>", "<Button-5>"):
-            for name, turned in wheels.items():
-                self.panels.painters[name].canvas.bind(wheel, turned)
+            for name, handler in wheel_handlers.items():
+                self.panels.painters[name].canvas.bind(wheel, handler)
 
-    def _resized(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+    def _on_resize(self, event: "tkinter.Event[tkinter.Misc]") -> None:
         if event.widget is self.root:
             self._size = (event.width, event.height)
             self._lay_out()
 
-    def _moved(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
-        self._point(name, self.panels.what_at(name, event))
-        self.panels.show_whole(name, event)
+    def _on_pointer_move(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
+        self._set_hovered(name, self.panels.target_at(name, event))
+        self.panels.update_tooltip(name, event)
 
-    def _left(self, name: str) -> None:
-        self._point(name, None)
-        self.panels.show_whole(name, None)
+    def _on_pointer_leave(self, name: str) -> None:
+        self._set_hovered(name, None)
+        self.panels.update_tooltip(name, None)
 
-    def _point(self, name: str, what: What | None) -> None:
-        if what != self.view.over:
-            self.view.over = what
-            self.panels.painters[name].canvas.configure(cursor="hand2" if what and what[0] != "cell" else "")
+    def _set_hovered(self, name: str, target: Target | None) -> None:
+        if target != self.view.hovered:
+            self.view.hovered = target
+            self.panels.painters[name].canvas.configure(
+                cursor="hand2" if target and target[0] != "cell" else ""
+            )
             self.panels.redraw(name)
 
-    def _clicked(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
-        self.panels.close_list()
-        self.runner.asked = ""
-        what = self.panels.what_at(name, event)
-        match what:
+    def _on_click(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
+        self.panels.close_overlay()
+        self.runner.queried_job = ""
+        target = self.panels.target_at(name, event)
+        match target:
             case ("node", int(id)):
                 self.view.selected = id
                 self.panels.redraw()
-                asks = menus.of_sight(id, why_not_leading(self.moment, id).question, self.press)
-                acts = self._acts_on(id) if self._is_now() else []
-                self.panels.open_menu([*acts, *asks], name, what, self._key)
+                inspections = menus.node_inspection_items(
+                    id, why_not_leader(self.cluster_state, id).question, self.press_key
+                )
+                actions = self._node_menu_items(id) if self._require_present() else []
+                self.panels.open_menu([*actions, *inspections], name, target, self._on_key)
             case ("link", int(one), int(other)) if event.num == 3:
-                if self._is_now():
+                if self._require_present():
                     self.runner.change_link(one, other)
             case ("link", *_):
-                self.view.line = [self._place(event)]
+                self.view.lasso = [self._pointer_position(event)]
             case ("cell", int(id), int(index), _):
-                card = explanations.of_entry(self.beginning, id, index, self.play_on)
-                self.panels.open_card(card, name, what, self._context)
-            case ("job", str(job)) if self._live and self.playback.is_present and self.runner.can_ask:
-                self.runner.ask_why(job)
+                card = explanations.explain_entry(
+                    self.playground_start_state, id, index, self.continue_with_script
+                )
+                self.panels.open_card(card, name, target, self._render_context)
+            case ("job", str(job)) if (
+                self._live and self.playback.is_present and self.runner.can_explain_jobs
+            ):
+                self.runner.request_job_explanation(job)
             case ("job", str(job)):
                 self.panels.open_card(
-                    explanations.of_job(self.playback.model, job), name, what, self._context
+                    explanations.explain_job(self.playback.model, job), name, target, self._render_context
                 )
             case ("tab", str(tab)):
                 self.view.tab = next(known for known, _ in self.view.tabs if known == tab)
             case ("next", int(id)):
-                self.panels.open_card(explanations.of_next_index(self.moment, id), name, what, self._context)
+                self.panels.open_card(
+                    explanations.explain_next_index(self.cluster_state, id),
+                    name,
+                    target,
+                    self._render_context,
+                )
             case ("said", int(serial)):
-                self._ask_why_said(serial, what)
+                self._explain_sentence(serial, target)
             case ("cause", int(id), int(clock), *message):
-                self.view.ask_about(id, clock)
-                if message and (about := self._about_message(str(message[0]))):
-                    self.panels.open_card(about, name, what, self._context)
+                self.view.toggle_causal_highlight(id, clock)
+                if message and (message_card := self._message_card(str(message[0]))):
+                    self.panels.open_card(message_card, name, target, self._render_context)
             case ("source", str(function)):
                 self._show_source(function)
             case ("invariants",):
-                self._list("What must always hold", *self._invariants())
+                self._show_list_overlay("What must always hold", *self._describe_invariants())
             case ("key", str(key)):
-                self.press(key)
+                self.press_key(key)
             case ("more", *keys):
-                entries = menus.of_keys([named(self.keys)[str(key)] for key in keys], self.press)
-                self.panels.open_menu(entries, name, what, self._key)
+                items = menus.header_overflow_items(
+                    [index_by_key_name(self.key_bindings)[str(key)] for key in keys], self.press_key
+                )
+                self.panels.open_menu(items, name, target, self._on_key)
             case ("speed",):
-                self.travel(self.playback.slower)
+                self.navigate(self.playback.cycle_speed)
             case ("moment",):
-                self._dragged(event)
+                self._on_timeline_drag(event)
             case _ if name == "cluster":
                 self.view.selected = None
-                self.view.line = [self._place(event)] if event.num == 1 else []
+                self.view.lasso = [self._pointer_position(event)] if event.num == 1 else []
         self.panels.redraw()
 
     # Explanations
 
     @property
-    def moment(self) -> ClusterState:
+    def cluster_state(self) -> ClusterState:
         """The displayed state of the cluster, as the input for explanations."""
-        return explanations.moment_of(self.playback.model)
+        return explanations.build_cluster_state(self.playback.model)
 
     @property
-    def beginning(self) -> ClusterState:
+    def playground_start_state(self) -> ClusterState:
         """The displayed state as a playground would import it: without pre-votes or messages that a script cannot
         send.
         """
-        return as_printed(that_go_along(self.moment))
+        return with_basic_raft_settings(with_importable_messages(self.cluster_state))
 
-    def _then(self, position: Place) -> ClusterState:
+    def _cluster_state_at(self, position: HistoryPosition) -> ClusterState:
         """Return the cluster's state at a history position, as the input for explanations."""
-        return explanations.moment_of(self.playback.then(position))
+        return explanations.build_cluster_state(self.playback.model_at(position))
 
-    def _ask_why_said(self, serial: int, what: What) -> None:
+    def _explain_sentence(self, serial: int, target: Target) -> None:
         """Open a card that explains the event described by the sentence with the given serial number."""
-        said = next((each for each in self.playback.sentences() if each.serial == serial), None)
-        if said is not None and said.ask is not None:
-            context = self._context(self.panels.boxes["tabs"])
-            when = f"So it was at {context.clock(said.position.at)} s."
-            card = explanations.Card(said.ask(self._then(said.position)), when)
-            self.panels.open_card(card, "tabs", what, self._context)
+        sentence = next((each for each in self.playback.sentences() if each.serial == serial), None)
+        if sentence is not None and sentence.explain is not None:
+            context = self._render_context(self.panels.boxes["tabs"])
+            when = f"So it was at {context.format_time(sentence.position.at)} s."
+            card = explanations.ExplanationCard(
+                sentence.explain(self._cluster_state_at(sentence.position)), when
+            )
+            self.panels.open_card(card, "tabs", target, self._render_context)
 
-    def _about_message(self, message: str) -> explanations.Card | None:
+    def _message_card(self, message: str) -> explanations.ExplanationCard | None:
         """Return a card that explains a message in the Messages tab, based on the state after its reply arrived."""
-        ended = spacetime.ended(self._context(self.panels.boxes["tabs"]), message)
-        return explanations.of_message(self._then(end_of(ended)), message)
+        ended = spacetime.message_outcome_time(self._render_context(self.panels.boxes["tabs"]), message)
+        return explanations.explain_message(self._cluster_state_at(position_after(ended)), message)
 
-    def _acts_on(self, id: int) -> Sequence[menus.Entry]:
-        return menus.of_node(id, self.runner)
+    def _node_menu_items(self, id: int) -> Sequence[menus.MenuItem]:
+        return menus.node_action_items(id, self.runner)
 
-    def ask_about_chosen(self) -> None:
+    def explain_selected_node(self) -> None:
         """Open a card that explains why the selected node is not the leader."""
-        if (id := self._chosen()) is not None:
-            self._answer(explanations.of_node(self.moment, id, self._answer))
+        if (id := self._require_selected_node()) is not None:
+            self._open_node_card(explanations.explain_node(self.cluster_state, id, self._open_node_card))
 
-    def _answer(self, card: explanations.Card) -> None:
+    def _open_node_card(self, card: explanations.ExplanationCard) -> None:
         """Open an explanation card next to the selected node."""
-        what = ("node", self.view.selected) if self.view.selected is not None else None
-        self.panels.open_card(card, "cluster", what, self._context)
+        target = ("node", self.view.selected) if self.view.selected is not None else None
+        self.panels.open_card(card, "cluster", target, self._render_context)
 
-    def see_as_chosen(self) -> None:
+    def toggle_node_perspective(self) -> None:
         """Switch between showing only what the selected node can know and showing everything."""
-        if (id := self._chosen()) is not None:
-            self.view.see_as(id)
+        if (id := self._require_selected_node()) is not None:
+            self.view.toggle_perspective(id)
 
-    def _chosen(self) -> int | None:
+    def _require_selected_node(self) -> int | None:
         """Return the ID of the selected node. If there is none, show a notice and return None."""
         if self.view.selected is None:
-            self._say("choose a node first: its number, or a click")
+            self._show_notice("choose a node first: its number, or a click")
         return self.view.selected
 
-    def play_on(self, lines: Sequence[str], name: str = "") -> None:
+    def continue_with_script(self, lines: Sequence[str], name: str = "") -> None:
         """Show what the scenario `lines` do from the displayed state. A subclass may use `name` to label the run."""
-        self.try_out(lines)
+        self.open_playground(lines)
 
-    def _jobs(self) -> list[tuple[str, str]]:
+    def _recent_jobs(self) -> list[tuple[str, str]]:
         """Return (task, state) for each recent job, or an empty list unless the live present is shown."""
         is_known = self._live and self.playback.is_present
-        return [(job.task, job.state) for job in self.model.measures.newest()] if is_known else []
+        return [(job.task, job.state) for job in self.model.metrics.recent_jobs()] if is_known else []
 
-    def try_out(self, lines: Sequence[str] = ()) -> None:
+    def open_playground(self, lines: Sequence[str] = ()) -> None:
         """Open a playground that continues from the displayed state, with `lines` prepared as its next steps."""
-        if self._lessons.try_out is None:
-            return self._say("a playground is opened from a checkout")
-        moment = self.moment
-        if not moment.nodes:
-            return self._say("no node has told anything yet, so there is nothing to go on from")
-        script = [*lines_of(moment, self._jobs()), *lines]
-        if any(node.settings.get("pre_vote") for node in moment.nodes.values()):
-            script.insert(len(script) - len(lines), NO_PRE_VOTES)
-        self.runner.open("open a playground", partial(self._lessons.try_out, script, len(lines), self.theme))
-        self._say("a playground opens, which takes some seconds: what you do there harms nobody")
+        if self._launchers.open_playground is None:
+            return self._show_notice("a playground is opened from a checkout")
+        state = self.cluster_state
+        if not state.nodes:
+            return self._show_notice("no node has told anything yet, so there is nothing to go on from")
+        script = [*state_to_script(state, self._recent_jobs()), *lines]
+        if any(node.settings.get("pre_vote") for node in state.nodes.values()):
+            script.insert(len(script) - len(lines), NO_PRE_VOTE_REMARK)
+        self.runner.open_window(
+            "open a playground", partial(self._launchers.open_playground, script, len(lines), self.theme)
+        )
+        self._show_notice("a playground opens, which takes some seconds: what you do there harms nobody")
 
     # The lasso around nodes
 
-    def _draws(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+    def _on_lasso_drag(self, event: "tkinter.Event[tkinter.Misc]") -> None:
         """Extend the lasso to the pointer. A drag that began on a node draws no lasso."""
-        self.view.draw(self._place(event))
+        self.view.extend_lasso(self._pointer_position(event))
         self.panels.redraw("cluster")
 
-    def _place(self, event: "tkinter.Event[tkinter.Misc]") -> tuple[float, float]:
+    def _pointer_position(self, event: "tkinter.Event[tkinter.Misc]") -> tuple[float, float]:
         return event.x / self.panels.scale, event.y / self.panels.scale
 
-    def _let_go(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+    def _on_button_release(self, event: "tkinter.Event[tkinter.Misc]") -> None:
         """Cut the lassoed nodes off from the others, or open the link menu if the user only clicked a link."""
-        within = links.drawn_around(self._context(self.panels.boxes["cluster"]))
-        line, self.view.line = self.view.line, []
-        what = self.panels.what_at("cluster", event)
-        if len(line) > 1 and self._is_now():
-            self.runner.part(within)
-        elif len(line) == 1 and what is not None and what[0] == "link" and self._is_now():
-            entries = menus.of_link(int(what[1]), int(what[2]), self.runner)
-            self.panels.open_menu(entries, "cluster", what, self._key)
+        enclosed = links.nodes_in_lasso(self._render_context(self.panels.boxes["cluster"]))
+        lasso, self.view.lasso = self.view.lasso, []
+        target = self.panels.target_at("cluster", event)
+        if len(lasso) > 1 and self._require_present():
+            self.runner.partition_network(enclosed)
+        elif len(lasso) == 1 and target is not None and target[0] == "link" and self._require_present():
+            items = menus.link_action_items(int(target[1]), int(target[2]), self.runner)
+            self.panels.open_menu(items, "cluster", target, self._on_key)
         self.panels.redraw("cluster")
 
     # Playback
 
-    def travel(self, go: Callable[[], None]) -> None:
+    def navigate(self, move: Callable[[], None]) -> None:
         """Call `move` to change the playback position, then clear the notice and reset the scroll positions."""
-        go()
+        move()
         self.view.notice = ""
-        self.view.story_back = self.view.logs_back = 0
+        self.view.event_list_scroll = self.view.logs_scroll = 0
         self.panels.redraw()
 
-    def _dragged(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+    def _on_timeline_drag(self, event: "tkinter.Event[tkinter.Misc]") -> None:
         """Seek, in the next frame, to the time under the pointer on the timeline."""
-        self._dragged_to = timeline.moment_at(
-            self._context(self.panels.boxes["time"]), event.x / self.panels.scale
+        self._seek_time = timeline.time_at_x(
+            self._render_context(self.panels.boxes["time"]), event.x / self.panels.scale
         )
-        self.view.story_back = 0
+        self.view.event_list_scroll = 0
 
-    def _is_now(self) -> bool:
+    def _require_present(self) -> bool:
         """Return True unless the past of a live cluster is shown. Actions are impossible there, so show a notice."""
         is_past = self._live and not self.playback.is_present
         if is_past:
-            self._say(f"this is the past: {NAMED['n'].cap} goes back to where you can act")
+            self._show_notice(
+                f"this is the past: {BINDINGS_BY_NAME['n'].label} goes back to where you can act"
+            )
         return not is_past
 
-    def _wheel(self, event: "tkinter.Event[tkinter.Misc]") -> None:
-        self.scroll(3 if is_up(event) else -3)
+    def _on_tabs_wheel(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+        self.scroll(3 if is_wheel_up(event) else -3)
 
-    def _wheel_in_logs(self, event: "tkinter.Event[tkinter.Misc]") -> None:
-        most = logs.most_back(self._context(self.panels.boxes["logs"]))
-        self.view.logs_back = max(0, min(most, self.view.logs_back + (3 if is_up(event) else -3)))
+    def _on_logs_wheel(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+        limit = logs.max_scroll(self._render_context(self.panels.boxes["logs"]))
+        self.view.logs_scroll = max(0, min(limit, self.view.logs_scroll + (3 if is_wheel_up(event) else -3)))
         self.panels.redraw("logs")
 
     def scroll(self, rows: int) -> None:
         """Scroll the active tab up by `rows`, or down if `rows` is negative. The Messages tab zooms instead."""
-        context, view = self._context(self.panels.boxes["tabs"]), self.view
+        context, view = self._render_context(self.panels.boxes["tabs"]), self.view
         if view.tab == "jobs":
-            view.jobs_down = max(0, min(jobs.most_down(context), view.jobs_down - rows))
+            view.jobs_scroll = max(0, min(jobs.max_scroll(context), view.jobs_scroll - rows))
         elif view.tab == "rules":
-            view.rules_down = max(0, min(rules.most_down(context), view.rules_down - rows))
+            view.rules_scroll = max(0, min(rules.max_scroll(context), view.rules_scroll - rows))
         elif view.tab == "messages":
-            view.show_less(1 if rows > 0 else -1)
+            view.zoom_messages(1 if rows > 0 else -1)
         else:
-            most = (script if view.tab == "script" else event_list).most_back(context)
-            view.story_back = max(0, min(most, view.story_back + rows))
+            limit = (script if view.tab == "script" else event_list).max_scroll(context)
+            view.event_list_scroll = max(0, min(limit, view.event_list_scroll + rows))
         self.panels.redraw("tabs")
 
     # Keys
 
-    def _key(self, event: "tkinter.Event[tkinter.Misc]") -> None:
-        if is_shortcut(event):
+    def _on_key(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+        if has_command_modifier(event):
             return
         name = event.char.lower() if event.char and event.char.isprintable() else event.keysym
-        if name not in named(self.keys):
+        if name not in index_by_key_name(self.key_bindings):
             return  # An unbound key, such as Shift.
-        is_listed = self.panels.list is not None
-        self.panels.close_list()
-        if name != "?" or not is_listed:
-            self.press(name)
+        had_overlay = self.panels.overlay is not None
+        self.panels.close_overlay()
+        if name != "?" or not had_overlay:
+            self.press_key(name)
 
-    def press(self, name: str) -> None:
+    def press_key(self, name: str) -> None:
         """Run the binding of the key with the given Tk name."""
-        key = named(self.keys)[name]
-        if key.only_now and not self._is_now():
+        key = index_by_key_name(self.key_bindings)[name]
+        if key.present_only and not self._require_present():
             return
-        if not key.node:
-            key.acts[name](self)
-        elif (id := self._chosen()) is not None:
-            self.runner.do_either(key.node, id)
+        if not key.node_actions:
+            key.handlers[name](self)
+        elif (id := self._require_selected_node()) is not None:
+            self.runner.run_first_possible(key.node_actions, id)
         self.panels.redraw()
 
-    def choose(self, id: int | None) -> None:
+    def select_node(self, id: int | None) -> None:
         """Select the node with the given ID if it exists. None clears the selection."""
         if id is None or id in self.model.ids:
-            self.view.select(id)
+            self.view.select_node(id)
 
-    def learn(self) -> None:
-        if self._lessons.learn is not None:
-            self.runner.open("open the lessons", partial(self._lessons.learn, self.theme))
-            self._say("the lessons open in a window of their own, which takes a second or two")
+    def open_course(self) -> None:
+        if self._launchers.open_course is not None:
+            self.runner.open_window("open the lessons", partial(self._launchers.open_course, self.theme))
+            self._show_notice("the lessons open in a window of their own, which takes a second or two")
 
-    def turn_tab(self, by: int) -> None:
+    def cycle_tab(self, by: int) -> None:
         """Switch to the tab `by` positions to the right, wrapping around."""
         names = [name for name, _ in self.view.tabs]
         self.view.tab = names[(names.index(self.view.tab) + by) % len(names)]
 
-    def change_theme(self) -> None:
-        self.theme = self.theme.turned()
-        self.panels.colour(self.theme)
+    def toggle_theme(self) -> None:
+        self.theme = self.theme.toggle_dark_mode()
+        self.panels.set_theme(self.theme)
 
-    def save_picture(self) -> None:
+    def save_screenshot(self) -> None:
         """Ask the user for a file name, and save the displayed panels as an image."""
-        file = self.panels.ask_file("moment.svg")
+        file = self.panels.ask_save_path("moment.svg")
         if file is None:
             return
         size = round(self._size[0] / self.panels.scale), round(self._size[1] / self.panels.scale)
         try:
-            write(file, self.root.title(), size, self.theme, self._pictures)
+            write_image(file, self.root.title(), size, self.theme, self._render_panels)
         except GlassraftError as error:
-            self._say(str(error))
+            self._show_notice(str(error))
         else:
-            self._say(f"written to {file}")
+            self._show_notice(f"written to {file}")
 
-    def _pictures(self, measure: Measure) -> Sequence[tuple[Box, DisplayList]]:
+    def _render_panels(self, measure: MeasureText) -> Sequence[tuple[Box, DisplayList]]:
         """Return the box and the current display list of each panel, with text widths from `measure`."""
         boxes = self.panels.boxes.items()
-        return [(box, framed(name, replace(self._context(box), measure=measure))) for name, box in boxes]
+        return [
+            (box, draw_panel(name, replace(self._render_context(box), measure=measure)))
+            for name, box in boxes
+        ]
 
-    def open_keys(self) -> None:
-        self._list("Keys", [(key.cap, key.words) for key in self.keys])
+    def show_key_help(self) -> None:
+        self._show_list_overlay("Keys", [(key.label, key.description) for key in self.key_bindings])
 
     # Help
 
-    def _list(self, title: str, rows: Sequence[tuple[str, str]], alarms: Sequence[str] = ()) -> None:
+    def _show_list_overlay(
+        self, title: str, rows: Sequence[tuple[str, str]], alarms: Sequence[str] = ()
+    ) -> None:
         """Show a two-column list in an overlay, highlighting the rows whose text is in `alarms`."""
-        size = help.size(rows, self.panels.fonts.measure)
-        self.panels.open_list(*size, lambda box: help.picture(self._context(box), title, rows, alarms))
+        size = help.list_popup_size(rows, self.panels.fonts.measure)
+        self.panels.open_overlay(
+            *size, lambda box: help.draw_list_popup(self._render_context(box), title, rows, alarms)
+        )
 
     def _show_source(self, function: str) -> None:
         """Show the source code of a Raft rule in an overlay."""
-        found = source_of(function)
+        found = find_function_source(function)
         if found is None:
-            return self._say("its source is not on this machine")
-        title, lines = f"raft/{found.file.name}, line {found.line}", found.lines
-        size = help.source_size(title, lines, self.panels.fonts.measure)
-        self.panels.open_list(*size, lambda box: help.source(self._context(box), title, lines))
+            return self._show_notice("its source is not on this machine")
+        title, lines = f"raft/{found.file.name}, line {found.first_line}", found.lines
+        size = help.source_popup_size(title, lines, self.panels.fonts.measure)
+        self.panels.open_overlay(
+            *size, lambda box: help.draw_source_popup(self._render_context(box), title, lines)
+        )
 
-    def _invariants(self) -> tuple[Sequence[tuple[str, str]], Sequence[str]]:
+    def _describe_invariants(self) -> tuple[Sequence[tuple[str, str]], Sequence[str]]:
         """Return (paper section, description) for each invariant, and the descriptions of the violated ones."""
-        broken = self.playback.broken()
-        words = {
+        broken = self.playback.violated_invariants()
+        descriptions = {
             name: f"{name}{' is broken' if name in broken else ''}: {each.meaning}"
             for name, each in INVARIANTS.items()
         }
-        return [(INVARIANTS[name].section, words[name]) for name in words], [words[name] for name in broken]
+        return [(INVARIANTS[name].section, descriptions[name]) for name in descriptions], [
+            descriptions[name] for name in broken
+        ]

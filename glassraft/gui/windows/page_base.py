@@ -10,36 +10,36 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from typing import Final, Protocol
 
-from glassraft.gui.drawing.layout import MINIMUM, Box
-from glassraft.gui.drawing.shapes import DisplayList, Layer, Line, Spot
-from glassraft.gui.drawing.theme import LARGE, LIGHT, Theme
-from glassraft.gui.pages.context import HEADER, PageContext
-from glassraft.gui.state.view_state import What
+from glassraft.gui.drawing.layout import MIN_WINDOW_SIZE, Box
+from glassraft.gui.drawing.shapes import DisplayList, HitArea, Layer, Line
+from glassraft.gui.drawing.theme import LIGHT, PROJECTOR_ZOOM, Theme
+from glassraft.gui.pages.context import HEADER_HEIGHT, PageContext
+from glassraft.gui.state.view_state import Target
 from glassraft.gui.windows.canvas import (
     Fonts,
+    ImageCache,
     Painter,
-    Sprites,
-    give_usual_size,
-    open_root,
-    room_of,
-    scale_of,
+    create_root_window,
+    display_scale,
+    set_default_size,
+    usable_screen_size,
 )
-from glassraft.gui.windows.panels import is_shortcut, is_up
-from glassraft.learning.translations import ENGLISH, Texts
+from glassraft.gui.windows.panels import has_command_modifier, is_wheel_up
+from glassraft.learning.translations import ENGLISH, Translator
 
-LEAP: Final = 0.85
+PAGE_SCROLL_FRACTION: Final = 0.85
 """Fraction of the visible height that Page Up and Page Down scroll."""
 
-WHEEL: Final = 60.0
+WHEEL_SCROLL_PIXELS: Final = 60.0
 
-NARROWEST: Final = MINIMUM[0] / LARGE
+MIN_PAGE_WIDTH: Final = MIN_WINDOW_SIZE[0] / PROJECTOR_ZOOM
 """Minimum width of a page in logical pixels."""
 
-FRAME_MS: Final = 30
-IDLE_MS: Final = 200
+FRAME_INTERVAL_MS: Final = 30
+IDLE_INTERVAL_MS: Final = 200
 """Milliseconds between ticks while nothing is animated. Python handles Ctrl-C only between Tk events."""
 
-ARROWS: Final = {"Left": (-1, 0), "Right": (1, 0), "Up": (0, -1), "Down": (0, 1)}
+ARROW_KEY_DIRECTIONS: Final = {"Left": (-1, 0), "Right": (1, 0), "Up": (0, -1), "Down": (0, 1)}
 
 
 class Page(Protocol):
@@ -51,10 +51,10 @@ class Page(Protocol):
     def body(self, context: PageContext) -> tuple[DisplayList, float]:
         """Return the display list of the scrollable body, and its height."""
 
-    def choose(self, what: What) -> None:
+    def activate(self, target: Target) -> None:
         """Handle a click or key press that activates `target`."""
 
-    def advance(self, passed_s: float) -> bool:
+    def advance(self, elapsed_s: float) -> bool:
         """Advance the page's animation by `elapsed_s` seconds, and return whether the page is animating."""
 
 
@@ -62,54 +62,59 @@ class PageWindow:
     """A window that shows one `Page` at a time. Raises `DisplayMissing` without a display."""
 
     def __init__(self, page: Page, theme: Theme = LIGHT) -> None:
-        self.root = open_root()
-        self.theme, self.over, self.page = theme, None, page
-        self._reached: What | None = None
+        self.root = create_root_window()
+        self.theme, self.hovered, self.page = theme, None, page
+        self._focused: Target | None = None
         """The element that has the keyboard focus, which is drawn with an outline."""
-        self.spots, self.painters, self.notice = {"header": (), "body": ()}, {}, ""
-        self._images = Sprites(self.root)
-        self._height, self._advanced_at, self._moved_before = 0.0, time.monotonic(), False
-        self._arrange()
+        self.hit_areas, self.painters, self.notice = {"header": (), "body": ()}, {}, ""
+        self._images = ImageCache(self.root)
+        self._body_height, self._advanced_at, self._was_animating = 0.0, time.monotonic(), False
+        self._configure_root()
 
-    spots: dict[str, Sequence[Spot]]
+    hit_areas: dict[str, Sequence[HitArea]]
     painters: dict[str, Painter]
-    over: What | None
+    hovered: Target | None
     notice: str
     """An error message to show on the page, or ""."""
-    say: Texts = ENGLISH
+    texts: Translator = ENGLISH
     """The translations for the selected language."""
 
-    def enlarge(self, zoom: float) -> None:
+    def set_zoom(self, zoom: float) -> None:
         """Rebuild the fonts and canvases with a zoom factor, limited so that a page fits the screen's width."""
         self.theme = replace(self.theme, zoom=zoom)
-        scale = scale_of(self.root)
-        self.scale = scale * min(zoom, max(1.0, room_of(self.root)[0] / scale / NARROWEST))
+        scale = display_scale(self.root)
+        self.scale = scale * min(zoom, max(1.0, usable_screen_size(self.root)[0] / scale / MIN_PAGE_WIDTH))
         self.fonts = Fonts(self.root, self.scale)
-        self._images.forget()
+        self._images.clear()
         for name in ("header", "body"):
             if name in self.painters:
                 self.painters[name].canvas.destroy()
             canvas = tkinter.Canvas(self.root, highlightthickness=0, borderwidth=0)
             self.painters[name] = Painter(canvas, self.fonts, self._images, self.scale, self.theme.window)
-            canvas.bind("<Motion>", lambda event, name=name: self._moved(name, event))  # type: ignore[misc]
-            canvas.bind("<Button-1>", lambda event, name=name: self._clicked(name, event))  # type: ignore[misc]
+            canvas.bind("<Motion>", lambda event, name=name: self._on_pointer_move(name, event))  # type: ignore[misc]
+            canvas.bind("<Button-1>", lambda event, name=name: self._on_click(name, event))  # type: ignore[misc]
         self._lay_out()
 
-    def _arrange(self) -> None:
+    def _configure_root(self) -> None:
         root = self.root
         root.title("Glassraft: learn")
-        self.size = give_usual_size(root, scale_of(root) * self.theme.zoom)
-        root.minsize(*map(min, MINIMUM, room_of(root)))
-        root.bind("<Configure>", self._resized)
-        root.bind("<Key>", self._key)
+        self.size = set_default_size(root, display_scale(root) * self.theme.zoom)
+        root.minsize(*map(min, MIN_WINDOW_SIZE, usable_screen_size(root)))
+        root.bind("<Configure>", self._on_resize)
+        root.bind("<Key>", self._on_key)
         for wheel in ("<MouseWheel>", "<Button-4>", "<Button-5>"):
-            root.bind(wheel, lambda event: self.scroll(-WHEEL if is_up(event) else WHEEL))
-        self.enlarge(self.theme.zoom)
+            root.bind(
+                wheel,
+                lambda event: self.scroll(
+                    -WHEEL_SCROLL_PIXELS if is_wheel_up(event) else WHEEL_SCROLL_PIXELS
+                ),
+            )
+        self.set_zoom(self.theme.zoom)
 
     def run(self) -> None:
         """Show the window until it is closed. Raises `KeyboardInterrupt` after Ctrl-C."""
         self.root.protocol("WM_DELETE_WINDOW", self.close)
-        self._live()
+        self._tick()
         self.root.mainloop()
 
     def close(self) -> None:
@@ -118,42 +123,50 @@ class PageWindow:
 
     # Drawing
 
-    def open(self, page: Page) -> None:
+    def open_page(self, page: Page) -> None:
         """Show `page`, scrolled to the top."""
-        self.page, self.over, self._reached = page, None, None
+        self.page, self.hovered, self._focused = page, None, None
         self.painters["body"].canvas.yview_moveto(0)
         self.draw()
 
-    def _live(self) -> None:
+    def _tick(self) -> None:
         """Advance the page, redraw it while it is animating, and schedule the next tick."""
         now = time.monotonic()
-        passed_s, self._advanced_at = now - self._advanced_at, now
-        moves = self.page.advance(passed_s)
-        if moves or self._moved_before:
+        elapsed_s, self._advanced_at = now - self._advanced_at, now
+        is_animating = self.page.advance(elapsed_s)
+        if is_animating or self._was_animating:
             self.draw()
-        self._moved_before = moves
-        self.root.after(FRAME_MS if moves else IDLE_MS, self._live)
+        self._was_animating = is_animating
+        self.root.after(FRAME_INTERVAL_MS if is_animating else IDLE_INTERVAL_MS, self._tick)
 
     def draw(self) -> None:
         """Render the page and update the canvas items that have changed."""
-        width, height = self.size[0] / self.scale, self._room / self.scale
-        context = PageContext(self.theme, self.fonts.measure, width, height, self.over, self.notice, self.say)
+        width, height = self.size[0] / self.scale, self._viewport_height / self.scale
+        context = PageContext(
+            self.theme, self.fonts.measure, width, height, self.hovered, self.notice, self.texts
+        )
         header = self.page.header(context)
-        body, self._height = self.page.body(context)
-        for name, picture in (("header", header), ("body", body)):
-            self.spots[name] = picture.spots
-            marks = [_ring_around(spot, self.theme) for spot in picture.spots if spot.what == self._reached]
-            self.painters[name].paint(picture._replace(shapes=(*picture.shapes, *marks)))
+        body, self._body_height = self.page.body(context)
+        for name, display_list in (("header", header), ("body", body)):
+            self.hit_areas[name] = display_list.hit_areas
+            outlines = [
+                _focus_outline(area, self.theme)
+                for area in display_list.hit_areas
+                if area.target == self._focused
+            ]
+            self.painters[name].paint(display_list._replace(shapes=(*display_list.shapes, *outlines)))
         canvas = self.painters["body"].canvas
-        canvas.configure(scrollregion=(0, 0, self.size[0], max(self._height * self.scale, self._room)))
+        canvas.configure(
+            scrollregion=(0, 0, self.size[0], max(self._body_height * self.scale, self._viewport_height))
+        )
 
     @property
-    def _room(self) -> float:
+    def _viewport_height(self) -> float:
         """The visible height of the page body in physical pixels."""
-        return self.size[1] - HEADER * self.scale
+        return self.size[1] - HEADER_HEIGHT * self.scale
 
     def _lay_out(self) -> None:
-        top = round(HEADER * self.scale)
+        top = round(HEADER_HEIGHT * self.scale)
         for name, y, height in (("header", 0, top), ("body", top, self.size[1] - top)):
             canvas = self.painters[name].canvas
             canvas.configure(background=self.theme.window)
@@ -161,121 +174,125 @@ class PageWindow:
         self.root.configure(background=self.theme.window)
         self.draw()
 
-    def _resized(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+    def _on_resize(self, event: "tkinter.Event[tkinter.Misc]") -> None:
         if event.widget is self.root and (event.width, event.height) != self.size:
             self.size = (event.width, event.height)
-            self._images.forget()
+            self._images.clear()
             self._lay_out()
 
-    def change_theme(self) -> None:
-        self.theme = self.theme.turned()
+    def toggle_theme(self) -> None:
+        self.theme = self.theme.toggle_dark_mode()
         for painter in self.painters.values():
-            painter.lies_on(self.theme.window)
+            painter.set_background(self.theme.window)
         self._lay_out()
 
     # Pointer and keys
 
-    def what_at(self, name: str, x: float, y: float) -> What | None:
+    def target_at(self, name: str, x: float, y: float) -> Target | None:
         """Return the element at a position in physical pixels on the "header" or "body" canvas, or None."""
         canvas = self.painters[name].canvas
         x, y = canvas.canvasx(x) / self.scale, canvas.canvasy(y) / self.scale
-        return next((spot.what for spot in self.spots[name] if spot.box.holds(x, y)), None)
+        return next((area.target for area in self.hit_areas[name] if area.region.contains(x, y)), None)
 
-    def _moved(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
-        what = self.what_at(name, event.x, event.y)
-        if what != self.over:
-            self.over, self._reached = what, None
-            self.painters[name].canvas.configure(cursor="hand2" if what else "")
+    def _on_pointer_move(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
+        target = self.target_at(name, event.x, event.y)
+        if target != self.hovered:
+            self.hovered, self._focused = target, None
+            self.painters[name].canvas.configure(cursor="hand2" if target else "")
             self.draw()
 
-    def _clicked(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
-        what = self.what_at(name, event.x, event.y)
-        if what is not None:
-            self.choose(what)
+    def _on_click(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
+        target = self.target_at(name, event.x, event.y)
+        if target is not None:
+            self.activate(target)
 
-    def choose(self, what: What) -> None:
+    def activate(self, target: Target) -> None:
         """Clear the notice, let the page handle the activation of `target`, and redraw."""
         self.notice = ""
-        self.page.choose(what)
+        self.page.activate(target)
         if self.root.children:  # The page may have closed the window.
             self.draw()
 
-    def _key(self, event: "tkinter.Event[tkinter.Misc]") -> None:
-        if is_shortcut(event):
+    def _on_key(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+        if has_command_modifier(event):
             return
-        pages: dict[str, Callable[[], None]] = {
-            "Next": lambda: self.scroll(self._room / self.scale * LEAP),
-            "Prior": lambda: self.scroll(-self._room / self.scale * LEAP),
-            "Home": lambda: self.scroll(-self._height),
-            "End": lambda: self.scroll(self._height),
-            "d": self.change_theme,
-            "Escape": lambda: self.choose(("key", "Escape")),
+        handlers: dict[str, Callable[[], None]] = {
+            "Next": lambda: self.scroll(self._viewport_height / self.scale * PAGE_SCROLL_FRACTION),
+            "Prior": lambda: self.scroll(-self._viewport_height / self.scale * PAGE_SCROLL_FRACTION),
+            "Home": lambda: self.scroll(-self._body_height),
+            "End": lambda: self.scroll(self._body_height),
+            "d": self.toggle_theme,
+            "Escape": lambda: self.activate(("key", "Escape")),
         }
         name = event.keysym
-        if name in pages:
-            pages[name]()
+        if name in handlers:
+            handlers[name]()
         elif name in ("Tab", "ISO_Left_Tab"):
-            self.move_on(-1 if name != "Tab" or int(event.state) & 1 else 1)
-        elif name in ARROWS:
-            self.move_towards(*ARROWS[name])
-        elif name in ("Return", "KP_Enter", "space") and self.over is not None:
-            self.choose(self.over)
+            self.cycle_focus(-1 if name != "Tab" or int(event.state) & 1 else 1)
+        elif name in ARROW_KEY_DIRECTIONS:
+            self.move_focus(*ARROW_KEY_DIRECTIONS[name])
+        elif name in ("Return", "KP_Enter", "space") and self.hovered is not None:
+            self.activate(self.hovered)
         elif event.char:
-            self.choose(("key", event.char.lower()))
+            self.activate(("key", event.char.lower()))
 
     def scroll(self, by: float) -> None:
         """Scroll the page body down by `by` logical pixels, or up if `by` is negative."""
-        whole = max(self._height * self.scale, self._room)
+        total_height = max(self._body_height * self.scale, self._viewport_height)
         canvas = self.painters["body"].canvas
-        canvas.yview_moveto(max(0.0, canvas.yview()[0] + by * self.scale / whole))
+        canvas.yview_moveto(max(0.0, canvas.yview()[0] + by * self.scale / total_height))
 
-    def move_on(self, by: int) -> None:
+    def cycle_focus(self, by: int) -> None:
         """Move the keyboard focus to the next (`by=1`) or previous (`by=-1`) element, wrapping around."""
-        whats = [spot.what for name in ("header", "body") for spot in self.spots[name]]
-        if whats:
-            at = whats.index(self.over) + by if self.over in whats else (0 if by > 0 else -1)
-            self._point(whats[at % len(whats)])
+        targets = [area.target for name in ("header", "body") for area in self.hit_areas[name]]
+        if targets:
+            index = targets.index(self.hovered) + by if self.hovered in targets else (0 if by > 0 else -1)
+            self._set_focus(targets[index % len(targets)])
 
-    def move_towards(self, across: int, down: int) -> None:
+    def move_focus(self, across: int, down: int) -> None:
         """Move the keyboard focus to the nearest element in the given direction."""
-        places = {
-            spot.what: self._middle(name, spot) for name in ("header", "body") for spot in self.spots[name]
+        centres = {
+            area.target: self._hit_area_centre(name, area)
+            for name in ("header", "body")
+            for area in self.hit_areas[name]
         }
-        if self.over not in places:
-            return self.move_on(1)
-        x, y = places[self.over]
-        there = {
-            what: abs(dx * across + dy * down) + 3 * abs(dx * down + dy * across)
-            for what, (px, py) in places.items()
+        if self.hovered not in centres:
+            return self.cycle_focus(1)
+        x, y = centres[self.hovered]
+        distances = {
+            target: abs(dx * across + dy * down) + 3 * abs(dx * down + dy * across)
+            for target, (px, py) in centres.items()
             if (dx := px - x) * across + (dy := py - y) * down > 1
         }
-        if there:
-            self._point(min(there, key=lambda what: there[what]))
+        if distances:
+            self._set_focus(min(distances, key=lambda target: distances[target]))
 
-    def _middle(self, name: str, spot: Spot) -> tuple[float, float]:
+    def _hit_area_centre(self, name: str, area: HitArea) -> tuple[float, float]:
         """Return the centre of a hit area in logical pixels from the top of the page, regardless of scrolling."""
-        box = spot.box
+        box = area.region
         assert isinstance(box, Box), "a page has no rings"
-        top = 0.0 if name == "header" else HEADER
+        top = 0.0 if name == "header" else HEADER_HEIGHT
         return (box.x0 + box.x1) / 2, top + (box.y0 + box.y1) / 2
 
-    def _point(self, what: What) -> None:
+    def _set_focus(self, target: Target) -> None:
         """Give `target` the keyboard focus and scroll it into view."""
-        self.over = self._reached = what
+        self.hovered = self._focused = target
         self.draw()
-        for spot in self.spots["body"]:
-            if spot.what == what and isinstance(spot.box, Box):
+        for area in self.hit_areas["body"]:
+            if area.target == target and isinstance(area.region, Box):
                 canvas = self.painters["body"].canvas
-                top, room = canvas.canvasy(0) / self.scale, self._room / self.scale
-                if not top <= spot.box.y0 <= spot.box.y1 <= top + room:
+                top, height = canvas.canvasy(0) / self.scale, self._viewport_height / self.scale
+                if not top <= area.region.y0 <= area.region.y1 <= top + height:
                     self.scroll(
-                        spot.box.y0 - 20 - top if spot.box.y0 < top else spot.box.y1 + 20 - top - room
+                        area.region.y0 - 20 - top
+                        if area.region.y0 < top
+                        else area.region.y1 + 20 - top - height
                     )
 
 
-def _ring_around(spot: Spot, theme: Theme) -> Line:
+def _focus_outline(area: HitArea, theme: Theme) -> Line:
     """Return the outline that marks the element with the keyboard focus."""
-    assert isinstance(spot.box, Box), "a page has no rings"
-    x0, y0, x1, y1 = spot.box
+    assert isinstance(area.region, Box), "a page has no rings"
+    x0, y0, x1, y1 = area.region
     corners = ((x0, y0), (x1, y0), (x1, y1), (x0, y1), (x0, y0))
     return Line("reached", corners, theme.ink, 2, layer=Layer.TOP)

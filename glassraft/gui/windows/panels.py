@@ -6,27 +6,27 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from tkinter import filedialog, simpledialog
 
-from glassraft.gui.controllers.menus import Entry
+from glassraft.gui.controllers.menus import MenuItem
 from glassraft.gui.drawing import layout
-from glassraft.gui.drawing.layout import Around, Box, Stretch
-from glassraft.gui.drawing.shapes import DisplayList, Spot
+from glassraft.gui.drawing.layout import Annulus, Box, Segment
+from glassraft.gui.drawing.shapes import DisplayList, HitArea
 from glassraft.gui.drawing.theme import Theme
-from glassraft.gui.narration.explanations import Card
-from glassraft.gui.scene import RenderContext, framed
+from glassraft.gui.narration.explanations import ExplanationCard
+from glassraft.gui.scene import RenderContext, draw_panel
 from glassraft.gui.scene import explanation_card as answers
-from glassraft.gui.state.view_state import What
-from glassraft.gui.windows.canvas import Fonts, Painter, Sprites, new_menu, zoomed
+from glassraft.gui.state.view_state import Target
+from glassraft.gui.windows.canvas import Fonts, ImageCache, Painter, create_menu, zoomed_scale
 
-SLOWER = {"header": 0.2, "logs": 0.1, "tabs": 0.1, "time": 1 / 30, "cluster": 0.0}
+REPAINT_INTERVALS_S = {"header": 0.2, "logs": 0.1, "tabs": 0.1, "time": 1 / 30, "cluster": 0.0}
 """Minimum seconds between repaints of each panel, unless a redraw is requested."""
 
-MakeStage = Callable[[Box], RenderContext]
-OnKey = Callable[["tkinter.Event[tkinter.Misc]"], None]
+ContextFactory = Callable[[Box], RenderContext]
+KeyEventHandler = Callable[["tkinter.Event[tkinter.Misc]"], None]
 
-APART = 6
+POPUP_GAP = 6
 """Pixels between a clicked element and its menu, so that a slight movement during the click selects nothing."""
 
-READABLE = 420
+TOOLTIP_WIDTH = 420
 """Width in logical pixels at which the tooltip for a truncated text wraps."""
 
 
@@ -37,44 +37,44 @@ class Panels:
     """
 
     def __init__(self, root: tkinter.Tk, theme: Theme) -> None:
-        self.scale = zoomed(root, theme.zoom)
+        self.scale = zoomed_scale(root, theme.zoom)
         self.fonts = Fonts(root, self.scale)
-        self.arrange: Callable[[float, float, int], dict[str, Box]] = layout.panels
+        self.compute_layout: Callable[[float, float, int], dict[str, Box]] = layout.layout_panels
         """The function that computes the panel boxes from the window's width, its height and the number of nodes."""
         self.boxes: dict[str, Box] = {}
-        self.spots: dict[str, tuple[Spot, ...]] = {}
+        self.hit_areas: dict[str, tuple[HitArea, ...]] = {}
         self.drawn_at: dict[str, float] = {}
         self.menu: tkinter.Menu | None = None
-        self.list: tkinter.Canvas | None = None
-        self.card: Card | None = None
+        self.overlay: tkinter.Canvas | None = None
+        self.card: ExplanationCard | None = None
         """The explanation card in the overlay, or None if the overlay is closed or shows something else."""
-        self._whole = tkinter.Label(root, justify="left", padx=8, pady=5, borderwidth=1, relief="solid")
+        self._tooltip = tkinter.Label(root, justify="left", padx=8, pady=5, borderwidth=1, relief="solid")
         self._root, self._theme = root, theme
-        self._images = Sprites(root)
-        self.painters = {name: self._painter(name) for name in layout.PANELS}
-        self.colour(theme)
+        self._images = ImageCache(root)
+        self.painters = {name: self._create_painter(name) for name in layout.PANEL_NAMES}
+        self.set_theme(theme)
 
-    def _painter(self, name: str) -> Painter:
+    def _create_painter(self, name: str) -> Painter:
         canvas = tkinter.Canvas(self._root, highlightthickness=0, borderwidth=0)
-        return Painter(canvas, self.fonts, self._images, self.scale, self._ground(name))
+        return Painter(canvas, self.fonts, self._images, self.scale, self._background_colour(name))
 
-    def _ground(self, name: str) -> str:
+    def _background_colour(self, name: str) -> str:
         return self._theme.window if name == "header" else self._theme.panel
 
-    def colour(self, theme: Theme) -> None:
+    def set_theme(self, theme: Theme) -> None:
         """Apply the theme's colours to all panels and redraw them."""
         self._theme = theme
         self._root.configure(background=theme.window)
-        self._whole.configure(background=theme.panel, foreground=theme.ink, font=self.fonts.fonts["body"])
+        self._tooltip.configure(background=theme.panel, foreground=theme.ink, font=self.fonts.fonts["body"])
         for name, painter in self.painters.items():
-            painter.lies_on(self._ground(name))
+            painter.set_background(self._background_colour(name))
             painter.canvas.configure(background=theme.window)
         self.redraw()
 
-    def lay_out(self, width: int, height: int, rows: int) -> None:
+    def lay_out(self, width: int, height: int, node_count: int) -> None:
         """Position the panels in a window of the given size in physical pixels, with space for `node_count` nodes."""
         scale = self.scale
-        self.boxes = self.arrange(width / scale, height / scale, rows)
+        self.boxes = self.compute_layout(width / scale, height / scale, node_count)
         for name, box in self.boxes.items():
             self.painters[name].canvas.place(
                 x=round(box.x0 * scale),
@@ -82,7 +82,7 @@ class Panels:
                 width=round(box.width * scale),
                 height=round(box.height * scale),
             )
-        self._images.forget()
+        self._images.clear()
         self.redraw()
 
     def redraw(self, *names: str) -> None:
@@ -90,31 +90,35 @@ class Panels:
         for name in names or tuple(self.painters):
             self.drawn_at.pop(name, None)
 
-    def paint(self, now: float, context: MakeStage, *, moves: bool) -> Iterator[None]:
+    def paint(self, now: float, context: ContextFactory, *, is_animating: bool) -> Iterator[None]:
         """Paint the panels that are due, in steps. Without `is_animating`, paint only the header and marked panels."""
         for name, painter in self.painters.items():
             last = self.drawn_at.get(name)
-            if last is not None and (now - last < SLOWER[name] or (not moves and name != "header")):
+            if last is not None and (
+                now - last < REPAINT_INTERVALS_S[name] or (not is_animating and name != "header")
+            ):
                 continue
             self.drawn_at[name] = now
-            picture = framed(name, context(self.boxes[name]))
+            display_list = draw_panel(name, context(self.boxes[name]))
             yield
-            self.spots[name] = picture.spots
-            painter.paint(picture)
+            self.hit_areas[name] = display_list.hit_areas
+            painter.paint(display_list)
             yield
 
-    def what_at(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> What | None:
+    def target_at(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> Target | None:
         """Return the element under the pointer in the named panel, or None."""
         x, y = event.x / self.scale, event.y / self.scale
-        return next((spot.what for spot in self.spots.get(name, ()) if spot.box.holds(x, y)), None)
+        return next(
+            (area.target for area in self.hit_areas.get(name, ()) if area.region.contains(x, y)), None
+        )
 
     # Dialogs, menus and overlays
 
-    def ask_words(self, question: str, now: str) -> str | None:
+    def ask_string(self, question: str, initial: str) -> str | None:
         """Ask the user for a string in a dialog. Return None if the user cancels."""
-        return simpledialog.askstring("Glassraft", question, initialvalue=now, parent=self._root)
+        return simpledialog.askstring("Glassraft", question, initialvalue=initial, parent=self._root)
 
-    def ask_file(self, name: str) -> Path | None:
+    def ask_save_path(self, name: str) -> Path | None:
         """Ask the user for a file to save to. Return None if the user cancels or the window is closed first."""
         try:
             file = filedialog.asksaveasfilename(
@@ -126,46 +130,50 @@ class Panels:
             return None  # Tk's dialog outlives its closed parent window, and then fails.
         return Path(file) if file else None
 
-    def show_whole(self, name: str, event: "tkinter.Event[tkinter.Misc] | None") -> None:
+    def update_tooltip(self, name: str, event: "tkinter.Event[tkinter.Misc] | None") -> None:
         """Show a tooltip with the full text if the pointer is over a truncated text, and hide it otherwise."""
-        text = self.painters[name].cut_off_at(event.x, event.y) if event is not None else ""
+        text = self.painters[name].truncated_text_at(event.x, event.y) if event is not None else ""
         if event is None or not text:
-            self._whole.place_forget()
+            self._tooltip.place_forget()
             return
-        self._whole.configure(text=text, wraplength=round(READABLE * self.scale))
+        self._tooltip.configure(text=text, wraplength=round(TOOLTIP_WIDTH * self.scale))
         x, y = self._root.winfo_rootx(), self._root.winfo_rooty()
         pointer = Box(*(value for _ in range(2) for value in (event.x_root - x, event.y_root - y)))
-        room = Box(0, 0, self._root.winfo_width(), self._root.winfo_height())
-        size = self._whole.winfo_reqwidth(), self._whole.winfo_reqheight()
-        left, top = layout.beside(_widened(pointer, 2 * APART), *size, room)
-        self._whole.place(x=round(left), y=round(top))
-        self._whole.tkraise()
+        window_box = Box(0, 0, self._root.winfo_width(), self._root.winfo_height())
+        size = self._tooltip.winfo_reqwidth(), self._tooltip.winfo_reqheight()
+        left, top = layout.position_popup(_expand_box(pointer, 2 * POPUP_GAP), *size, window_box)
+        self._tooltip.place(x=round(left), y=round(top))
+        self._tooltip.tkraise()
 
-    def open_menu(self, entries: Sequence[Entry], name: str, what: What, on_key: OnKey) -> None:
+    def open_menu(
+        self, items: Sequence[MenuItem], name: str, target: Target, on_key: KeyEventHandler
+    ) -> None:
         """Open a menu next to `target`, offset so that the same click selects no item. Keys go to `on_key`."""
         if self.menu is not None:
             self.menu.destroy()
-        menu = self.menu = new_menu(self._root, entries, self._theme, self.fonts)
-        menu.bind("<Key>", lambda event: self._key_in_menu(menu, event, on_key))
+        menu = self.menu = create_menu(self._root, items, self._theme, self.fonts)
+        menu.bind("<Key>", lambda event: self._on_menu_key(menu, event, on_key))
         menu.update_idletasks()
-        place = self._on_screen(name, next(spot.box for spot in self.spots[name] if spot.what == what))
+        bounds = self._to_screen_box(
+            name, next(area.region for area in self.hit_areas[name] if area.target == target)
+        )
         screen = Box(0, 0, self._root.winfo_screenwidth(), self._root.winfo_screenheight())
-        left, top = layout.beside(
-            _widened(place, APART), menu.winfo_reqwidth(), menu.winfo_reqheight(), screen
+        left, top = layout.position_popup(
+            _expand_box(bounds, POPUP_GAP), menu.winfo_reqwidth(), menu.winfo_reqheight(), screen
         )
         menu.tk_popup(round(left), round(top))
 
-    def _on_screen(self, name: str, place: Box | Stretch | Around) -> Box:
+    def _to_screen_box(self, name: str, bounds: Box | Segment | Annulus) -> Box:
         """Convert a panel's hit area to screen pixels. If it is not a rectangle, use the pointer's position."""
-        if not isinstance(place, Box):
+        if not isinstance(bounds, Box):
             x, y = self._root.winfo_pointerxy()
             return Box(x, y, x, y)
         canvas, scale = self.painters[name].canvas, self.scale
         x, y = canvas.winfo_rootx(), canvas.winfo_rooty()
-        return Box(*(at + value * scale for at, value in zip((x, y, x, y), place, strict=True)))
+        return Box(*(origin + value * scale for origin, value in zip((x, y, x, y), bounds, strict=True)))
 
-    def _key_in_menu(
-        self, menu: tkinter.Menu, event: "tkinter.Event[tkinter.Misc]", on_key: OnKey
+    def _on_menu_key(
+        self, menu: tkinter.Menu, event: "tkinter.Event[tkinter.Misc]", on_key: KeyEventHandler
     ) -> str | None:
         """Close the menu and pass a printable key to the window. Arrows, Space, Enter and Esc stay with the menu."""
         if not event.char.strip() or not event.char.isprintable():
@@ -174,83 +182,89 @@ class Panels:
         on_key(event)
         return "break"
 
-    def open_list(self, width: float, height: float, draw: Callable[[Box], DisplayList]) -> None:
+    def open_overlay(self, width: float, height: float, draw: Callable[[Box], DisplayList]) -> None:
         """Show an overlay of the given size in the centre of the window until the user clicks it."""
-        self.close_list()
+        self.close_overlay()
         theme, scale = self._theme, self.scale
-        self.list = tkinter.Canvas(
+        self.overlay = tkinter.Canvas(
             self._root, highlightthickness=1, highlightbackground=theme.faint, background=theme.panel
         )
-        self.list.bind("<Button-1>", self._clicked_list)
-        self.list.place(
+        self.overlay.bind("<Button-1>", self._on_overlay_click)
+        self.overlay.place(
             relx=0.5, rely=0.5, anchor="center", width=round(width * scale), height=round(height * scale)
         )
-        picture = draw(Box(0, 0, width, height))
-        self.spots["list"] = picture.spots
-        Painter(self.list, self.fonts, self._images, scale, theme.panel).paint(picture)
+        display_list = draw(Box(0, 0, width, height))
+        self.hit_areas["list"] = display_list.hit_areas
+        Painter(self.overlay, self.fonts, self._images, scale, theme.panel).paint(display_list)
 
-    def open_card(self, card: Card, name: str, what: What | None, context: MakeStage) -> None:
+    def open_card(
+        self, card: ExplanationCard, name: str, target: Target | None, context: ContextFactory
+    ) -> None:
         """Show an explanation card next to `target`. A click closes it, and runs the action of any button hit."""
-        words = [words for words, _ in card.buttons]
-        width, height = answers.size(card.answer, card.also, words, self.fonts.measure)
-        self.open_list(
-            width, height, lambda box: answers.picture(context(box), card.answer, card.also, words)
+        labels = [labels for labels, _ in card.buttons]
+        width, height = answers.card_size(card.answer, card.note, labels, self.fonts.measure)
+        self.open_overlay(
+            width, height, lambda box: answers.draw(context(box), card.answer, card.note, labels)
         )
-        assert self.list is not None
+        assert self.overlay is not None
         self.card = card
         self.redraw("cluster", "logs")
-        places = [
-            self._on_screen(name, spot.box) for spot in self.spots.get(name, ()) if _belong(spot.what, what)
+        avoided = [
+            self._to_screen_box(name, area.region)
+            for area in self.hit_areas.get(name, ())
+            if _must_stay_visible(area.target, target)
         ]
-        if places:
+        if avoided:
             x, y = self._root.winfo_rootx(), self._root.winfo_rooty()
-            place = Box(
-                min(each.x0 for each in places) - x,
-                min(each.y0 for each in places) - y,
-                max(each.x1 for each in places) - x,
-                max(each.y1 for each in places) - y,
+            bounds = Box(
+                min(each.x0 for each in avoided) - x,
+                min(each.y0 for each in avoided) - y,
+                max(each.x1 for each in avoided) - x,
+                max(each.y1 for each in avoided) - y,
             )
-            room = Box(0, 0, self._root.winfo_width(), self._root.winfo_height())
-            left, top = layout.beside(_widened(place, APART), width * self.scale, height * self.scale, room)
-            self.list.place(relx=0, rely=0, anchor="nw", x=round(left), y=round(top))
+            window_box = Box(0, 0, self._root.winfo_width(), self._root.winfo_height())
+            left, top = layout.position_popup(
+                _expand_box(bounds, POPUP_GAP), width * self.scale, height * self.scale, window_box
+            )
+            self.overlay.place(relx=0, rely=0, anchor="nw", x=round(left), y=round(top))
 
-    def _clicked_list(self, event: "tkinter.Event[tkinter.Misc]") -> None:
-        match self.what_at("list", event):
-            case ("answer", int(at)) if self.card is not None:
-                _, act = self.card.buttons[at]
-                self.close_list()
-                return act()
-        self.close_list()
+    def _on_overlay_click(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+        match self.target_at("list", event):
+            case ("answer", int(index)) if self.card is not None:
+                _, callback = self.card.buttons[index]
+                self.close_overlay()
+                return callback()
+        self.close_overlay()
 
-    def close_list(self) -> None:
-        if self.list is not None:
-            self.list.destroy()
+    def close_overlay(self) -> None:
+        if self.overlay is not None:
+            self.overlay.destroy()
             self.redraw("cluster", "logs")
-            self.list = self.card = None
+            self.overlay = self.card = None
 
-    def forget(self) -> None:
+    def release_resources(self) -> None:
         """Release the Tk objects on this thread after the window is closed.
 
         If another thread collected them, each would block it for a second while Tcl waits for the main loop.
         """
         self.painters.clear()
-        self._images.forget()
+        self._images.clear()
         self.fonts.fonts.clear()
 
 
-def is_shortcut(event: "tkinter.Event[tkinter.Misc]") -> bool:
+def has_command_modifier(event: "tkinter.Event[tkinter.Misc]") -> bool:
     """Return whether Control or Command is held, in which case the window ignores the key."""
     return bool(int(event.state) & 0x4 or (sys.platform == "darwin" and int(event.state) & 0x8))
 
 
-def is_up(event: "tkinter.Event[tkinter.Misc]") -> bool:
+def is_wheel_up(event: "tkinter.Event[tkinter.Misc]") -> bool:
     return event.num == 4 or (event.num != 5 and event.delta > 0)
 
 
-def _belong(place: What, asked: What | None) -> bool:
+def _must_stay_visible(element: Target, subject: Target | None) -> bool:
     """Return whether a card about `subject` must not cover `element`. A card about a log entry avoids all entries."""
-    return place == asked or (asked is not None and asked[0] == place[0] == "cell")
+    return element == subject or (subject is not None and subject[0] == element[0] == "cell")
 
 
-def _widened(box: Box, by: float) -> Box:
+def _expand_box(box: Box, by: float) -> Box:
     return Box(box.x0 - by, box.y0 - by, box.x1 + by, box.y1 + by)

@@ -11,253 +11,276 @@ from typing import TYPE_CHECKING
 from glassraft.errors import GlassraftError
 from glassraft.explain import ClusterState
 from glassraft.gui.controllers import menus
-from glassraft.gui.controllers.keys import KEYS, Key
-from glassraft.gui.controllers.playground import AtOnce, PlaygroundControls
+from glassraft.gui.controllers.keys import KEY_BINDINGS, KeyBinding
+from glassraft.gui.controllers.playground import PlaygroundControls, SynchronousActionRunner
 from glassraft.gui.drawing.layout import Box
 from glassraft.gui.drawing.theme import LIGHT, Theme
-from glassraft.gui.event_sources.base import Item
-from glassraft.gui.lesson_catalog import NO_LESSONS, Lessons
+from glassraft.gui.event_sources.base import SourceItem
+from glassraft.gui.lesson_catalog import NO_LAUNCHERS, WindowLaunchers
 from glassraft.gui.narration import explanations
 from glassraft.gui.scene import RenderContext, held_messages
-from glassraft.gui.state.playground_state import Watching
+from glassraft.gui.state.playground_state import PlaygroundState
 from glassraft.gui.state.view_state import TABS
-from glassraft.gui.windows.main import Window
-from glassraft.gui.windows.panels import is_up
-from glassraft.playground.diff import compared
-from glassraft.playground.history_tree import runs
+from glassraft.gui.windows.main import MainWindow
+from glassraft.gui.windows.panels import is_wheel_up
+from glassraft.playground.diff import compare_steps
+from glassraft.playground.history_tree import list_branches
 from glassraft.playground.playground import Playground
-from glassraft.util.console import command_line
+from glassraft.util.console import quote_command
 
 if TYPE_CHECKING:
     import tkinter
 
 
-def _keys() -> Sequence[Key]:
+def _playground_key_bindings() -> Sequence[KeyBinding]:
     """Return the main window's key bindings, with the playback keys replaced by playground commands."""
-    of_time = {" ", ",", ".", "[", "]", "n", "t"}
-    kept = [key for key in KEYS if not of_time & set(key.acts)]
+    playback_keys = {" ", ",", ".", "[", "]", "n", "t"}
+    kept = [key for key in KEY_BINDINGS if not playback_keys & set(key.handlers)]
     return (
-        Key("Space", "what waits longest arrives", {" ": lambda window: window.deliver_next()}),
-        Key("F", "all that waits arrives, and what comes of it", {"f": lambda window: window.do("flow")}),
-        Key("G", "all that waits is lost", {"g": lambda window: window.do("drop")}),
-        Key("T", "the chosen node's timer runs out", {"t": lambda window: window.fire_chosen()}),
-        Key(",", "one step back", {",": lambda window: window.undo()}),
-        Key(".", "one step on", {".": lambda window: window.redo()}),
-        Key("[", "the run above", {"[": lambda window: window.turn_run(-1)}),
-        Key("]", "the run below", {"]": lambda window: window.turn_run(1)}),
-        Key("N", "name this run", {"n": lambda window: window.name_run()}),
-        Key("W", "write it down as a script", {"w": lambda window: window.save()}),
+        KeyBinding(
+            "Space", "what waits longest arrives", {" ": lambda window: window.deliver_next_message()}
+        ),
+        KeyBinding(
+            "F",
+            "all that waits arrives, and what comes of it",
+            {"f": lambda window: window.run_commands("flow")},
+        ),
+        KeyBinding("G", "all that waits is lost", {"g": lambda window: window.run_commands("drop")}),
+        KeyBinding(
+            "T", "the chosen node's timer runs out", {"t": lambda window: window.fire_selected_node_timer()}
+        ),
+        KeyBinding(",", "one step back", {",": lambda window: window.undo()}),
+        KeyBinding(".", "one step on", {".": lambda window: window.redo()}),
+        KeyBinding("[", "the run above", {"[": lambda window: window.cycle_run(-1)}),
+        KeyBinding("]", "the run below", {"]": lambda window: window.cycle_run(1)}),
+        KeyBinding("N", "name this run", {"n": lambda window: window.rename_run()}),
+        KeyBinding("W", "write it down as a script", {"w": lambda window: window.save_script()}),
         *kept,
     )
 
 
-RIGHT = 3
+RIGHT_MOUSE_BUTTON = 3
 
 
-class NothingMore:
+class EmptySource:
     """An event source that delivers nothing, because a playground's events result from user actions."""
 
     live = False
 
     def start(self) -> None: ...
-    def take(self) -> list[Item]:
+    def drain(self) -> list[SourceItem]:
         return []
 
     def stop(self) -> None: ...
 
 
-class PlaygroundWindow(Window):
+class PlaygroundWindow(MainWindow):
     """A window in which the user steps through a simulated cluster. Raises `DisplayMissing` without a display."""
 
-    keys = _keys()
+    key_bindings = _playground_key_bindings()
 
     def __init__(
-        self, playground: Playground, lessons: Lessons = NO_LESSONS, label: str = "", theme: Theme = LIGHT
+        self,
+        playground: Playground,
+        launchers: WindowLaunchers = NO_LAUNCHERS,
+        label: str = "",
+        theme: Theme = LIGHT,
     ) -> None:
-        self.take_up(playground)
-        title, members = "Glassraft: playground", tuple(playground.here.states)
-        super().__init__(title, members, self._table, NothingMore(), label, lessons, theme=theme)
+        self.set_playground(playground)
+        title, members = "Glassraft: playground", tuple(playground.current.process_states)
+        super().__init__(
+            title, members, self._playground_controls, EmptySource(), label, launchers, theme=theme
+        )
         self.view.tabs = (("script", "Script"), *TABS)
-        if playground.here.after:
-            self._show_ahead()
+        if playground.current.children:
+            self._announce_prepared_steps()
         canvas = self.panels.painters["time"].canvas
-        canvas.bind("<Double-Button-1>", self._clicked_twice)
+        canvas.bind("<Double-Button-1>", self._on_double_click)
         for wheel in ("<MouseWheel>", "<Button-4>", "<Button-5>"):
-            canvas.bind(wheel, self._wheel_in_runs)
-        self._show()
+            canvas.bind(wheel, self._on_runs_wheel)
+        self._show_current_step()
 
-    def take_up(self, playground: Playground) -> None:
-        self._watching = Watching(playground)
-        self._table = self._controls = PlaygroundControls(playground, lambda: self.model)
+    def set_playground(self, playground: Playground) -> None:
+        self._playground_state = PlaygroundState(playground)
+        self._playground_controls = self._controls = PlaygroundControls(playground, lambda: self.model)
 
     @property
     def playground(self) -> Playground:
-        return self._watching.playground
+        return self._playground_state.playground
 
-    def _advance(self) -> None:
-        for words in self.runner.said():
-            self._say(words)
-        if self.playground.here is not self._watching.here:
-            self._watching.look()
-            self._show()
-        super()._advance()
+    def _update_state(self) -> None:
+        for notice in self.runner.drain_notices():
+            self._show_notice(notice)
+        if self.playground.current is not self._playground_state.step:
+            self._playground_state.refresh()
+            self._show_current_step()
+        super()._update_state()
 
-    def _show(self) -> None:
+    def _show_current_step(self) -> None:
         """Switch the window to the model of the playground's current step, and redraw."""
-        self.model, self.playback = self._watching.model, self._watching.playback
-        self.runner = AtOnce(self._table, self.model)
-        self.view.story_back = self.view.logs_back = self.view.runs_down = 0
-        if self.view.over and self.view.over[0] == "message":
-            self.view.over = None  # Another message may have taken its index.
+        self.model, self.playback = self._playground_state.model, self._playground_state.playback
+        self.runner = SynchronousActionRunner(self._playground_controls, self.model)
+        self.view.event_list_scroll = self.view.logs_scroll = self.view.runs_scroll = 0
+        if self.view.hovered and self.view.hovered[0] == "message":
+            self.view.hovered = None  # Another message may have taken its index.
         self.panels.redraw()
 
-    def _context(self, box: Box) -> RenderContext:
-        return replace(super()._context(box), here=self.playground.here)
+    def _render_context(self, box: Box) -> RenderContext:
+        return replace(super()._render_context(box), playground_step=self.playground.current)
 
     @property
-    def moment(self) -> ClusterState:
+    def cluster_state(self) -> ClusterState:
         """The displayed state of the cluster, including the held messages that can still arrive."""
-        return explanations.moment_of(self.model, [each.id for each in self.playground.here.waiting])
+        return explanations.build_cluster_state(
+            self.model, [each.id for each in self.playground.current.held_messages]
+        )
 
     @property
-    def beginning(self) -> ClusterState:
+    def playground_start_state(self) -> ClusterState:
         """The displayed state, unchanged, because a playground continues without importing it."""
-        return self.moment
+        return self.cluster_state
 
     # Pointer
 
-    def _clicked(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
-        self.panels.close_list()
-        what = self.panels.what_at(name, event)
-        match what:
-            case ("message", int(at)):
-                self._offer_message(at)
+    def _on_click(self, name: str, event: "tkinter.Event[tkinter.Misc]") -> None:
+        self.panels.close_overlay()
+        target = self.panels.target_at(name, event)
+        match target:
+            case ("message", int(index)):
+                self._open_message_menu(index)
             case ("timer", int(id)):
-                self.fire(id)
-            case ("step", int(serial)) if event.num == RIGHT:
-                answer = compared(self.playground.here, self.playground.steps[serial])
-                return self.panels.open_card(explanations.Card(answer), name, what, self._context)
+                self.fire_timer(id)
+            case ("step", int(serial)) if event.num == RIGHT_MOUSE_BUTTON:
+                answer = compare_steps(self.playground.current, self.playground.steps[serial])
+                return self.panels.open_card(
+                    explanations.ExplanationCard(answer), name, target, self._render_context
+                )
             case ("step", int(serial)):
                 self.playground.go_to(self.playground.steps[serial])
             case _:
-                return super()._clicked(name, event)
+                return super()._on_click(name, event)
         self.panels.redraw()
 
-    def _clicked_twice(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+    def _on_double_click(self, event: "tkinter.Event[tkinter.Misc]") -> None:
         """Rename the run if a step was double-clicked. Elsewhere, treat the event as a second click."""
-        match self.panels.what_at("time", event):
+        match self.panels.target_at("time", event):
             case ("step", _):
-                self.name_run()
+                self.rename_run()
             case _:
-                self._clicked("time", event)
+                self._on_click("time", event)
 
-    def _offer_message(self, at: int) -> None:
-        message = self.playground.here.waiting[at]
-        acts = {
-            "Deliver it": partial(self.do, f"release {message.chosen}"),
-            "Lose it": partial(self.do, f"drop {message.chosen}"),
+    def _open_message_menu(self, index: int) -> None:
+        message = self.playground.current.held_messages[index]
+        actions = {
+            "Deliver it": partial(self.run_commands, f"release {message.selector}"),
+            "Lose it": partial(self.run_commands, f"drop {message.selector}"),
             "Deliver it twice": partial(
-                self.do, f"duplicate {message.chosen}", *[f"release {message.chosen}"] * 2
+                self.run_commands, f"duplicate {message.selector}", *[f"release {message.selector}"] * 2
             ),
-            "Let it wait while others arrive": partial(self.do, f"aside {message.chosen}"),
+            "Let it wait while others arrive": partial(self.run_commands, f"aside {message.selector}"),
         }
-        about = explanations.of_message(self.moment, message.id)
-        if about is not None:
-            acts[about.answer.question] = partial(
-                self.panels.open_card, about, "cluster", ("message", at), self._context
+        card = explanations.explain_message(self.cluster_state, message.id)
+        if card is not None:
+            actions[card.answer.question] = partial(
+                self.panels.open_card, card, "cluster", ("message", index), self._render_context
             )
-        said, arguments = (
-            held_messages.words(self.model, message),
-            held_messages.arguments(self.model, message),
+        description, arguments = (
+            held_messages.describe_message(self.model, message),
+            held_messages.format_arguments(self.model, message),
         )
-        entries = menus.of_message(said, arguments, acts)
-        self.panels.open_menu(entries, "cluster", ("message", at), self._key)
+        items = menus.message_items(description, arguments, actions)
+        self.panels.open_menu(items, "cluster", ("message", index), self._on_key)
 
     # Actions
 
-    def do(self, *lines: str) -> None:
+    def run_commands(self, *lines: str) -> None:
         """Execute scenario commands in the playground, and show a notice if they fail."""
         try:
-            self.playground.act(*lines)
+            self.playground.run_holding_messages(*lines)
         except GlassraftError as error:
-            self._say(str(error))
+            self._show_notice(str(error))
 
-    def play_on(self, lines: Sequence[str], name: str = "") -> None:
+    def continue_with_script(self, lines: Sequence[str], name: str = "") -> None:
         """Record each line as a step of a run called `name`, then return to the current step so the user can redo
         them.
         """
-        before = self.playground.here
+        before = self.playground.current
         for line in lines:
-            self.playground.do(line, skip_problems=True)
-        run = self.playground.here.beginning
-        run.name = run.name or name
+            self.playground.run_step(line, record_errors=True)
+        run = self.playground.current.branch_start
+        run.branch_name = run.branch_name or name
         self.playground.go_to(before)
-        self._show_ahead()
+        self._announce_prepared_steps()
 
-    def _show_ahead(self) -> None:
+    def _announce_prepared_steps(self) -> None:
         """Open the Script tab, and tell the user how to step through the prepared steps."""
         self.view.tab = "script"
-        self._say("it lies ahead: . or ▶ shows it step by step")
+        self._show_notice("it lies ahead: . or ▶ shows it step by step")
         self.panels.redraw()
 
-    def _acts_on(self, id: int) -> Sequence[menus.Entry]:
+    def _node_menu_items(self, id: int) -> Sequence[menus.MenuItem]:
         """Return a node's menu items, preceded by one that fires its timer, which is how an election starts."""
-        reason = "" if self.playground.here.states[id] == "running" else "it does not run"
-        said = held_messages.timer(self.model, id).partition(";")[0]
-        return [menus.Entry(said, partial(self.fire, id), "T", reason), *super()._acts_on(id)]
+        reason = "" if self.playground.current.process_states[id] == "running" else "it does not run"
+        description = held_messages.describe_timeout(self.model, id).partition(";")[0]
+        return [
+            menus.MenuItem(description, partial(self.fire_timer, id), "T", reason),
+            *super()._node_menu_items(id),
+        ]
 
-    def _wheel_in_runs(self, event: "tkinter.Event[tkinter.Misc]") -> None:
-        most = len(self.playground.steps)
-        self.view.runs_down = max(-most, min(most, self.view.runs_down + (-1 if is_up(event) else 1)))
+    def _on_runs_wheel(self, event: "tkinter.Event[tkinter.Misc]") -> None:
+        limit = len(self.playground.steps)
+        self.view.runs_scroll = max(
+            -limit, min(limit, self.view.runs_scroll + (-1 if is_wheel_up(event) else 1))
+        )
         self.panels.redraw("time")
 
-    def fire(self, id: int) -> None:
+    def fire_timer(self, id: int) -> None:
         """Fire a node's timer: the heartbeat timer of a leader, or the election timer of any other node."""
-        self.do(f"{'heartbeat' if self.model.node(id).role == 'leader' else 'timeout'} n{id}")
+        self.run_commands(f"{'heartbeat' if self.model.node(id).role == 'leader' else 'timeout'} n{id}")
 
-    def deliver_next(self) -> None:
+    def deliver_next_message(self) -> None:
         """Deliver the oldest held message that has not been set aside."""
-        first = next((each for each in self.playground.here.waiting if not each.is_aside), None)
+        first = next((each for each in self.playground.current.held_messages if not each.is_set_aside), None)
         if first is None:
-            self._say("no message waits: click a node's timer, or submit a job")
+            self._show_notice("no message waits: click a node's timer, or submit a job")
         else:
-            self.do(f"release {first.chosen}")
+            self.run_commands(f"release {first.selector}")
 
-    def fire_chosen(self) -> None:
-        if (id := self._chosen()) is not None:
-            self.fire(id)
+    def fire_selected_node_timer(self) -> None:
+        if (id := self._require_selected_node()) is not None:
+            self.fire_timer(id)
 
     def undo(self) -> None:
         """Go back one step. The undone step remains in the tree of runs."""
         if not self.playground.undo():
-            self._say("this is where it began")
+            self._show_notice("this is where it began")
 
     def redo(self) -> None:
         """Go forward one step along the most recently used branch."""
         if not self.playground.redo():
-            self._say("nothing was done after this")
+            self._show_notice("nothing was done after this")
 
-    def turn_run(self, by: int) -> None:
+    def cycle_run(self, by: int) -> None:
         """Go to the last step of the next (`by=1`) or previous (`by=-1`) run, wrapping around."""
-        ends = [run.steps[-1] for run in runs(self.playground.start)]
-        at = ends.index(self.playground.here.end)
-        self.playground.go_to(ends[(at + by) % len(ends)])
+        ends = [run.steps[-1] for run in list_branches(self.playground.root)]
+        index = ends.index(self.playground.current.branch_end)
+        self.playground.go_to(ends[(index + by) % len(ends)])
 
-    def name_run(self) -> None:
-        run = self.playground.here.beginning
-        name = self.panels.ask_words("What is this run called?", run.name)
+    def rename_run(self) -> None:
+        run = self.playground.current.branch_start
+        name = self.panels.ask_string("What is this run called?", run.branch_name)
         if name is not None:
-            run.name = name.strip()
+            run.branch_name = name.strip()
 
-    def save(self) -> None:
+    def save_script(self) -> None:
         """Ask the user for a file name, and save the script that leads to the current step."""
-        file = self.panels.ask_file("playground.txt")
+        file = self.panels.ask_save_path("playground.txt")
         if file is None:
             return
         try:
             self.playground.save(file)
         except (GlassraftError, OSError) as error:
-            self._say(f"could not write {file}: {error}")
+            self._show_notice(f"could not write {file}: {error}")
         else:
-            command = command_line("python", "visualizer.py", "--play", file)
-            self._say(f"written to {file}: {command} plays it")
+            command = quote_command("python", "visualizer.py", "--play", file)
+            self._show_notice(f"written to {file}: {command} plays it")

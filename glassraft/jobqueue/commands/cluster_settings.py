@@ -14,18 +14,18 @@ from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.fields import (
     DAY_MS,
     HOUR_MS,
-    LEAST_RETENTION_MS,
-    LONGEST_MS,
+    MAX_DURATION_MS,
     MAX_PAYLOAD_BYTES,
+    MIN_RETENTION_MS,
     SECOND_MS,
-    Check,
-    integer,
-    refuse_unknown,
-    shown,
+    Validator,
+    check_known_keys,
+    int_validator,
+    short_repr,
 )
 from glassraft.jobqueue.states import CANCELLED, DEAD, FINISHED, SUCCEEDED
 
-KEPT_AT_LEAST: Final = 1_000
+MIN_KEPT_JOBS: Final = 1_000
 """Lowest value of the `kept_*` settings. Pruning ignores smaller job counts, so it costs small queues nothing."""
 
 
@@ -58,17 +58,17 @@ class ClusterSettings:
         }
 
     @property
-    def kept(self) -> Mapping[str, int]:
+    def max_kept_jobs(self) -> Mapping[str, int]:
         """Maximum number of finished jobs that each queue retains, by state."""
         return {SUCCEEDED: self.kept_succeeded, DEAD: self.kept_dead, CANCELLED: self.kept_cancelled}
 
 
 DEFAULTS: Final = ClusterSettings()
 
-_retention = (LEAST_RETENTION_MS, LONGEST_MS)
-_kept = (KEPT_AT_LEAST, 10_000_000)
+_RETENTION_RANGE = (MIN_RETENTION_MS, MAX_DURATION_MS)
+_KEPT_JOBS_RANGE = (MIN_KEPT_JOBS, 10_000_000)
 
-RANGES: Final[Mapping[str, tuple[int, int]]] = {
+SETTING_RANGES: Final[Mapping[str, tuple[int, int]]] = {
     "payload_bytes": (1_024, MAX_PAYLOAD_BYTES),
     "max_unfinished": (1, 100_000_000),
     "max_queues": (1, 100_000),
@@ -76,17 +76,17 @@ RANGES: Final[Mapping[str, tuple[int, int]]] = {
     "max_bytes": (1024**2, 1024**5),
     "unknown_task_for_ms": (SECOND_MS, 365 * DAY_MS),
     "cancel_grace_ms": (SECOND_MS, HOUR_MS),
-    "retention_succeeded_ms": _retention,
-    "retention_dead_ms": _retention,
-    "retention_cancelled_ms": _retention,
-    "kept_succeeded": _kept,
-    "kept_dead": _kept,
-    "kept_cancelled": _kept,
+    "retention_succeeded_ms": _RETENTION_RANGE,
+    "retention_dead_ms": _RETENTION_RANGE,
+    "retention_cancelled_ms": _RETENTION_RANGE,
+    "kept_succeeded": _KEPT_JOBS_RANGE,
+    "kept_dead": _KEPT_JOBS_RANGE,
+    "kept_cancelled": _KEPT_JOBS_RANGE,
     "paused": (0, 1),
 }
 """Minimum and maximum value of each cluster setting."""
 
-MEANING: Final[Mapping[str, str]] = {
+SETTING_DESCRIPTIONS: Final[Mapping[str, str]] = {
     "payload_bytes": "args, kwargs and a result, as JSON each",
     "max_unfinished": "unfinished jobs of one queue",
     "max_queues": "queues that were ever used",
@@ -100,13 +100,15 @@ MEANING: Final[Mapping[str, str]] = {
 }
 """User-facing description of each cluster setting."""
 
-_CHECKS: Final[Mapping[str, Check]] = {name: integer(name, *RANGES[name]) for name in RANGES}
+_VALIDATORS: Final[Mapping[str, Validator]] = {
+    name: int_validator(name, *SETTING_RANGES[name]) for name in SETTING_RANGES
+}
 
 
 def check_set_cluster(settings: Any) -> str:
     """Validate and encode the arguments of SetCluster. A value of None restores the setting's default."""
     if not isinstance(settings, Mapping):
-        raise BadArgument(f"settings must be an object, not {shown(settings)}")
-    refuse_unknown(settings, _CHECKS, "a cluster has no setting")
-    checked = {name: None if value is None else _CHECKS[name](value) for name, value in settings.items()}
+        raise BadArgument(f"settings must be an object, not {short_repr(settings)}")
+    check_known_keys(settings, _VALIDATORS, "a cluster has no setting")
+    checked = {name: None if value is None else _VALIDATORS[name](value) for name, value in settings.items()}
     return canonical({"set": checked})

@@ -19,39 +19,39 @@ from glassraft.errors import BadArgument
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.commands.filters import check_filter
-from glassraft.jobqueue.commands.job_options import check_attempts, check_changes, check_job, check_lease
-from glassraft.jobqueue.commands.queue_options import MAX_QUEUES_OF_TAKE, check_settings
+from glassraft.jobqueue.commands.job_options import check_attempts, check_job, check_job_update, check_lease
+from glassraft.jobqueue.commands.queue_options import MAX_QUEUES_PER_TAKE, check_settings
 from glassraft.jobqueue.fields import (
-    LIMITS,
-    LONGEST_MS,
+    DEFAULT_LIMITS,
+    MAX_DURATION_MS,
     MAX_ERROR_BYTES,
-    MAX_NOTE,
-    MAX_TOKEN,
+    MAX_FENCING_TOKEN,
+    MAX_PROGRESS_NOTE_LENGTH,
     MAX_TRACEBACK_BYTES,
     Limits,
     TooLarge,
+    bool_validator,
     check_name,
-    cut_end,
-    cut_start,
-    flag,
-    integer,
-    payload,
-    shown,
-    storable,
+    encode_payload,
+    int_validator,
+    replace_surrogates,
+    short_repr,
+    truncate_end,
+    truncate_start,
 )
 
-MAX_LINKS: Final = 10_000
+MAX_DEPENDENCIES_PER_COMMAND: Final = 10_000
 """Maximum total number of dependencies of the jobs in one command, which bounds the work of applying it."""
-MAX_OPEN: Final = 64
+MAX_PENDING_PER_SESSION: Final = 64
 """Maximum number of a session's commands that may be awaiting a response at the same time."""
 
 # The envelope
 
 
-def envelope(
+def encode_command(
     op: str,
     arguments: str,
-    stamp_ms: int,
+    timestamp_ms: int,
     session: str = "",
     number: int = 0,
     low: int = 0,
@@ -61,35 +61,35 @@ def envelope(
 
     `version` is the state machine version that the operation requires.
     """
-    head = f'{{"op":"{op}","t":{stamp_ms},"v":{version}'
-    return f'{head},"s":"{session}","n":{number},"low":{low},"a":{arguments}}}'
+    header = f'{{"op":"{op}","t":{timestamp_ms},"v":{version}'
+    return f'{header},"s":"{session}","n":{number},"low":{low},"a":{arguments}}}'
 
 
-def opening(stamp_ms: int) -> str:
+def encode_noop(timestamp_ms: int) -> str:
     """Return the no-op command that a new leader appends. It contains only a timestamp."""
-    return f'{{"op":"Noop","t":{stamp_ms}}}'
+    return f'{{"op":"Noop","t":{timestamp_ms}}}'
 
 
-_head = re.compile(r'\{"op":"(\w+)","t":(\d+)[,}]').match
-_configuration = re.compile(r'\{"addresses":.*,"t":(\d+),"voters":\[[\d,]*]}').fullmatch
+_match_header = re.compile(r'\{"op":"(\w+)","t":(\d+)[,}]').match
+_match_configuration = re.compile(r'\{"addresses":.*,"t":(\d+),"voters":\[[\d,]*]}').fullmatch
 
 
-def op_of(command: str) -> str:
+def parse_operation(command: str) -> str:
     """Return the operation name from a command's header, or "" if the string has no command header."""
-    head = _head(command)
-    return head[1] if head else ""
+    header = _match_header(command)
+    return header[1] if header else ""
 
 
-def stamp_of(command: str) -> int:
+def parse_timestamp_ms(command: str) -> int:
     """Return the cluster time of a command or configuration entry in milliseconds, or 0 if it has none."""
-    head = _head(command)
-    if head:
-        return int(head[2])
-    configuration = _configuration(command)
+    header = _match_header(command)
+    if header:
+        return int(header[2])
+    configuration = _match_configuration(command)
     return int(configuration[1]) if configuration else 0
 
 
-_session = re.compile(r"[0-9a-fA-F]{32}(-[1-9][0-9]{1,4})?").fullmatch
+_match_session_id = re.compile(r"[0-9a-fA-F]{32}(-[1-9][0-9]{1,4})?").fullmatch
 
 
 def check_session(session: str, number: int, low: int) -> str:
@@ -101,14 +101,18 @@ def check_session(session: str, number: int, low: int) -> str:
     """
     if session == "":
         return ""
-    if not isinstance(session, str) or not _session(session):
-        raise BadArgument(f"session {shown(session)} is not 32 hex digits (and '-' and a ttl in seconds)")
+    if not isinstance(session, str) or not _match_session_id(session):
+        raise BadArgument(
+            f"session {short_repr(session)} is not 32 hex digits (and '-' and a ttl in seconds)"
+        )
     if "-" in session:
-        integer("the session's ttl in seconds", 60, 86_400)(int(session[33:]))
-    integer("number", 1, MAX_TOKEN)(number)
-    integer("low", 1, number)(low)
-    if number - low >= MAX_OPEN:
-        raise BadArgument(f"number {number} is {MAX_OPEN} or more above low {low}: await earlier ones first")
+        int_validator("the session's ttl in seconds", 60, 86_400)(int(session[33:]))
+    int_validator("number", 1, MAX_FENCING_TOKEN)(number)
+    int_validator("low", 1, number)(low)
+    if number - low >= MAX_PENDING_PER_SESSION:
+        raise BadArgument(
+            f"number {number} is {MAX_PENDING_PER_SESSION} or more above low {low}: await earlier ones first"
+        )
     return session.lower()
 
 
@@ -117,56 +121,64 @@ def check_session(session: str, number: int, low: int) -> str:
 _T = TypeVar("_T")
 
 
-def check_submit(items: Sequence[Any], limits: Limits = LIMITS, by: Sequence[Any] | None = None) -> str:
+def check_submit(
+    items: Sequence[Any], limits: Limits = DEFAULT_LIMITS, by: Sequence[Any] | None = None
+) -> str:
     """Validate and encode the arguments of Submit. Raise `BadArgument`, naming the items, if any job is invalid.
 
     `by` is the ID and fencing token of the submitting job. The submission succeeds only while that token is valid.
     """
-    more = {} if by is None else {"by": _job_and_token(by)}
-    return _arguments({"jobs": _checked_jobs(items, limits), **more})
+    extra = {} if by is None else {"by": _check_job_and_token(by)}
+    return _encode_arguments({"jobs": _check_jobs(items, limits), **extra})
 
 
-def _checked_jobs(items: Sequence[Any], limits: Limits) -> list[dict[str, Any]]:
-    jobs = _all_or_none(items, check_job, limits)
+def _check_jobs(items: Sequence[Any], limits: Limits) -> list[dict[str, Any]]:
+    jobs = _check_all_items(items, check_job, limits)
     for position, job in enumerate(jobs):
-        wrong = [each for each in job.get("after", ()) if isinstance(each, int) and each >= position]
-        if wrong:
-            raise BadArgument(f"item {position} can come after earlier items only, not after item {wrong[0]}")
-    if sum(len(job.get("after", ())) for job in jobs) > MAX_LINKS:
-        raise BadArgument(f"the jobs of a command come after at most {MAX_LINKS:,} others: send fewer items")
+        forward_references = [
+            each for each in job.get("after", ()) if isinstance(each, int) and each >= position
+        ]
+        if forward_references:
+            raise BadArgument(
+                f"item {position} can come after earlier items only, not after item {forward_references[0]}"
+            )
+    if sum(len(job.get("after", ())) for job in jobs) > MAX_DEPENDENCIES_PER_COMMAND:
+        raise BadArgument(
+            f"the jobs of a command come after at most {MAX_DEPENDENCIES_PER_COMMAND:,} others: send fewer items"
+        )
     return jobs
 
 
-def check_update(items: Sequence[Any], limits: Limits = LIMITS) -> str:
+def check_update(items: Sequence[Any], limits: Limits = DEFAULT_LIMITS) -> str:
     """Validate and encode the arguments of Update. Each item has a job ID and the fields to change."""
-    return _arguments({"items": _all_or_none(items, check_changes, limits)})
+    return _encode_arguments({"items": _check_all_items(items, check_job_update, limits)})
 
 
-def _all_or_none(items: Sequence[Any], check: Callable[[Any, Limits], _T], limits: Limits) -> list[_T]:
-    _count_items(items)
+def _check_all_items(items: Sequence[Any], check: Callable[[Any, Limits], _T], limits: Limits) -> list[_T]:
+    _check_item_count(items)
     checked = []
     # Keep strings: a stored exception would form a reference cycle with this frame and keep all items alive.
-    wrong: list[str] = []
-    first = BadArgument
+    errors: list[str] = []
+    error_type = BadArgument
     for position, item in enumerate(items):
         try:
             checked.append(check(item, limits))
         except BadArgument as error:
-            first = first if wrong else type(error)
-            wrong.append(str(error) if len(items) == 1 else f"item {position}: {error}")
-    if wrong:
-        more = f" (and {len(wrong) - 5} items more)" if len(wrong) > 5 else ""
-        raise first("; ".join(wrong[:5]) + more)
+            error_type = error_type if errors else type(error)
+            errors.append(str(error) if len(items) == 1 else f"item {position}: {error}")
+    if errors:
+        extra = f" (and {len(errors) - 5} items more)" if len(errors) > 5 else ""
+        raise error_type("; ".join(errors[:5]) + extra)
     return checked
 
 
 def check_take(worker: Any, queues: Any, count: Any, lease_ms: Any) -> str:
     """Validate and encode the arguments of Take, which claims up to `count` jobs from `queues`, in that order."""
     check_name(worker, "worker")
-    if not isinstance(queues, list | tuple) or not 1 <= len(queues) <= MAX_QUEUES_OF_TAKE:
+    if not isinstance(queues, list | tuple) or not 1 <= len(queues) <= MAX_QUEUES_PER_TAKE:
         raise BadArgument(
-            f"queues must be a list of 1 to {MAX_QUEUES_OF_TAKE} names, or an object of their weights,"
-            f" not {shown(queues)}"
+            f"queues must be a list of 1 to {MAX_QUEUES_PER_TAKE} names, or an object of their weights,"
+            f" not {short_repr(queues)}"
         )
     for queue in queues:
         check_name(queue, "queue")
@@ -174,13 +186,13 @@ def check_take(worker: Any, queues: Any, count: Any, lease_ms: Any) -> str:
         {
             "worker": worker,
             "queues": list(dict.fromkeys(queues)),
-            "count": integer("count", 1, LIMITS.max_items)(count),
+            "count": int_validator("count", 1, DEFAULT_LIMITS.max_items)(count),
             "lease_ms": check_lease(lease_ms),
         }
     )
 
 
-def with_chosen(take: str, jobs: Sequence[int]) -> str:
+def add_chosen_jobs(take: str, jobs: Sequence[int]) -> str:
     """Add to the encoded arguments of a Take the jobs that it should receive if they can still start."""
     return f'{take[:-1]},"chosen":{canonical([ids.to_text(job) for job in jobs])}}}'
 
@@ -190,34 +202,34 @@ def check_extend(worker: Any, items: Any, lease_ms: Any) -> str:
     note.
     """
     check_name(worker, "worker")
-    checked = _each(items, 2, 4, _extend_item, "[id, token, fraction?, note?]")
-    return _arguments({"items": checked, "lease_ms": check_lease(lease_ms), "worker": worker})
+    checked = _check_list_items(items, 2, 4, _check_extend_item, "[id, token, fraction?, note?]")
+    return _encode_arguments({"items": checked, "lease_ms": check_lease(lease_ms), "worker": worker})
 
 
-def check_complete(items: Any, limits: Limits = LIMITS) -> str:
+def check_complete(items: Any, limits: Limits = DEFAULT_LIMITS) -> str:
     """Validate and encode the arguments of Complete. Each item is [id, token, result], plus optional jobs to submit."""
-    check = partial(_complete_item, limits=limits)
-    checked = _each(items, 3, 4, check, "[id, token, result, jobs?]")
-    if sum(len(item[3]) for item in checked if len(item) > 3) > LIMITS.max_items:
-        raise BadArgument(f"a command submits at most {LIMITS.max_items} jobs")
-    return _arguments({"items": checked})
+    check = partial(_check_complete_item, limits=limits)
+    checked = _check_list_items(items, 3, 4, check, "[id, token, result, jobs?]")
+    if sum(len(item[3]) for item in checked if len(item) > 3) > DEFAULT_LIMITS.max_items:
+        raise BadArgument(f"a command submits at most {DEFAULT_LIMITS.max_items} jobs")
+    return _encode_arguments({"items": checked})
 
 
 def check_fail(items: Any) -> str:
     """Validate and encode the arguments of Fail, truncating long errors and tracebacks."""
     shape = "[id, token, error, traceback, retry]"
-    return _arguments({"items": _each(items, 5, 5, _fail_item, shape)})
+    return _encode_arguments({"items": _check_list_items(items, 5, 5, _check_fail_item, shape)})
 
 
 def check_release(items: Any) -> str:
     """Validate and encode the arguments of Release, which returns claimed jobs to the queue."""
     shape = "[id, token, delay_ms, reason?, task_is_unknown?, cancels_itself?]"
-    return _arguments({"items": _each(items, 3, 6, _release_item, shape)})
+    return _encode_arguments({"items": _check_list_items(items, 3, 6, _check_release_item, shape)})
 
 
 def check_cancel(jobs: Any) -> str:
     """Validate and encode the arguments of Cancel. `jobs` is a list of job IDs or a filter."""
-    return _arguments(_wanted("Cancel", jobs))
+    return _encode_arguments(_check_job_selection("Cancel", jobs))
 
 
 def check_retry(jobs: Any, attempts: Any = None, dependents: Any = True) -> str:
@@ -226,22 +238,22 @@ def check_retry(jobs: Any, attempts: Any = None, dependents: Any = True) -> str:
     Each job is allowed `attempts` attempts, or its original number if that is None. If `dependents` is true, jobs
     that were cancelled because they depend on these jobs are retried too.
     """
-    more: dict[str, Any] = {} if attempts is None else {"attempts": check_attempts(attempts)}
-    if not flag("dependents")(dependents):
-        more["dependents"] = False
-    return _arguments({**_wanted("Retry", jobs), **more})
+    extra: dict[str, Any] = {} if attempts is None else {"attempts": check_attempts(attempts)}
+    if not bool_validator("dependents")(dependents):
+        extra["dependents"] = False
+    return _encode_arguments({**_check_job_selection("Retry", jobs), **extra})
 
 
 def check_purge(jobs: Any) -> str:
     """Validate and encode the arguments of Purge. `jobs` is a list of job IDs or a filter."""
-    return _arguments(_wanted("Purge", jobs))
+    return _encode_arguments(_check_job_selection("Purge", jobs))
 
 
-def _wanted(op: str, jobs: Any) -> dict[str, Any]:
+def _check_job_selection(op: str, jobs: Any) -> dict[str, Any]:
     """Return the arguments that select a command's jobs, either by ID or by filter."""
     if isinstance(jobs, Mapping):
         return {"filter": check_filter(op, jobs)}
-    _count_items(jobs)
+    _check_item_count(jobs)
     return {"jobs": [ids.to_text(ids.from_text(job)) for job in jobs]}
 
 
@@ -256,92 +268,101 @@ def check_close_batch(name: Any) -> str:
 
 def check_set_queue(queue: Any, settings: Any) -> str:
     """Validate and encode the arguments of SetQueue. A limit of None removes that limit."""
-    return _arguments({"queue": check_name(queue, "queue"), "set": check_settings(settings)})
+    return _encode_arguments({"queue": check_name(queue, "queue"), "set": check_settings(settings)})
 
 
 def check_drop_queue(queue: Any) -> str:
     return canonical({"queue": check_name(queue, "queue")})
 
 
-def tick(slept_ms: int = 0) -> str:
+def encode_tick(slept_ms: int = 0) -> str:
     """Encode the arguments of Tick, which only advances cluster time. Job leases ignore `slept_ms` of host
     suspension.
     """
     return f'{{"slept_ms":{slept_ms}}}' if slept_ms else "{}"
 
 
-_token = integer("token", 1, MAX_TOKEN)
-_delay = integer("delay_ms", 0, LONGEST_MS)
-_retry = flag("retry")
-_task_is_unknown = flag("task_is_unknown")
-_cancels_itself = flag("cancels_itself")
+_check_token = int_validator("token", 1, MAX_FENCING_TOKEN)
+_check_delay = int_validator("delay_ms", 0, MAX_DURATION_MS)
+_check_retry_flag = bool_validator("retry")
+_check_unknown_task_flag = bool_validator("task_is_unknown")
+_check_self_cancel_flag = bool_validator("cancels_itself")
 
 
-def _job_and_token(item: Sequence[Any]) -> list[Any]:
-    return [ids.to_text(ids.from_text(item[0])), _token(item[1])]
+def _check_job_and_token(item: Sequence[Any]) -> list[Any]:
+    return [ids.to_text(ids.from_text(item[0])), _check_token(item[1])]
 
 
-def _extend_item(item: Sequence[Any]) -> list[Any]:
+def _check_extend_item(item: Sequence[Any]) -> list[Any]:
     fraction = item[2] if len(item) > 2 else None
     note = item[3] if len(item) > 3 else None
     if fraction is not None:
         if type(fraction) not in (int, float) or not 0 <= fraction <= 1:
-            raise BadArgument(f"fraction must be a number from 0 to 1, not {shown(fraction)}")
+            raise BadArgument(f"fraction must be a number from 0 to 1, not {short_repr(fraction)}")
         fraction = round(fraction * 1_000)
     if note is not None and not isinstance(note, str):
-        raise BadArgument(f"note must be text, not {shown(note)}")
-    return [*_job_and_token(item), fraction, None if note is None else storable(note)[:MAX_NOTE]]
+        raise BadArgument(f"note must be text, not {short_repr(note)}")
+    return [
+        *_check_job_and_token(item),
+        fraction,
+        None if note is None else replace_surrogates(note)[:MAX_PROGRESS_NOTE_LENGTH],
+    ]
 
 
-def _complete_item(item: Sequence[Any], limits: Limits) -> list[Any]:
-    submit = [_checked_jobs(item[3], limits)] if len(item) > 3 and item[3] else []
-    return [*_job_and_token(item), payload(item[2], "result", limits), *submit]
+def _check_complete_item(item: Sequence[Any], limits: Limits) -> list[Any]:
+    submit = [_check_jobs(item[3], limits)] if len(item) > 3 and item[3] else []
+    return [*_check_job_and_token(item), encode_payload(item[2], "result", limits), *submit]
 
 
-def _fail_item(item: Sequence[Any]) -> list[Any]:
+def _check_fail_item(item: Sequence[Any]) -> list[Any]:
     error, traceback, retry = item[2:]
-    for what, text in (("error", error), ("traceback", traceback)):
+    for label, text in (("error", error), ("traceback", traceback)):
         if not isinstance(text, str):
-            raise BadArgument(f"{what} must be text, not {shown(text)}")
-    error = cut_end(error, MAX_ERROR_BYTES)
-    return [*_job_and_token(item), error, cut_start(traceback, MAX_TRACEBACK_BYTES), _retry(retry)]
+            raise BadArgument(f"{label} must be text, not {short_repr(text)}")
+    error = truncate_end(error, MAX_ERROR_BYTES)
+    return [
+        *_check_job_and_token(item),
+        error,
+        truncate_start(traceback, MAX_TRACEBACK_BYTES),
+        _check_retry_flag(retry),
+    ]
 
 
-def _release_item(item: Sequence[Any]) -> list[Any]:
+def _check_release_item(item: Sequence[Any]) -> list[Any]:
     reason = item[3] if len(item) > 3 else ""
     if not isinstance(reason, str):
-        raise BadArgument(f"reason must be text, not {shown(reason)}")
+        raise BadArgument(f"reason must be text, not {short_repr(reason)}")
     task_is_unknown, cancels_itself = [*item[4:], False, False][:2]
-    flags = [_task_is_unknown(task_is_unknown), _cancels_itself(cancels_itself)]
-    more = flags if flags[1] else [True] if flags[0] else []
-    return [*_job_and_token(item), _delay(item[2]), cut_end(reason, MAX_ERROR_BYTES), *more]
+    flags = [_check_unknown_task_flag(task_is_unknown), _check_self_cancel_flag(cancels_itself)]
+    extra = flags if flags[1] else [True] if flags[0] else []
+    return [*_check_job_and_token(item), _check_delay(item[2]), truncate_end(reason, MAX_ERROR_BYTES), *extra]
 
 
-def _each(
-    items: Any, least: int, most: int, check: Callable[[Sequence[Any]], list[Any]], shape: str
+def _check_list_items(
+    items: Any, min_length: int, max_length: int, check: Callable[[Sequence[Any]], list[Any]], shape: str
 ) -> list[list[Any]]:
-    _count_items(items)
+    _check_item_count(items)
     checked = []
     for position, item in enumerate(items):
         try:
-            if not isinstance(item, list | tuple) or not least <= len(item) <= most:
-                raise BadArgument(f"an item must be {shape}, not {shown(item)}")
+            if not isinstance(item, list | tuple) or not min_length <= len(item) <= max_length:
+                raise BadArgument(f"an item must be {shape}, not {short_repr(item)}")
             checked.append(check(item))
         except BadArgument as error:
             raise error if len(items) == 1 else type(error)(f"item {position}: {error}") from None
     return checked
 
 
-def _count_items(items: Any) -> None:
+def _check_item_count(items: Any) -> None:
     if not isinstance(items, list | tuple):
-        raise BadArgument(f"the items must be a list, not {shown(items)}")
-    if not 1 <= len(items) <= LIMITS.max_items:
-        raise BadArgument(f"a command takes 1 to {LIMITS.max_items} items, not {len(items)}")
+        raise BadArgument(f"the items must be a list, not {short_repr(items)}")
+    if not 1 <= len(items) <= DEFAULT_LIMITS.max_items:
+        raise BadArgument(f"a command takes 1 to {DEFAULT_LIMITS.max_items} items, not {len(items)}")
 
 
-def _arguments(value: Mapping[str, Any]) -> str:
+def _encode_arguments(value: Mapping[str, Any]) -> str:
     text = canonical(value)
-    if len(text) > LIMITS.max_command_bytes:
-        limit = f"{LIMITS.max_command_bytes:,}"
+    if len(text) > DEFAULT_LIMITS.max_command_bytes:
+        limit = f"{DEFAULT_LIMITS.max_command_bytes:,}"
         raise TooLarge(f"the command is {len(text):,} bytes; the limit is {limit}: send fewer items")
     return text

@@ -16,21 +16,21 @@ from datetime import UTC, date, datetime, time, timedelta, tzinfo
 from typing import Final
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.fields import shown
+from glassraft.jobqueue.fields import short_repr
 
 MINUTE: Final = timedelta(minutes=1)
 EPOCH: Final = datetime(1970, 1, 1, tzinfo=UTC)
-LAST_YEAR: Final = 9998
+MAX_YEAR: Final = 9998
 """Last year that is searched, so that adding a UTC offset cannot overflow `datetime`."""
 
-SEARCHED_YEARS: Final = 50
+MAX_SEARCH_YEARS: Final = 50
 """Years to search for a matching day. The rarest, 29 February on a given weekday, occurs within 40 years."""
 
-LONGEST_CHANGE: Final = timedelta(hours=3)
+MAX_CLOCK_CHANGE: Final = timedelta(hours=3)
 """Largest backward clock change that is handled. cron(8) assumes the same limit."""
 
-MONTHS: Final = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
-DAYS: Final = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
+MONTH_NAMES: Final = ("jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec")
+WEEKDAY_NAMES: Final = ("sun", "mon", "tue", "wed", "thu", "fri", "sat")
 
 
 @dataclass(frozen=True, slots=True)
@@ -38,8 +38,8 @@ class Field:
     """The name and value range of a cron field. `names` are aliases for the values from `minimum` upwards."""
 
     name: str
-    least: int
-    most: int
+    minimum: int
+    maximum: int
     names: Sequence[str] = ()
 
 
@@ -47,8 +47,8 @@ FIELDS: Final = (
     Field("minute", 0, 59),
     Field("hour", 0, 23),
     Field("day of month", 1, 31),
-    Field("month", 1, 12, MONTHS),
-    Field("day of week", 0, 7, DAYS),
+    Field("month", 1, 12, MONTH_NAMES),
+    Field("day of week", 0, 7, WEEKDAY_NAMES),
 )
 
 
@@ -61,86 +61,90 @@ class Cron:
     days: Sequence[int]
     months: Sequence[int]
     weekdays: Sequence[int]
-    either: bool
+    matches_either_day_field: bool
     """True if both day of month and day of week are restricted, so that matching either is enough, as in cron(5)."""
-    steps: bool
+    has_hour_step: bool
     """True if the hour field is a step such as */2, so that a time repeated by a clock change fires twice."""
 
     def next_after(self, ms: int, zone: tzinfo) -> int | None:
         """Return the first firing time after `ms`, or None if there is none. Both are Unix times in milliseconds."""
         after = EPOCH + timedelta(milliseconds=ms)
-        found = self._by_passing(after, zone) if len(self.hours) == 24 else self._by_clock(after, zone)
-        if self.steps:
-            found = self._shown_again(after, zone, found) or found
+        found = (
+            self._next_by_elapsed_time(after, zone)
+            if len(self.hours) == 24
+            else self._next_by_local_time(after, zone)
+        )
+        if self.has_hour_step:
+            found = self._next_repeated_time(after, zone, found) or found
         return None if found is None else (found - EPOCH) // timedelta(milliseconds=1)
 
-    def _by_clock(self, after: datetime, zone: tzinfo) -> datetime | None:
+    def _next_by_local_time(self, after: datetime, zone: tzinfo) -> datetime | None:
         """Return the next firing time, counting each local time once. This relies on `local_to_utc` being monotonic."""
         local = after.astimezone(zone).replace(tzinfo=None)
-        for day in self._days_from(local.date()):
+        for day in self._matching_days(local.date()):
             earliest = local.time() if day == local.date() else time.min
-            for wall in self._times_of(day, earliest):
-                at = instant(wall, zone)
+            for wall in self._matching_times(day, earliest):
+                at = local_to_utc(wall, zone)
                 if at > after:
                     return at
         return None
 
-    def _by_passing(self, after: datetime, zone: tzinfo) -> datetime | None:
+    def _next_by_elapsed_time(self, after: datetime, zone: tzinfo) -> datetime | None:
         """Return the next firing time by stepping through elapsed minutes, so clock changes need no special case."""
         at = after.replace(second=0, microsecond=0) + MINUTE
-        for day in self._days_from(at.astimezone(zone).date()):
-            at = max(at, instant(datetime.combine(day, time.min), zone))
+        for day in self._matching_days(at.astimezone(zone).date()):
+            at = max(at, local_to_utc(datetime.combine(day, time.min), zone))
             while (local := at.astimezone(zone)).date() == day:
                 if local.minute in self.minutes:
                     return at
                 at += MINUTE
         return None
 
-    def _shown_again(self, after: datetime, zone: tzinfo, before: datetime | None) -> datetime | None:
+    def _next_repeated_time(self, after: datetime, zone: tzinfo, before: datetime | None) -> datetime | None:
         """Return the first matching time between `after` and `before` that repeats because the clocks went back,
         or None.
         """
-        start, end = after - LONGEST_CHANGE, after + LONGEST_CHANGE
-        shown = [at.astimezone(zone).replace(tzinfo=None) for at in (start, end)]
-        if shown[1] - shown[0] >= end - start:
+        start, end = after - MAX_CLOCK_CHANGE, after + MAX_CLOCK_CHANGE
+        local_times = [at.astimezone(zone).replace(tzinfo=None) for at in (start, end)]
+        if local_times[1] - local_times[0] >= end - start:
             return None
         at = after.replace(second=0, microsecond=0) + MINUTE
         while at <= end and (before is None or at < before):
             local = at.astimezone(zone)
-            if local.fold and self._means_time(local):
+            if local.fold and self._matches_time(local):
                 return at
             at += MINUTE
         return None
 
-    def _times_of(self, day: date, earliest: time) -> Iterator[datetime]:
+    def _matching_times(self, day: date, earliest: time) -> Iterator[datetime]:
         for hour in self.hours[bisect_left(self.hours, earliest.hour) :]:
-            least = earliest.minute if hour == earliest.hour else 0
-            for minute in self.minutes[bisect_left(self.minutes, least) :]:
+            first_minute = earliest.minute if hour == earliest.hour else 0
+            for minute in self.minutes[bisect_left(self.minutes, first_minute) :]:
                 yield datetime.combine(day, time(hour, minute))
 
-    def _days_from(self, first: date) -> Iterator[date]:
+    def _matching_days(self, first: date) -> Iterator[date]:
         """Yield the dates that match the cron expression, starting at `first`."""
-        for year in range(first.year, min(first.year + SEARCHED_YEARS, LAST_YEAR) + 1):
+        for year in range(first.year, min(first.year + MAX_SEARCH_YEARS, MAX_YEAR) + 1):
             for month in self.months:
                 if (year, month) < (first.year, first.month):
                     continue
                 day = max(first, date(year, month, 1))
                 while day.month == month:
-                    if self._means(day):
+                    if self._matches_day(day):
                         yield day
                     day += timedelta(days=1)
 
-    def _means_time(self, wall: datetime) -> bool:
-        shown = wall.minute in self.minutes and wall.hour in self.hours and wall.month in self.months
-        return shown and self._means(wall.date())
+    def _matches_time(self, wall: datetime) -> bool:
+        matches = wall.minute in self.minutes and wall.hour in self.hours and wall.month in self.months
+        return matches and self._matches_day(wall.date())
 
-    def _means(self, day: date) -> bool:
+    def _matches_day(self, day: date) -> bool:
         by_date = day.day in self.days
         by_weekday = day.isoweekday() % 7 in self.weekdays
-        return by_date or by_weekday if self.either else by_date and by_weekday
+        return by_date or by_weekday if self.matches_either_day_field else by_date and by_weekday
 
 
-def instant(wall: datetime, zone: tzinfo) -> datetime:
+def local_to_utc(wall: datetime, zone: tzinfo) -> datetime:
     """Convert a local time to UTC. A repeated time maps to its first occurrence, and a skipped time to the clock
     change.
     """
@@ -159,90 +163,95 @@ def instant(wall: datetime, zone: tzinfo) -> datetime:
     return high
 
 
-def parse_cron(line: str) -> Cron:
+def parse_cron(expression: str) -> Cron:
     """Parse a cron expression. Raise `BadArgument`, naming the field, if it is invalid."""
-    fields = _fields(line)
+    fields = _split_fields(expression)
     minutes, hours, days, months, weekdays = (
-        _numbers(field, text) for field, text in zip(FIELDS, fields, strict=True)
+        _parse_field(field, text) for field, text in zip(FIELDS, fields, strict=True)
     )
-    either = not fields[2].startswith("*") and not fields[4].startswith("*")
-    steps = fields[1].startswith("*") and len(hours) < 24
-    cron = Cron(minutes, hours, days, months, sorted({day % 7 for day in weekdays}), either, steps)
-    if next(cron._days_from(date(2000, 1, 1)), None) is None:
-        raise BadArgument(f"cron: the day of {shown(line)} never comes")
+    matches_either = not fields[2].startswith("*") and not fields[4].startswith("*")
+    has_hour_step = fields[1].startswith("*") and len(hours) < 24
+    cron = Cron(
+        minutes, hours, days, months, sorted({day % 7 for day in weekdays}), matches_either, has_hour_step
+    )
+    if next(cron._matching_days(date(2000, 1, 1)), None) is None:
+        raise BadArgument(f"cron: the day of {short_repr(expression)} never comes")
     return cron
 
 
-def check_cron(line: str) -> None:
+def check_cron(expression: str) -> None:
     """Raise `BadArgument` if a cron expression is invalid or has a step beyond its field's range, such as 90 minutes.
 
     `parse_cron` reads such a step as the first value alone, so stored schedules that have one keep working.
     """
-    parse_cron(line)
-    for field, text in zip(FIELDS, _fields(line), strict=True):
-        numbers = len(range(field.least, _last(field) + 1))
+    parse_cron(expression)
+    for field, text in zip(FIELDS, _split_fields(expression), strict=True):
+        size = len(range(field.minimum, _last_wildcard_value(field) + 1))
         for part in text.split(","):
             step = part.partition("/")[2]
-            if step and int(step) > numbers:
+            if step and int(step) > size:
                 raise BadArgument(
-                    f"cron: {part!r} steps beyond the {numbers} numbers of {field.name}, and would come as seldom as "
-                    f"a step of {numbers}: for longer times say `every` instead of cron"
+                    f"cron: {part!r} steps beyond the {size} numbers of {field.name}, and would come as seldom as "
+                    f"a step of {size}: for longer times say `every` instead of cron"
                 )
 
 
-def _fields(line: str) -> Sequence[str]:
-    fields = line.split() if isinstance(line, str) else []
+def _split_fields(expression: str) -> Sequence[str]:
+    fields = expression.split() if isinstance(expression, str) else []
     if len(fields) != len(FIELDS):
         names = ", ".join(field.name for field in FIELDS)
-        raise BadArgument(f"cron takes five fields, {names}, such as '30 2 * * mon', not {shown(line)}")
+        raise BadArgument(
+            f"cron takes five fields, {names}, such as '30 2 * * mon', not {short_repr(expression)}"
+        )
     return fields
 
 
-def _last(field: Field) -> int:
+def _last_wildcard_value(field: Field) -> int:
     """Return the last value that `*` covers in a field. Weekday 7 is excluded, because it is an alias for 0."""
-    return field.most - (field.most == 7)
+    return field.maximum - (field.maximum == 7)
 
 
-def _numbers(field: Field, text: str) -> Sequence[int]:
+def _parse_field(field: Field, text: str) -> Sequence[int]:
     """Return the values of a cron field: a comma-separated list of `*`, `a` or `a-b`, each with an optional `/step`."""
     numbers: set[int] = set()
     for part in text.split(","):
         span, slash, step = part.partition("/")
-        first, last = _span(field, span, open_ended=bool(slash))
-        every = _whole(field, step) if slash else 1
-        if every < 1:
+        first, last = _parse_range(field, span, open_ended=bool(slash))
+        stride = _parse_integer(field, step) if slash else 1
+        if stride < 1:
             raise BadArgument(f"cron: a step is 1 or more, not {part!r} ({field.name})")
-        numbers.update(range(first, last + 1, every))
+        numbers.update(range(first, last + 1, stride))
     return sorted(numbers)
 
 
-def _span(field: Field, text: str, *, open_ended: bool) -> tuple[int, int]:
+def _parse_range(field: Field, text: str, *, open_ended: bool) -> tuple[int, int]:
     if text == "*":
-        return field.least, _last(field)
+        return field.minimum, _last_wildcard_value(field)
     first_text, dash, last_text = text.partition("-")
-    first = _number(field, first_text)
+    first = _parse_value(field, first_text)
     if not dash:
-        return first, max(first, _last(field)) if open_ended else first
-    last = _number(field, last_text)
-    if field.most == 7 and last < first:  # Sunday can start or end a range of weekdays
+        return first, max(first, _last_wildcard_value(field)) if open_ended else first
+    last = _parse_value(field, last_text)
+    if field.maximum == 7 and last < first:  # Sunday can start or end a range of weekdays
         first, last = (0, last) if first == 7 else (first, last or 7)
     if last < first:
         raise BadArgument(
-            f"cron: {text!r} ends before it begins ({field.name}): write {first}-{_last(field)},{field.least}-{last}"
+            f"cron: {text!r} ends before it begins ({field.name}): "
+            f"write {first}-{_last_wildcard_value(field)},{field.minimum}-{last}"
         )
     return first, last
 
 
-def _number(field: Field, text: str) -> int:
+def _parse_value(field: Field, text: str) -> int:
     if text.lower() in field.names:
-        return field.least + field.names.index(text.lower())
-    number = _whole(field, text)
-    if not field.least <= number <= field.most:
-        raise BadArgument(f"cron: {field.name} is from {field.least} to {field.most}, not {number}")
+        return field.minimum + field.names.index(text.lower())
+    number = _parse_integer(field, text)
+    if not field.minimum <= number <= field.maximum:
+        raise BadArgument(f"cron: {field.name} is from {field.minimum} to {field.maximum}, not {number}")
     return number
 
 
-def _whole(field: Field, text: str) -> int:
+def _parse_integer(field: Field, text: str) -> int:
     if not (text.isascii() and text.isdecimal() and len(text) <= 4):
         raise BadArgument(f"cron: {text!r} is no {field.name}")
     return int(text)

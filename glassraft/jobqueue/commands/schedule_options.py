@@ -12,33 +12,33 @@ from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.commands.cron import check_cron
 from glassraft.jobqueue.commands.job_options import check_job
 from glassraft.jobqueue.fields import (
-    LIMITS,
-    LONGEST_MS,
+    DEFAULT_LIMITS,
+    MAX_DURATION_MS,
     SECOND_MS,
     Limits,
+    check_known_keys,
     check_name,
-    integer,
-    one_of,
-    refuse_unknown,
-    shown,
+    choice_validator,
+    int_validator,
+    short_repr,
 )
 
 UTC_ZONE: Final = "UTC"
-OVERLAP: Final = ("skip", "allow", "cancel")
-CATCH_UP: Final = ("one", "none", "all")
+OVERLAP_POLICIES: Final = ("skip", "allow", "cancel")
+CATCH_UP_POLICIES: Final = ("one", "none", "all")
 """Policies for firings that a schedule has missed. The first is the default, as in `OVERLAP_POLICIES`."""
 
-OPTIONS: Final = ("every_ms", "cron", "zone", "overlap", "catch_up", "job")
+SCHEDULE_OPTIONS: Final = ("every_ms", "cron", "zone", "overlap", "catch_up", "job")
 
-MAX_LINE: Final = 200
+MAX_CRON_LENGTH: Final = 200
 
 
-def check_set_schedule(name: Any, schedule: Any, limits: Limits = LIMITS) -> str:
+def check_set_schedule(name: Any, schedule: Any, limits: Limits = DEFAULT_LIMITS) -> str:
     """Validate and encode the arguments of SetSchedule, except for the first due time, which the leader adds."""
     check_name(name, "a schedule's name")
     if not isinstance(schedule, Mapping):
-        raise BadArgument(f"a schedule must be an object, not {shown(schedule)}")
-    refuse_unknown(schedule, OPTIONS, "a schedule has no option")
+        raise BadArgument(f"a schedule must be an object, not {short_repr(schedule)}")
+    check_known_keys(schedule, SCHEDULE_OPTIONS, "a schedule has no option")
     given = {key: value for key, value in schedule.items() if value is not None}
     if ("every_ms" in given) == ("cron" in given):
         raise BadArgument("a schedule needs every_ms or cron, one of the two")
@@ -46,10 +46,12 @@ def check_set_schedule(name: Any, schedule: Any, limits: Limits = LIMITS) -> str
         raise BadArgument("a schedule needs a job to submit")
     checked = {
         "name": name,
-        "overlap": one_of("overlap", OVERLAP)(given.get("overlap", OVERLAP[0])),
-        "catch_up": one_of("catch_up", CATCH_UP)(given.get("catch_up", CATCH_UP[0])),
+        "overlap": choice_validator("overlap", OVERLAP_POLICIES)(given.get("overlap", OVERLAP_POLICIES[0])),
+        "catch_up": choice_validator("catch_up", CATCH_UP_POLICIES)(
+            given.get("catch_up", CATCH_UP_POLICIES[0])
+        ),
         "job": _check_job(given["job"], limits),
-        **(_check_every(given) if "every_ms" in given else _check_cron(given)),
+        **(_check_interval(given) if "every_ms" in given else _check_cron(given)),
     }
     text = canonical(checked)
     if len(text) > limits.max_command_bytes:
@@ -57,13 +59,13 @@ def check_set_schedule(name: Any, schedule: Any, limits: Limits = LIMITS) -> str
     return text
 
 
-def check_named(name: Any) -> str:
+def check_schedule_name(name: Any) -> str:
     """Validate and encode the arguments of DropSchedule or RunSchedule."""
     return canonical({"name": check_name(name, "a schedule's name")})
 
 
-def fire(
-    name: str, version: int, due_ms: int, next_ms: int | None, for_ms: int | None, refused: str = ""
+def encode_fire_schedule(
+    name: str, version: int, due_ms: int, next_ms: int | None, for_ms: int | None, rejection: str = ""
 ) -> str:
     """Encode the arguments of FireSchedule, which advances a schedule's due time from `due_ms` to `next_ms`.
 
@@ -71,29 +73,31 @@ def fire(
     is the leader's reason, if any, for not allowing a submission.
     """
     times = {"name": name, "version": version, "due_ms": due_ms, "next_ms": next_ms, "for_ms": for_ms}
-    return canonical({**times, "refused": refused} if refused else times)
+    return canonical({**times, "refused": rejection} if rejection else times)
 
 
-def _check_every(given: Mapping[str, Any]) -> dict[str, Any]:
+def _check_interval(given: Mapping[str, Any]) -> dict[str, Any]:
     if "zone" in given:
         raise BadArgument("a time zone goes with cron; every_ms counts in time that passes")
-    return {"every_ms": integer("every_ms", SECOND_MS, LONGEST_MS)(given["every_ms"])}
+    return {"every_ms": int_validator("every_ms", SECOND_MS, MAX_DURATION_MS)(given["every_ms"])}
 
 
 def _check_cron(given: Mapping[str, Any]) -> dict[str, Any]:
-    line = given["cron"]
-    check_cron(line)
-    if len(line) > MAX_LINE:
-        raise BadArgument(f"cron takes up to {MAX_LINE} characters, not {len(line)}")
-    return {"cron": line, "zone": check_name(given.get("zone", UTC_ZONE), "zone")}
+    expression = given["cron"]
+    check_cron(expression)
+    if len(expression) > MAX_CRON_LENGTH:
+        raise BadArgument(f"cron takes up to {MAX_CRON_LENGTH} characters, not {len(expression)}")
+    return {"cron": expression, "zone": check_name(given.get("zone", UTC_ZONE), "zone")}
 
 
 def _check_job(job: Any, limits: Limits) -> dict[str, Any]:
     """Validate a schedule's job. Absolute times are rejected, because the job is submitted repeatedly."""
     checked = check_job(job, limits)
-    for instant, instead in (("at_ms", "delay_ms"), ("deadline_ms", "start_within_ms")):
-        if instant in checked:
-            raise BadArgument(f"a schedule's job takes {instead}, not {instant}: it is submitted many times")
+    for absolute, relative in (("at_ms", "delay_ms"), ("deadline_ms", "start_within_ms")):
+        if absolute in checked:
+            raise BadArgument(
+                f"a schedule's job takes {relative}, not {absolute}: it is submitted many times"
+            )
     if any(isinstance(each, int) for each in checked.get("after", ())):
         raise BadArgument("a schedule submits one job at a time: there is no earlier one to come after")
     return checked

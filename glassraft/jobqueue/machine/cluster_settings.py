@@ -13,13 +13,13 @@ def set_cluster(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
     """Apply SetCluster and return all cluster settings as {"settings"}. A null value restores the default."""
     changes: dict[str, int | None] = arguments["set"]
     defaults = asdict(cluster_settings.DEFAULTS)
-    now = {name: defaults[name] if value is None else value for name, value in changes.items()}
-    store.cluster = replace(store.cluster, **now)
+    new_values = {name: defaults[name] if value is None else value for name, value in changes.items()}
+    store.cluster = replace(store.cluster, **new_values)
     store.write("cluster default", [(name,) for name, value in changes.items() if value is None])
     store.write("cluster setting", [(name, value) for name, value in changes.items() if value is not None])
     settings = asdict(store.cluster)
     # Responses are stored and enter the digest, so they must match those of nodes that run an older version.
-    if not store.since(V3):
+    if not store.has_version(V3):
         del settings["paused"]
     return {"settings": settings}
 
@@ -32,6 +32,6 @@ def set_machine_version(store: Store, arguments: dict[str, Any]) -> dict[str, An
     return {"version": store.machine_version}
 
 
-def machine_version(version: int) -> str:
+def encode_version_arguments(version: int) -> str:
     """Return the JSON arguments of a SetMachineVersion command."""
     return canonical({"version": version})

@@ -14,7 +14,7 @@ from typing import Final
 
 from glassraft.jobqueue.machine.versions import V2, VERSION
 
-FIRST_ENTRIES: Final = 2**51
+MIN_JOB_ID_OFFSET: Final = 2**51
 """Smallest job ID offset, and the width of the range from which offsets are drawn.
 
 This leaves room for at least as many log entries again, and gives all job IDs the same length.
@@ -26,24 +26,24 @@ def new_cluster_id(name: str = "", seed: str = "") -> str:
     return "-".join(part for part in (str(VERSION), seed or secrets.token_hex(16), name) if part)
 
 
-def restored_cluster_id(old: str, name: str = "", seed: str = "") -> str:
+def restored_cluster_id(old_id: str, name: str = "", seed: str = "") -> str:
     """Return the ID for a cluster that is restored from the queue of the cluster `old_id`."""
     version, _, rest = new_cluster_id(name, seed).partition("-")
-    return f"{version}.{first_entry(old):x}-{rest}"
+    return f"{version}.{job_id_offset(old_id):x}-{rest}"
 
 
-def first_version(cluster_id: str) -> int:
+def initial_version(cluster_id: str) -> int:
     """Return the state machine version with which the cluster was created."""
     version, dash, _ = cluster_id.partition("-")
     return int(version.partition(".")[0]) if dash else V2
 
 
-def first_entry(cluster_id: str) -> int:
+def job_id_offset(cluster_id: str) -> int:
     """Return the offset that is added to a log index to form the job IDs of this cluster."""
     version, _, seed = cluster_id.partition("-")
     if not seed:
         return 0
-    _, is_restored, first = version.partition(".")
+    _, is_restored, offset = version.partition(".")
     if is_restored:
-        return int(first, 16)
-    return FIRST_ENTRIES + int.from_bytes(hashlib.sha256(seed.encode()).digest()) % FIRST_ENTRIES
+        return int(offset, 16)
+    return MIN_JOB_ID_OFFSET + int.from_bytes(hashlib.sha256(seed.encode()).digest()) % MIN_JOB_ID_OFFSET

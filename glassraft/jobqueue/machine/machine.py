@@ -21,8 +21,8 @@ from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.commands.cluster_settings import ClusterSettings
 from glassraft.jobqueue.machine import cluster_settings, schedules, sessions, timers
 from glassraft.jobqueue.machine.dispatch import partitions, wait_reasons
-from glassraft.jobqueue.machine.dispatch.matching import Matching
-from glassraft.jobqueue.machine.dispatch.queues import drop_queue, may_start, set_queue
+from glassraft.jobqueue.machine.dispatch.matching import TaskMatcher
+from glassraft.jobqueue.machine.dispatch.queues import count_startable, drop_queue, set_queue
 from glassraft.jobqueue.machine.jobs import admin, attempts, bulk, submit
 from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS
 from glassraft.jobqueue.machine.retention import pruning
@@ -39,7 +39,7 @@ class UnknownCommand(GlassraftError):
     """The log or the queue database needs a newer Glassraft version. The node must stop, not skip the entry."""
 
 
-class WrongOrder(GlassraftError):
+class OutOfOrderEntry(GlassraftError):
     """A log entry was applied out of order. This is a bug, and the node must stop."""
 
 
@@ -52,20 +52,20 @@ class Outcome:
     rows that a Take examined. It is a small multiple of the jobs granted, however many are waiting or blocked.
     """
 
-    answer: dict[str, Any] | None
-    refusal: Rejection | None
+    response: dict[str, Any] | None
+    rejection: Rejection | None
     transitions: list[tuple[int, str, str]]
     schedule_events: Sequence[ScheduleEvent] = ()
     events: Sequence[tuple[str, dict[str, Any]]] = ()
     """Events of batches and bulk operations, as (event name, fields)."""
     rows_read: int = 0
-    done_at: int = 0
+    executed_index: int = 0
     """Index of the log entry that executed the command. For a retried command, this is an earlier entry."""
     removed: Sequence[tuple[str, Sequence[int]]] = ()
     """Jobs that were deleted after the transitions, as groups of (state, ascending job IDs)."""
 
 
-def _ids_needed(op: str, arguments: Mapping[str, Any]) -> int:
+def _count_ids_needed(op: str, arguments: Mapping[str, Any]) -> int:
     """Return the maximum number of IDs that a command needs for the jobs it submits, including `on_dead` jobs."""
     if op == "Submit":
         return len(arguments["jobs"])
@@ -119,7 +119,7 @@ class Capabilities:
     since: Mapping[str, int]
     """The state machine version that introduced each operation added after version 1."""
 
-    def needs(self, op: str) -> int:
+    def required_version(self, op: str) -> int:
         return self.since.get(op, 1)
 
 
@@ -142,17 +142,17 @@ class StateMachine:
     ) -> None:
         """Load the state from the tables. Raise `UnknownCommand` if they need a newer Glassraft version."""
         self.capabilities = capabilities
-        self._open_book = partial(store, connection)
-        self.read_again()
+        self._open_store = partial(store, connection)
+        self.reload()
 
-    def read_again(self) -> None:
+    def reload(self) -> None:
         """Discard all in-memory state and load it from the tables."""
-        self._store = self._open_book()
+        self._store = self._open_store()
         self._check_version()
-        self.matching = Matching(self._store)
+        self.matching = TaskMatcher(self._store)
         """The leader's search for jobs that suit a worker that supports only some tasks."""
-        self._tick_known_at = -1
-        self._tick_ms: int | None = None
+        self._tick_cache_index = -1
+        self._cached_tick_ms: int | None = None
 
     @property
     def version(self) -> int:
@@ -199,7 +199,7 @@ class StateMachine:
         tables are up to date after `drain` or `flush`.
         """
         outcomes = [self._apply(*entry) for entry in entries]
-        self._store.drain_if_many()
+        self._store.drain_if_full()
         return outcomes
 
     def drain(self) -> None:
@@ -209,30 +209,30 @@ class StateMachine:
     def _apply(self, index: int, term: int, kind: str, command: str) -> Outcome:
         store = self._store
         if index != store.index + 1:
-            raise WrongOrder(f"entry {index} cannot be applied: the last one applied is {store.index}")
-        store.begin(index, term)
+            raise OutOfOrderEntry(f"entry {index} cannot be applied: the last one applied is {store.index}")
+        store.begin_entry(index, term)
         if kind == "noop":
-            self._open_term(commands.stamp_of(command))
-            answer: dict[str, Any] | Rejection | None = None
+            self._apply_noop(commands.parse_timestamp_ms(command))
+            response: dict[str, Any] | Rejection | None = None
         elif kind == "configuration":
             # Membership belongs to Raft. It is stored here so that a snapshot of the queue includes it.
-            store.now_ms = max(store.now_ms, commands.stamp_of(command))
-            store.keep_configuration(command)
-            answer = None
+            store.now_ms = max(store.now_ms, commands.parse_timestamp_ms(command))
+            store.save_configuration(command)
+            response = None
         elif kind == "command":
-            answer = self._run(self._read(index, command), command)
-            batches.settle(store)
+            response = self._run_command(self._parse_command(index, command), command)
+            batches.update_counts(store)
             self._check_version()
         else:
             raise UnknownCommand(f"entry {index} is of the unknown kind {kind!r}: update this node's program")
         if store.partitions.changes:
-            partitions.settle(store)
-        store.seal()
-        self.matching.applied(store.transitions)
-        refusal = answer if isinstance(answer, Rejection) else None
-        answer = None if isinstance(answer, Rejection) else answer
-        happened = (store.transitions, store.schedule_events, store.events)
-        return Outcome(answer, refusal, *happened, store.rows_read, store.done_at, store.removed)
+            partitions.write_pending_changes(store)
+        store.finish_entry()
+        self.matching.record_transitions(store.transitions)
+        rejection = response if isinstance(response, Rejection) else None
+        response = None if isinstance(response, Rejection) else response
+        effects = (store.transitions, store.schedule_events, store.events)
+        return Outcome(response, rejection, *effects, store.rows_read, store.executed_index, store.removed)
 
     def flush(self) -> None:
         """Write all in-memory state to the tables. Call this once per transaction, before committing."""
@@ -242,9 +242,9 @@ class StateMachine:
 
     def ready_count(self, queues: Sequence[str]) -> int:
         """Return the number of jobs in these queues that workers could claim at present."""
-        return sum(may_start(self._store, queue) for queue in queues)
+        return sum(count_startable(self._store, queue) for queue in queues)
 
-    def is_free(self, queue: str) -> bool:
+    def is_queue_unrestricted(self, queue: str) -> bool:
         """Return whether the cluster is unpaused and the queue has no settings that could hold jobs back."""
         return not self._store.cluster.paused and queue not in self._store.settings
 
@@ -252,29 +252,29 @@ class StateMachine:
         """Return the number of jobs in each state, over all queues."""
         return self._store.counts.by_state()
 
-    def why_waiting(self, job: int, seen: wait_reasons.Seen) -> Answer | None:
+    def explain_waiting(self, job: int, view: wait_reasons.LeaderView) -> Answer | None:
         """Explain why a job is or is not waiting. Return None if it does not exist (see `explain_missing_job`)."""
-        return wait_reasons.why_waiting(self._store, self.matching, job, seen)
+        return wait_reasons.explain_waiting(self._store, self.matching, job, view)
 
-    def find_missing(self, job: int, last_index: int) -> str:
+    def explain_missing_job(self, job: int, last_index: int) -> str:
         """Explain why no job has this ID, given that the log ends at `last_index`."""
-        return wait_reasons.find_missing(self._store, job, last_index)
+        return wait_reasons.explain_missing_job(self._store, job, last_index)
 
-    def was_answered(self, session: str, number: int) -> bool:
+    def has_session_response(self, session: str, number: int) -> bool:
         """Return whether a session's command would get a stored response or a rejection instead of running."""
-        return sessions.is_settled(self._store, session, number)
+        return sessions.has_response(self._store, session, number)
 
     def next_firing_ms(self) -> int | None:
         """Return the cluster time at which the next schedule is due, or None if none is."""
-        return self._store.first_schedule_ms()
+        return self._store.next_firing_ms()
 
     def due_schedules(self, now_ms: int, limit: int) -> list[Schedule]:
         """Return up to `limit` schedules that are due by `now_ms`, earliest first."""
-        return schedules.due(self._store, now_ms, limit)
+        return schedules.due_schedules(self._store, now_ms, limit)
 
     def next_due_ms(self) -> int | None:
         """Return the cluster time of the next timer, such as a lease expiry, or None if there is none."""
-        return self._store.first_due_ms()
+        return self._store.next_due_ms()
 
     def next_tick_ms(self) -> int | None:
         """Return the cluster time at which to propose a Tick unless another command arrives, or None for never.
@@ -284,61 +284,64 @@ class StateMachine:
         leader's first, so without regular timestamps no lease would expire under frequent leader changes. The
         result is cached per log entry, because the leader calls this several times per iteration.
         """
-        if self._tick_known_at != self._store.index:
-            self._tick_known_at, self._tick_ms = self._store.index, self._find_next_tick_ms()
-        return self._tick_ms
+        if self._tick_cache_index != self._store.index:
+            self._tick_cache_index, self._cached_tick_ms = self._store.index, self._find_next_tick_ms()
+        return self._cached_tick_ms
 
     def _find_next_tick_ms(self) -> int | None:
         soon_ms = self.now_ms + LEASE_TICK_MS if self._store.counts.running else None
-        times = (self.next_due_ms(), soon_ms, pruning.wanted_ms(self._store))
+        times = (self.next_due_ms(), soon_ms, pruning.next_prune_tick_ms(self._store))
         return min((ms for ms in times if ms is not None), default=None)
 
-    def wants_tick(self, now_ms: int) -> bool:
+    def needs_tick(self, now_ms: int) -> bool:
         next_ms = self.next_tick_ms()
         return next_ms is not None and next_ms <= now_ms
 
     # Applying entries
 
-    def _open_term(self, stamp_ms: int) -> None:
+    def _apply_noop(self, timestamp_ms: int) -> None:
         """Apply a new term's no-op entry. Only cluster time advances, because leases do not age without a leader."""
         store = self._store
-        if stamp_ms > store.now_ms:
+        if timestamp_ms > store.now_ms:
             if store.now_ms:
-                store.add_lease_gap(stamp_ms - store.now_ms)
-            store.now_ms = stamp_ms
+                store.add_lease_gap(timestamp_ms - store.now_ms)
+            store.now_ms = timestamp_ms
 
-    def _run(self, command: dict[str, Any], text: str) -> dict[str, Any] | Rejection:
+    def _run_command(self, command: dict[str, Any], command_json: str) -> dict[str, Any] | Rejection:
         store = self._store
         op, session = command["op"], command["s"]
         if op == "Tick" and command["a"]:
             store.add_lease_gap(min(command["a"]["slept_ms"], max(0, command["t"] - store.now_ms)))
         store.now_ms = max(store.now_ms, command["t"])
         store.counts.minute = store.now_ms // MINUTE_MS
-        ids_needed = _ids_needed(op, command["a"])
+        ids_needed = _count_ids_needed(op, command["a"])
         timers.advance(store, ids_needed)
         sessions.expire(store)
         pruning.prune(store, ids_needed if op == "Submit" else 0, is_tick=op == "Tick")
         if not session:
             return self.capabilities.operations[op](store, command["a"])
-        mark = sessions.mark_of(op, text)
-        known = sessions.recall(store, op, session, command["n"], command["low"], mark)
-        if known is not None:
-            return known
-        answer = self.capabilities.operations[op](store, command["a"])
-        sessions.remember(store, op, session, command["n"], answer, mark)
-        return answer
+        checksum = sessions.command_checksum(op, command_json)
+        stored = sessions.look_up_response(store, op, session, command["n"], command["low"], checksum)
+        if stored is not None:
+            return stored
+        response = self.capabilities.operations[op](store, command["a"])
+        sessions.store_response(store, op, session, command["n"], response, checksum)
+        return response
 
-    def _read(self, index: int, text: str) -> dict[str, Any]:
+    def _parse_command(self, index: int, command_json: str) -> dict[str, Any]:
         try:
-            command: dict[str, Any] = json.loads(text)
+            command: dict[str, Any] = json.loads(command_json)
             op, version = command["op"], command["v"]
         except (ValueError, KeyError, TypeError) as error:
-            raise UnknownCommand(f"entry {index} holds no command: {text[:60]!r} ({error!r})") from None
-        known = self.capabilities
-        if op not in known.operations or version not in range(1, known.version + 1):
+            raise UnknownCommand(
+                f"entry {index} holds no command: {command_json[:60]!r} ({error!r})"
+            ) from None
+        capabilities = self.capabilities
+        if op not in capabilities.operations or version not in range(1, capabilities.version + 1):
             raise UnknownCommand(
                 f"entry {index} holds {op!r} version {version}, and this program applies"
-                f" {', '.join(known.operations)} up to version {known.version}: update this node's program; it"
+                f" {', '.join(capabilities.operations)} up to version {capabilities.version}: "
+                "update this node's program; it"
                 " must not go on without this command"
             )
         if version > self.version:

@@ -11,15 +11,15 @@ from typing import Final, NamedTuple
 
 from glassraft.jobqueue.fields import SECOND_MS
 
-LEAST_GAP: Final = 2**32
-ENTRIES_A_SECOND: Final = 2**20
+MIN_INDEX_GAP: Final = 2**32
+INDEXES_PER_SECOND: Final = 2**20
 """Log indexes reserved per second of wall-clock time.
 
 No cluster commits at this rate, so a later restore starts beyond any index that an earlier one has reached.
 """
 
 
-class Beginning(NamedTuple):
+class RestoreParameters(NamedTuple):
     """The values that the nodes of a restored cluster have agreed on."""
 
     cluster_id: str
@@ -29,34 +29,34 @@ class Beginning(NamedTuple):
     """Time of the restore, in milliseconds since the Unix epoch."""
 
 
-def first_index(last: int, at_ms: int) -> int:
+def restored_start_index(last_index: int, at_ms: int) -> int:
     """Return the log index at which a cluster restored at `at_ms` starts, if the old log ended at `last_index`."""
-    return max(last + LEAST_GAP, at_ms // SECOND_MS * ENTRIES_A_SECOND)
+    return max(last_index + MIN_INDEX_GAP, at_ms // SECOND_MS * INDEXES_PER_SECOND)
 
 
-def go_on(connection: sqlite3.Connection, beginning: Beginning, node_id: int) -> None:
+def adopt_survivor_queue(connection: sqlite3.Connection, restore: RestoreParameters, node_id: int) -> None:
     """Assign a surviving node's queue to the new cluster. The caller opens and commits the transaction."""
-    (last,) = connection.execute("SELECT applied_index FROM applied WHERE one = 1").fetchone()
+    (last_index,) = connection.execute("SELECT applied_index FROM applied WHERE one = 1").fetchone()
     connection.execute(
         "UPDATE applied SET cluster_id = ?, node_id = ?, configuration = ?, applied_index = ?",
-        (beginning.cluster_id, node_id, beginning.configuration, first_index(last, beginning.at_ms)),
+        (restore.cluster_id, node_id, restore.configuration, restored_start_index(last_index, restore.at_ms)),
     )
 
 
-def begin_anew(connection: sqlite3.Connection, beginning: Beginning, node_id: int) -> None:
+def adopt_backup_queue(connection: sqlite3.Connection, restore: RestoreParameters, node_id: int) -> None:
     """Prepare a backup's queue for the new cluster. The caller opens and commits the transaction."""
-    go_on(connection, beginning, node_id)
+    adopt_survivor_queue(connection, restore, node_id)
     execute = connection.execute
     now_ms, gap_ms = execute("SELECT now_ms, lease_gap_ms FROM applied WHERE one = 1").fetchone()
     # Expire the leases and clear their caps, so that the attempts end as lease expiries and not as timeouts.
     execute(
         "UPDATE jobs SET lease_until_ms = ?, lease_cap_ms = NULL WHERE state = 'running'", (now_ms - gap_ms,)
     )
-    passed_ms = max(0, beginning.at_ms - now_ms)
-    execute("UPDATE jobs SET prune_ms = prune_ms + ? WHERE prune_ms IS NOT NULL", (passed_ms,))
+    elapsed_ms = max(0, restore.at_ms - now_ms)
+    execute("UPDATE jobs SET prune_ms = prune_ms + ? WHERE prune_ms IS NOT NULL", (elapsed_ms,))
     execute(
         "UPDATE jobs SET unknown_since_ms = unknown_since_ms + ? WHERE unknown_since_ms IS NOT NULL",
-        (passed_ms,),
+        (elapsed_ms,),
     )
     execute("DELETE FROM answers")
     execute("DELETE FROM sessions")

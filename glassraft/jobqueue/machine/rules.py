@@ -11,7 +11,7 @@ class QueueRules:
 
     # Sessions (diss. §6.3)
 
-    def number_is_over(self, number: int, low: int) -> bool:
+    def sequence_number_is_stale(self, number: int, low: int) -> bool:
         """Return whether a sequence number is below the lowest that its client awaits, and so must never run."""
         return number < low
 
@@ -21,7 +21,7 @@ class QueueRules:
         """Return whether a fencing token is the job's only valid one: that of an attempt whose end is not applied."""
         return state == RUNNING and token == current_token
 
-    def is_to_stop(self, cancel_requested_ms: int | None, event: str) -> bool:
+    def attempt_ends_cancelled(self, cancel_requested_ms: int | None, event: str) -> bool:
         """Return whether an unsuccessful attempt cancels its job: true after a cancel request, for any `event`."""
         return cancel_requested_ms is not None
 
@@ -31,13 +31,13 @@ class QueueRules:
 
     # Dependencies
 
-    def waits_on(self, waits_for: int) -> bool:
+    def has_more_dependencies(self, waits_for: int) -> bool:
         """Return whether a job still waits after one of its `waits_for` outstanding dependencies finishes."""
         return waits_for > 1
 
-    def bad_end_cancels(self, is_bad: bool, runs_anyway: bool) -> bool:
+    def failure_cancels_dependent(self, has_failed: bool, runs_anyway: bool) -> bool:
         """Return whether a dependency cancels its dependent: it failed, and the dependent does not run anyway."""
-        return is_bad and not runs_anyway
+        return has_failed and not runs_anyway
 
     def may_be_removed(self, *, is_needed: bool) -> bool:
         """Return whether a finished job may be purged or pruned. It may not while it has unfinished dependents."""
@@ -45,6 +45,6 @@ class QueueRules:
 
     # Schedules
 
-    def firing_is_due(self, kept: tuple[int, int | None], meant: tuple[int, int]) -> bool:
+    def firing_is_due(self, current: tuple[int, int | None], expected: tuple[int, int]) -> bool:
         """Return whether a schedule still has the (version, due time) that the leader saw when it proposed a firing."""
-        return kept == meant
+        return current == expected

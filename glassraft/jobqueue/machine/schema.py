@@ -12,16 +12,16 @@ from collections.abc import Mapping
 from functools import cache
 from typing import Final
 
-from glassraft.jobqueue.machine.initial_state import first_version
+from glassraft.jobqueue.machine.initial_state import initial_version
 from glassraft.jobqueue.machine.versions import VERSION
 
-FORMAT: Final = 13
+FORMAT_VERSION: Final = 13
 """Version of the table layout. A queue database with a different version is rejected when it is opened."""
 
 KIND_DEADLINE: Final = 1
-KIND_COMES_DUE: Final = 2
+KIND_START_TIME: Final = 2
 KIND_CASCADE: Final = 3
-KIND_KEY: Final = 4
+KIND_KEY_EXPIRY: Final = 4
 """The kinds of timer in the `due` table. Kind 0 is a lease expiry, which is stored in the job's row instead."""
 
 TABLES: Final = """
@@ -304,10 +304,10 @@ CREATE TABLE counts (
 ) WITHOUT ROWID;
 """
 
-GOES_WITH_NEXT: Final = "state = 'succeeded' AND prune_ms IS NULL AND NOT linked"
+INSIDE_ID_RANGE_SQL: Final = "state = 'succeeded' AND prune_ms IS NULL AND NOT linked"
 """SQL condition for a job that belongs to an ID range and is not its last job (retention/id_ranges.py)."""
 
-PRUNE_MS_OF_RUN: Final = (
+RANGE_PRUNE_MS_SQL: Final = (
     "(SELECT prune_ms FROM jobs AS later NOT INDEXED"
     " WHERE id > jobs.id AND prune_ms IS NOT NULL ORDER BY id LIMIT 1)"
 )
@@ -364,7 +364,7 @@ WRITES: Final[Mapping[str, str]] = {
     "job delayed": "UPDATE jobs SET delay_ms = ? WHERE id = ?",
     "job waits for": "UPDATE jobs SET waits_for = ? WHERE id = ?",
     "job waits no more": "UPDATE jobs SET state = ?, at_ms = ?, waits_for = 0, history_n = ? WHERE id = ?",
-    "job leaves its run": f"UPDATE jobs SET prune_ms = {PRUNE_MS_OF_RUN} WHERE id = ? AND {GOES_WITH_NEXT}",
+    "job leaves its run": f"UPDATE jobs SET prune_ms = {RANGE_PRUNE_MS_SQL} WHERE id = ? AND {INSIDE_ID_RANGE_SQL}",
     "job kept": "UPDATE jobs SET prune_ms = NULL WHERE id = ?",
     "job may be pruned": "UPDATE jobs SET prune_ms = ? WHERE id = ?",
     "dependency": "INSERT INTO dependencies (after, job, status) VALUES (?,?,?)",
@@ -419,7 +419,7 @@ WRITES: Final[Mapping[str, str]] = {
 
 
 @cache
-def of_many(name: str, count: int) -> str:
+def multi_row_insert(name: str, count: int) -> str:
     """Return a version of the named INSERT statement in `WRITES` that inserts `count` rows.
 
     An error rolls back the whole transaction. To undo only the statement, SQLite would have to copy each page
@@ -429,7 +429,7 @@ def of_many(name: str, count: int) -> str:
     return f"{head} VALUES {','.join([values] * count)}"
 
 
-REMOVALS: Final[Mapping[str, str]] = {
+JOB_DELETIONS: Final[Mapping[str, str]] = {
     "job gone": "DELETE FROM jobs WHERE id BETWEEN ? AND ?",
     "arguments gone": "DELETE FROM arguments WHERE job BETWEEN ? AND ?",
     "result gone": "DELETE FROM results WHERE job BETWEEN ? AND ?",
@@ -446,5 +446,5 @@ def create(connection: sqlite3.Connection, cluster_id: str = f"{VERSION}-", node
             connection.execute(statement)
     connection.execute(
         "INSERT INTO applied (one, format, cluster_id, node_id, machine_version) VALUES (1, ?, ?, ?, ?)",
-        (FORMAT, cluster_id, node_id, first_version(cluster_id)),
+        (FORMAT_VERSION, cluster_id, node_id, initial_version(cluster_id)),
     )

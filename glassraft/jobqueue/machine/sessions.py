@@ -16,18 +16,20 @@ from glassraft.jobqueue.machine.store import Rejection, Store
 from glassraft.jobqueue.machine.versions import V3
 from glassraft.util.json_encoder import make_encoder
 
-MARKS_KEPT: Final = 10_000
+MAX_CACHED_SESSIONS: Final = 10_000
 """Maximum number of sessions that are cached in memory. The tables hold all sessions."""
-EXPIRY_BUDGET: Final = 64
+SESSION_EXPIRY_BATCH_SIZE: Final = 64
 """Maximum number of sessions that one command checks for expiry, in addition to the timers it handles."""
 
-RESERVED_SHARE: Final = 10
+RESERVED_SESSIONS_DIVISOR: Final = 10
 """One session in this many is reserved for commands other than Submit, so workers and operators can proceed."""
 
-SESSION: Final = "SELECT low FROM sessions WHERE id = ?"
-HIGHEST: Final = "SELECT max(number) FROM answers WHERE session = ?"
-ANSWER: Final = "SELECT answer FROM answers WHERE session = ? AND number = ?"
-TO_CHECK: Final = "SELECT id, used_ms FROM sessions WHERE check_ms <= ? ORDER BY check_ms, id LIMIT ?"
+SELECT_LOWEST_AWAITED: Final = "SELECT low FROM sessions WHERE id = ?"
+SELECT_HIGHEST_NUMBER: Final = "SELECT max(number) FROM answers WHERE session = ?"
+SELECT_RESPONSE: Final = "SELECT answer FROM answers WHERE session = ? AND number = ?"
+SELECT_SESSIONS_TO_CHECK: Final = (
+    "SELECT id, used_ms FROM sessions WHERE check_ms <= ? ORDER BY check_ms, id LIMIT ?"
+)
 
 # Canonical JSON. The state machine's own responses need no validation.
 _encode = make_encoder(sort_keys=True)
@@ -39,7 +41,7 @@ def ttl_ms(session: str) -> int:
     return int(seconds) * SECOND_MS if seconds else HOUR_MS
 
 
-def mark_of(op: str, command: str) -> int:
+def command_checksum(op: str, command: str) -> int:
     """Return a checksum that identifies a retried command, or 0 if the node rewrites part of it on each retry.
 
     The check guards against mistakes and not against attacks, so a CRC is sufficient.
@@ -49,76 +51,78 @@ def mark_of(op: str, command: str) -> int:
     return zlib.crc32(command[command.index(',"a":') :].encode())
 
 
-def recall(
-    store: Store, op: str, session: str, number: int, low: int, mark: int
+def look_up_response(
+    store: Store, op: str, session: str, number: int, low: int, checksum: int
 ) -> dict[str, Any] | Rejection | None:
     """Update the session, and return the command's stored response, a rejection, or None if it should run."""
-    marks = _marks(store, session)
-    if marks is None:
-        return _open(store, op, session, number, low)
-    known_low, highest = marks
+    bounds = _sequence_bounds(store, session)
+    if bounds is None:
+        return _open_session(store, op, session, number, low)
+    known_low, highest = bounds
     new_low = max(known_low, low)
-    store.session_marks[session] = (new_low, highest)
+    store.session_cache[session] = (new_low, highest)
     store.write("session used", [(store.now_ms, new_low, session)])
     if new_low > known_low:
         store.write("answers below", [(session, new_low)])
-    if store.rules.number_is_over(number, new_low):
+    if store.rules.sequence_number_is_stale(number, new_low):
         message = f"number {number} of the session is below {new_low}, the lowest that its client awaits"
         return Rejection("stale_number", message, {"number": number, "low": new_low})
     if number > highest:
         return None
-    stored = store.read(ANSWER, (session, number)).fetchone()
+    stored = store.read(SELECT_RESPONSE, (session, number)).fetchone()
     if stored is None:
         return None
-    first_op, answer, refusal, *first = json.loads(stored[0])
+    first_op, response, rejection, *first = json.loads(stored[0])
     if first_op != op:
         message = (
             f"number {number} of the session was a {first_op}, so it cannot be a {op}: number commands anew"
         )
         return Rejection("bad_argument", message, {"number": number})
     if first:  # stored by version 3 or later
-        store.done_at, first_mark = first
-        if first_mark != mark:
+        store.executed_index, first_checksum = first
+        if first_checksum != checksum:
             message = f"number {number} of the session was another {op}, which is done: number commands anew"
             return Rejection("stale_number", message, {"number": number, "low": new_low})
-    if refusal is not None:
-        return Rejection(*refusal)
-    told: dict[str, Any] = answer
-    if op != "Take" or not told["jobs"]:
-        return told
-    kept = _still_leased(store, told)
-    if kept["jobs"]:
-        return kept
+    if rejection is not None:
+        return Rejection(*rejection)
+    result: dict[str, Any] = response
+    if op != "Take" or not result["jobs"]:
+        return result
+    leased = _filter_valid_leases(store, result)
+    if leased["jobs"]:
+        return leased
     message = (
         f"number {number} of the session was a Take, whose leases are all over: take under the next number"
     )
     return Rejection("stale_number", message, {"number": number, "low": new_low})
 
 
-def is_settled(store: Store, session: str, number: int) -> bool:
+def has_response(store: Store, session: str, number: int) -> bool:
     """Return whether a sequence number would get a stored response or a rejection instead of running."""
     if not session:
         return False
-    row = store.read(SESSION, (session,)).fetchone()
+    row = store.read(SELECT_LOWEST_AWAITED, (session,)).fetchone()
     if row is None:
         return number > 1
     if number < row[0]:
         return True
-    return store.read(ANSWER, (session, number)).fetchone() is not None
+    return store.read(SELECT_RESPONSE, (session, number)).fetchone() is not None
 
 
-def remember(
-    store: Store, op: str, session: str, number: int, answer: dict[str, Any] | Rejection, mark: int
+def store_response(
+    store: Store, op: str, session: str, number: int, response: dict[str, Any] | Rejection, checksum: int
 ) -> None:
     """Store the result of an executed command as [op, response, rejection, log index, checksum]."""
-    stored: list[Any] = [op, None, list(answer)] if isinstance(answer, Rejection) else [op, answer, None]
-    if store.since(V3):
-        if op == "Take" and not isinstance(answer, Rejection) and not answer["jobs"]:
+    stored: list[Any] = (
+        [op, None, list(response)] if isinstance(response, Rejection) else [op, response, None]
+    )
+    if store.has_version(V3):
+        if op == "Take" and not isinstance(response, Rejection) and not response["jobs"]:
             return
-        stored += [store.index, mark]
+        stored += [store.index, checksum]
     store.write("answer", [(session, number, _encode(stored))])
-    low, highest = store.session_marks[session]
-    store.session_marks[session] = (low, max(highest, number))
+    low, highest = store.session_cache[session]
+    store.session_cache[session] = (low, max(highest, number))
 
 
 def expire(store: Store) -> None:
@@ -126,66 +130,68 @@ def expire(store: Store) -> None:
 
     Using a session does not change its check time, and so costs no write to the index.
     """
-    if store.first_session_check_ms is None or store.first_session_check_ms > store.now_ms:
+    if store.next_session_check_ms is None or store.next_session_check_ms > store.now_ms:
         return
-    for session, used_ms in store.read(TO_CHECK, (store.now_ms, EXPIRY_BUDGET)).fetchall():
-        ends_ms = used_ms + ttl_ms(session)
-        if ends_ms > store.now_ms:
-            store.write("session checked", [(ends_ms, session)])
+    for session, used_ms in store.read(
+        SELECT_SESSIONS_TO_CHECK, (store.now_ms, SESSION_EXPIRY_BATCH_SIZE)
+    ).fetchall():
+        expires_ms = used_ms + ttl_ms(session)
+        if expires_ms > store.now_ms:
+            store.write("session checked", [(expires_ms, session)])
         else:
             store.write("session expired", [(session,)])
             store.write("answers of", [(session,)])
-            store.session_marks.pop(session, None)
-            store.sessions -= 1
-    store.find_first_session_check()
+            store.session_cache.pop(session, None)
+            store.session_count -= 1
+    store.refresh_next_session_check()
 
 
-def _marks(store: Store, session: str) -> tuple[int, int] | None:
+def _sequence_bounds(store: Store, session: str) -> tuple[int, int] | None:
     """Return a session's lowest awaited and highest stored sequence numbers, or None if it does not exist.
 
     The result is cached. Nearly every command has its session's newest number, and then needs no query.
     """
-    marks = store.session_marks.get(session)
-    if marks is None:
-        row = store.read(SESSION, (session,)).fetchone()
+    bounds = store.session_cache.get(session)
+    if bounds is None:
+        row = store.read(SELECT_LOWEST_AWAITED, (session,)).fetchone()
         if row is None:
             return None
-        if len(store.session_marks) >= MARKS_KEPT:
-            store.session_marks.clear()
-        highest = store.read(HIGHEST, (session,)).fetchone()[0] or 0
-        marks = store.session_marks[session] = (row[0], highest)
-    return marks
+        if len(store.session_cache) >= MAX_CACHED_SESSIONS:
+            store.session_cache.clear()
+        highest = store.read(SELECT_HIGHEST_NUMBER, (session,)).fetchone()[0] or 0
+        bounds = store.session_cache[session] = (row[0], highest)
+    return bounds
 
 
-def _open(store: Store, op: str, session: str, number: int, low: int) -> Rejection | None:
+def _open_session(store: Store, op: str, session: str, number: int, low: int) -> Rejection | None:
     if number > 1:
         message = (
             f"no command 1 of this session is known, so its command {number} was not run: it has expired, or never"
             " begun; begin a new one with number 1"
         )
         return Rejection("session_expired", message, {"session": session, "number": number})
-    most = store.cluster.max_sessions
+    limit = store.cluster.max_sessions
     if op == "Submit":
-        most -= most // RESERVED_SHARE
-    if store.sessions >= most:
+        limit -= limit // RESERVED_SESSIONS_DIVISOR
+    if store.session_count >= limit:
         message = (
-            f"there are {store.sessions:,} sessions, as many as may be: try again when some have expired"
+            f"there are {store.session_count:,} sessions, as many as may be: try again when some have expired"
         )
-        return Rejection("full", message, {"sessions": store.sessions})
+        return Rejection("full", message, {"sessions": store.session_count})
     check_ms = store.now_ms + ttl_ms(session)
     store.write("session", [(session, store.now_ms, low, check_ms)])
-    store.sessions += 1
-    store.session_marks[session] = (low, 0)
-    if store.first_session_check_ms is None or check_ms < store.first_session_check_ms:
-        store.first_session_check_ms = check_ms
+    store.session_count += 1
+    store.session_cache[session] = (low, 0)
+    if store.next_session_check_ms is None or check_ms < store.next_session_check_ms:
+        store.next_session_check_ms = check_ms
     return None
 
 
-def _still_leased(store: Store, answer: dict[str, Any]) -> dict[str, Any]:
+def _filter_valid_leases(store: Store, response: dict[str, Any]) -> dict[str, Any]:
     """Return the stored response of a retried Take without the jobs whose fencing token is not valid any more."""
-    kept = []
-    for text, token in answer["jobs"]:
-        job = store.job(ids.from_text(text))
+    leased = []
+    for id_string, token in response["jobs"]:
+        job = store.job(ids.from_text(id_string))
         if job is not None and store.rules.token_is_valid(job.state, job.token, token):
-            kept.append([text, token])
-    return {"jobs": kept}
+            leased.append([id_string, token])
+    return {"jobs": leased}

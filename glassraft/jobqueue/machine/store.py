@@ -13,26 +13,26 @@ from typing import Any, Final, NamedTuple, TypeAlias
 
 from glassraft.errors import GlassraftError
 from glassraft.jobqueue import ids, states
-from glassraft.jobqueue.batch_lookup import look_up
+from glassraft.jobqueue.batch_lookup import fetch_job_rows
 from glassraft.jobqueue.commands import cluster_settings
 from glassraft.jobqueue.machine.dispatch.limits import QueueSettings
-from glassraft.jobqueue.machine.dispatch.partition_cache import PartitionMarks
-from glassraft.jobqueue.machine.initial_state import first_entry
+from glassraft.jobqueue.machine.dispatch.partition_cache import PartitionCache
+from glassraft.jobqueue.machine.initial_state import job_id_offset
 from glassraft.jobqueue.machine.jobs import history
 from glassraft.jobqueue.machine.jobs.counts import Counts
 from glassraft.jobqueue.machine.rules import QueueRules
-from glassraft.jobqueue.machine.schema import KIND_CASCADE, KIND_COMES_DUE, KIND_DEADLINE, REMOVALS
+from glassraft.jobqueue.machine.schema import JOB_DELETIONS, KIND_CASCADE, KIND_DEADLINE, KIND_START_TIME
 from glassraft.jobqueue.machine.versions import V3
 from glassraft.jobqueue.machine.write_behind import WriteBehind
 from glassraft.jobqueue.states import RUNNING, SCHEDULED
 from glassraft.util.json_encoder import make_encoder
 
-TRACEBACKS_KEPT: Final = 10
+MAX_TRACEBACKS_PER_JOB: Final = 10
 
-SKIPPED: Final = 256
+MAX_SKIPPED_JOBS: Final = 256
 """Maximum number of ineligible jobs that a Take skips in one queue."""
 
-PAYLOADS: Final = ("job arguments", "job result")
+PAYLOAD_WRITES: Final = ("job arguments", "job result")
 """Writes of job arguments and results. These long strings enter the digest unescaped, since escaping is slow."""
 
 _encode = make_encoder()
@@ -50,7 +50,7 @@ class Rejection(NamedTuple):
     detail: dict[str, Any]
 
 
-class BrokenQueue(GlassraftError):
+class CorruptQueue(GlassraftError):
     """The queue's tables are inconsistent with what the state machine wrote. The node must stop."""
 
 
@@ -100,13 +100,13 @@ class Job(NamedTuple):
 
 
 COLUMNS: Final = ", ".join(Job._fields)
-_BY_ID: Final = f"SELECT {COLUMNS} FROM jobs WHERE id = ?"
-_BY_IDS: Final = f"SELECT {COLUMNS} FROM jobs WHERE id IN ({{}}) ORDER BY id"
-_READY: Final = (
+_SELECT_JOB: Final = f"SELECT {COLUMNS} FROM jobs WHERE id = ?"
+_SELECT_JOBS: Final = f"SELECT {COLUMNS} FROM jobs WHERE id IN ({{}}) ORDER BY id"
+_SELECT_READY_UNPARTITIONED: Final = (
     f"SELECT {COLUMNS} FROM jobs INDEXED BY jobs_ready"
     " WHERE queue = ? AND state = 'ready' AND partition IS NULL ORDER BY priority DESC, id LIMIT ?"
 )
-_READY_OF_ALL: Final = (
+_SELECT_ALL_READY: Final = (
     f"SELECT {COLUMNS} FROM jobs INDEXED BY jobs_ready"
     " WHERE queue = ? AND state = 'ready' AND partition IS NULL"
     f" UNION ALL SELECT {COLUMNS} FROM jobs INDEXED BY jobs_ready_with"
@@ -114,17 +114,19 @@ _READY_OF_ALL: Final = (
 )
 """Query for the ready jobs of a queue in which some jobs have a partition. It merges two indexes lazily."""
 
-FIRST_LEASE: Final = (
+SELECT_NEXT_LEASE_EXPIRY: Final = (
     "SELECT lease_until_ms FROM jobs INDEXED BY jobs_leased"
     " WHERE state = 'running' ORDER BY lease_until_ms, id LIMIT 1"
 )
-FIRST_DUE: Final = "SELECT at_ms FROM due ORDER BY at_ms, kind, id LIMIT 1"
-FIRST_TO_PRUNE: Final = "SELECT min(prune_ms) FROM jobs INDEXED BY jobs_to_prune WHERE prune_ms IS NOT NULL"
-FIRST_SCHEDULE: Final = (
+SELECT_NEXT_TIMER: Final = "SELECT at_ms FROM due ORDER BY at_ms, kind, id LIMIT 1"
+SELECT_NEXT_PRUNE_TIME: Final = (
+    "SELECT min(prune_ms) FROM jobs INDEXED BY jobs_to_prune WHERE prune_ms IS NOT NULL"
+)
+SELECT_NEXT_FIRING: Final = (
     "SELECT due_ms FROM schedules INDEXED BY schedules_due"
     " WHERE due_ms IS NOT NULL ORDER BY due_ms, name LIMIT 1"
 )
-FIRST_SESSION_CHECK: Final = "SELECT min(check_ms) FROM sessions"
+SELECT_NEXT_SESSION_CHECK: Final = "SELECT min(check_ms) FROM sessions"
 
 
 class Store:
@@ -138,20 +140,20 @@ class Store:
         self._tables = WriteBehind(connection)
         self.read = self._tables.read
         self.drain = self._tables.drain
-        self.drain_if_many = self._tables.drain_if_many
+        self.drain_if_full = self._tables.drain_if_full
         row = connection.execute(
             "SELECT applied_index, applied_term, digest, now_ms, lease_gap_ms, machine_version, cluster_id"
             " FROM applied WHERE one = 1"
         ).fetchone()
         if row is None:
-            raise BrokenQueue("the queue's file says not what was applied: its table `applied` is empty")
+            raise CorruptQueue("the queue's file says not what was applied: its table `applied` is empty")
         self.index: int = row[0]
         self.term: int = row[1]
         self.digest: str = row[2]
         self.now_ms: int = row[3]
         self.lease_gap_ms: int = row[4]
         self.machine_version: int = row[5]
-        self._first_entry = first_entry(row[6])
+        self._job_id_offset = job_id_offset(row[6])
         changed = connection.execute("SELECT setting, value FROM cluster ORDER BY setting")
         self.cluster = replace(cluster_settings.DEFAULTS, **dict(changed))
         self.counts = Counts(connection)
@@ -163,55 +165,55 @@ class Store:
                 " sweep_after FROM queues ORDER BY queue"
             )
         }
-        self.partitions = PartitionMarks(connection, self.settings)
+        self.partitions = PartitionCache(connection, self.settings)
         self.rows_read = 0  # by the current Take
-        self.relinked = 0
+        self.links_changed = 0
         """Number of dependency links that the current command has restored for retried jobs or deleted."""
-        self.done_at = 0
+        self.executed_index = 0
         """Index of the log entry that executed the current command. For a retry, this is an earlier entry."""
-        self.sessions: int = connection.execute("SELECT count(*) FROM sessions").fetchone()[0]
+        self.session_count: int = connection.execute("SELECT count(*) FROM sessions").fetchone()[0]
         # The lowest awaited and the highest stored sequence number of each cached session.
-        self.session_marks: dict[str, tuple[int, int]] = {}
-        self.first_session_check_ms: int | None = None
-        self.find_first_session_check()
-        self.batches: int = connection.execute("SELECT count(*) FROM batches").fetchone()[0]
+        self.session_cache: dict[str, tuple[int, int]] = {}
+        self.next_session_check_ms: int | None = None
+        self.refresh_next_session_check()
+        self.batch_count: int = connection.execute("SELECT count(*) FROM batches").fetchone()[0]
         # Transitions that batches.py has yet to count: the number of jobs per (batch, old state, new state).
-        self.batch_moves: dict[tuple[int, str, str], int] = {}
-        self._last_position = ids.POSITIONS
+        self.batch_transitions: dict[tuple[int, str, str], int] = {}
+        self._last_position = ids.IDS_PER_ENTRY
         self.transitions: list[tuple[int, str, str]] = []
         self.removed: list[tuple[str, Sequence[int]]] = []
         self.events: list[tuple[str, dict[str, Any]]] = []
         self.schedule_events: list[ScheduleEvent] = []
-        self._first_schedule: tuple[int | None] | None = None
+        self._cached_next_firing: tuple[int | None] | None = None
         self._written: list[tuple[str, Sequence[tuple[Any, ...]]]] = []
         self._payloads: list[str] = []
-        self._first_due_ms: int | None = None
-        self._first_due_exact = False
-        self.first_due_ms()
-        self.first_surplus_ms: dict[tuple[str, str], int] = {}  # by (queue, state), for pruning.py
-        self.first_to_prune_ms: int | None = None
+        self._next_due_ms: int | None = None
+        self._is_next_due_exact = False
+        self.next_due_ms()
+        self.oldest_finished_ms: dict[tuple[str, str], int] = {}  # by (queue, state), for pruning.py
+        self.next_prune_ms: int | None = None
         """Lower bound on the cluster time at which a job's retention next expires, or None if none will."""
-        self.find_first_to_prune()
+        self.refresh_next_prune_time()
 
     @property
     def lease_now_ms(self) -> int:
         """Lease time in milliseconds: cluster time minus the gaps at leader changes."""
         return self.now_ms - self.lease_gap_ms
 
-    def since(self, version: int) -> bool:
+    def has_version(self, version: int) -> bool:
         return self.machine_version >= version
 
     def new_id(self, position: int = 0) -> int:
         """Return the ID for the job, batch or bulk operation at `position` in the current command."""
-        return ids.number(self._first_entry + self.index, position)
+        return ids.make_id(self._job_id_offset + self.index, position)
 
-    def entry_of(self, number: int) -> int:
+    def id_to_log_index(self, object_id: int) -> int:
         """Return the log index that created an ID. For another cluster's ID, the index is outside this log."""
-        return number // ids.POSITIONS - self._first_entry
+        return object_id // ids.IDS_PER_ENTRY - self._job_id_offset
 
     # Applying one entry
 
-    def begin(self, index: int, term: int) -> None:
+    def begin_entry(self, index: int, term: int) -> None:
         """Start applying the log entry at `index`, and clear the effects recorded for the previous entry."""
         self.index = index
         self.term = term
@@ -219,12 +221,12 @@ class Store:
         self.removed = []
         self.schedule_events = []
         self.events = []
-        self._last_position = ids.POSITIONS
+        self._last_position = ids.IDS_PER_ENTRY
         self.rows_read = 0
-        self.relinked = 0
-        self.done_at = index
+        self.links_changed = 0
+        self.executed_index = index
 
-    def seal(self) -> None:
+    def finish_entry(self) -> None:
         """Add the rows that the current log entry wrote, and the current time, to the digest."""
         record = _encode([self.digest, self.index, self.now_ms, self.lease_gap_ms, self._written])
         self.digest = hashlib.sha256("".join((record, *self._payloads)).encode("ascii")).hexdigest()
@@ -245,10 +247,10 @@ class Store:
         """Hold lease time back by another `gap_ms` relative to cluster time. Readers see the change immediately."""
         self.lease_gap_ms += gap_ms
         self._connection.execute("UPDATE applied SET lease_gap_ms = ? WHERE one = 1", (self.lease_gap_ms,))
-        self.expect_less()
+        self.invalidate_next_due_time()
 
-    def keep_configuration(self, text: str) -> None:
-        self._connection.execute("UPDATE applied SET configuration = ? WHERE one = 1", (text,))
+    def save_configuration(self, configuration: str) -> None:
+        self._connection.execute("UPDATE applied SET configuration = ? WHERE one = 1", (configuration,))
 
     # Writing
 
@@ -260,21 +262,21 @@ class Store:
         if not rows:
             return
         self._tables.write(name, rows)
-        if name in PAYLOADS and self.since(V3):
+        if name in PAYLOAD_WRITES and self.has_version(V3):
             self._payloads += [text for _, *texts in rows for text in texts]
             rows = [row[:1] for row in rows]
         self._written.append((name, rows))
 
-    def remove(self, jobs: Sequence[int]) -> None:
+    def delete_jobs(self, jobs: Sequence[int]) -> None:
         """Delete jobs with their arguments, results, history and tracebacks."""
         if jobs:
-            ranges = self._tables.remove(jobs)
-            if self.since(V3):
+            ranges = self._tables.delete_jobs(jobs)
+            if self.has_version(V3):
                 self._written.append(("job gone", ranges))
             else:
-                self._written += [(name, [(job,) for job in jobs]) for name in REMOVALS]
+                self._written += [(name, [(job,) for job in jobs]) for name in JOB_DELETIONS]
 
-    def move(
+    def record_transition(
         self,
         jobs: Sequence[Job],
         event: str,
@@ -290,22 +292,22 @@ class Store:
         `token` and `worker` if the transition starts an attempt.
         """
         numbers = []
-        told_apart = self.partitions.told_apart
+        partitioned = self.partitions.partitioned_queues
         for job in jobs:
-            states.check(event, job.state, after)
-            self.counts.moved(job.queue, event, job.state, after)
+            states.check_transition(event, job.state, after)
+            self.counts.record_transition(job.queue, event, job.state, after)
             if job.batch is not None:
-                self.moved_in_batch(job.batch, job.state, after)
-            if job.partition is not None or job.queue in told_apart:
-                self.partitions.moved(job.queue, job.partition, job.state, after)
+                self.record_batch_transition(job.batch, job.state, after)
+            if job.partition is not None or job.queue in partitioned:
+                self.partitions.record_transition(job.queue, job.partition, job.state, after)
             self.transitions.append((job.id, job.state, after))
             numbers.append(job.history_n + 1)
-        if event not in history.TOLD_BY_THE_JOB or not self.since(V3):
+        if event not in history.DERIVED_EVENTS or not self.has_version(V3):
             self._write_history(jobs, event, after, error, token, worker)
         for job, n in zip(jobs, numbers, strict=True):
-            if n > history.HISTORY_KEPT:
-                self.write("history cut", [(job.id, n - history.HISTORY_KEPT)])
-                self.write("tracebacks cut", [(job.id, n - history.HISTORY_KEPT)])
+            if n > history.MAX_JOB_HISTORY:
+                self.write("history cut", [(job.id, n - history.MAX_JOB_HISTORY)])
+                self.write("tracebacks cut", [(job.id, n - history.MAX_JOB_HISTORY)])
         return numbers
 
     def _write_history(
@@ -317,7 +319,7 @@ class Store:
         token: int | None,
         worker: str | None,
     ) -> None:
-        if self.since(V3):
+        if self.has_version(V3):
             self.write("history of taking", [(job.id,) for job in jobs if job.state == RUNNING])
         rows = []
         for job in jobs:
@@ -327,12 +329,12 @@ class Store:
             rows.append((job.id, job.history_n + 1, self.now_ms, event, job.state, after, *attempt, error))
         self.write("history", rows)
 
-    def moved_in_batch(self, batch: int, before: str, after: str) -> None:
+    def record_batch_transition(self, batch: int, before: str, after: str) -> None:
         """Record that a job of a batch changed state, so that the batch's counts can be updated later."""
-        where = (batch, before, after)
-        self.batch_moves[where] = self.batch_moves.get(where, 0) + 1
+        key = (batch, before, after)
+        self.batch_transitions[key] = self.batch_transitions.get(key, 0) + 1
 
-    def position_from_behind(self) -> int:
+    def allocate_extra_id_position(self) -> int:
         """Return the last free ID position of the current entry, for an extra job such as an `on_dead` job."""
         self._last_position -= 1
         return self._last_position
@@ -341,144 +343,145 @@ class Store:
         """Store the traceback for row `n` of a job's history. Only the job's last 10 tracebacks are kept."""
         self.write("traceback", [(job, n, traceback)])
         too_old = self.read(
-            "SELECT n FROM tracebacks WHERE job = ? ORDER BY n DESC LIMIT 1 OFFSET ?", (job, TRACEBACKS_KEPT)
+            "SELECT n FROM tracebacks WHERE job = ? ORDER BY n DESC LIMIT 1 OFFSET ?",
+            (job, MAX_TRACEBACKS_PER_JOB),
         ).fetchone()
         if too_old:
             self.write("tracebacks cut", [(job, too_old[0])])
 
-    def schedule(self, rows: Sequence[tuple[int, int]]) -> None:
+    def add_start_timers(self, rows: Sequence[tuple[int, int]]) -> None:
         """Add timers that make scheduled jobs ready. Each row is (at_ms, job ID)."""
-        self.write("due", [(at_ms, KIND_COMES_DUE, job) for at_ms, job in rows])
+        self.write("due", [(at_ms, KIND_START_TIME, job) for at_ms, job in rows])
         for at_ms, _ in rows:
-            self.expect(at_ms)
+            self.record_due_time(at_ms)
 
-    def set_deadlines(self, rows: Sequence[tuple[int, int]]) -> None:
+    def add_deadline_timers(self, rows: Sequence[tuple[int, int]]) -> None:
         """Add timers for job deadlines. Each row is (deadline_ms, job ID)."""
         self.write("due", [(at_ms, KIND_DEADLINE, job) for at_ms, job in rows])
         for at_ms, _ in rows:
-            self.expect(at_ms)
+            self.record_due_time(at_ms)
 
-    def cascade(self, number: int, at_ms: int | None = None) -> None:
+    def schedule_cascade(self, object_id: int, at_ms: int | None = None) -> None:
         """Schedule a step, by default immediately, for the dependents of a job or batch or for a bulk operation."""
         at_ms = self.now_ms if at_ms is None else at_ms
-        self.write("due", [(at_ms, KIND_CASCADE, number)])
-        self.expect(at_ms)
+        self.write("due", [(at_ms, KIND_CASCADE, object_id)])
+        self.record_due_time(at_ms)
 
-    def forget_times(self, job: Job) -> None:
+    def cancel_timers(self, job: Job) -> None:
         """Remove the start and deadline timers of a job that has finished."""
         if job.state == SCHEDULED:
-            self.write("due done", [(job.at_ms, KIND_COMES_DUE, job.id)])
+            self.write("due done", [(job.at_ms, KIND_START_TIME, job.id)])
         if job.deadline_ms is not None:
             self.write("due done", [(job.deadline_ms, KIND_DEADLINE, job.id)])
-        self.expect_less()
+        self.invalidate_next_due_time()
 
-    def expect_pruning(self, prune_ms: int) -> None:
-        if self.first_to_prune_ms is None or prune_ms < self.first_to_prune_ms:
-            self.first_to_prune_ms = prune_ms
+    def record_prune_time(self, prune_ms: int) -> None:
+        if self.next_prune_ms is None or prune_ms < self.next_prune_ms:
+            self.next_prune_ms = prune_ms
 
-    def may_prune(self) -> bool:
-        if self._is_time_to_prune():
-            self.find_first_to_prune()  # the cached job may have been retried
-        return self._is_time_to_prune()
+    def has_expired_jobs(self) -> bool:
+        if self._is_cached_prune_time_due():
+            self.refresh_next_prune_time()  # the cached job may have been retried
+        return self._is_cached_prune_time_due()
 
-    def _is_time_to_prune(self) -> bool:
-        return self.first_to_prune_ms is not None and self.first_to_prune_ms <= self.now_ms
+    def _is_cached_prune_time_due(self) -> bool:
+        return self.next_prune_ms is not None and self.next_prune_ms <= self.now_ms
 
-    def find_first_to_prune(self) -> None:
+    def refresh_next_prune_time(self) -> None:
         """Cache the time at which the next job may be pruned, so that most commands need no query."""
-        self.first_to_prune_ms = self.read(FIRST_TO_PRUNE).fetchone()[0]
+        self.next_prune_ms = self.read(SELECT_NEXT_PRUNE_TIME).fetchone()[0]
 
     # The time of the next timer is cached as a lower bound, and made exact on demand
 
-    def expect(self, at_ms: int) -> None:
+    def record_due_time(self, at_ms: int) -> None:
         """Record that a timer is due, or a job lease expires, at the cluster time `at_ms`."""
-        if self._first_due_ms is None or at_ms < self._first_due_ms:
-            self._first_due_ms = at_ms
+        if self._next_due_ms is None or at_ms < self._next_due_ms:
+            self._next_due_ms = at_ms
 
-    def expect_less(self) -> None:
+    def invalidate_next_due_time(self) -> None:
         """Mark the cached next due time as inexact, because a timer or job lease was removed or postponed."""
-        self._first_due_exact = False
+        self._is_next_due_exact = False
 
-    def first_due_ms(self) -> int | None:
+    def next_due_ms(self) -> int | None:
         """Return the cluster time of the next timer, lease expiry or rate-limited start, or None if none exists."""
-        if not self._first_due_exact:
-            lease = self.read(FIRST_LEASE).fetchone()
-            due = self.read(FIRST_DUE).fetchone()
+        if not self._is_next_due_exact:
+            lease = self.read(SELECT_NEXT_LEASE_EXPIRY).fetchone()
+            due = self.read(SELECT_NEXT_TIMER).fetchone()
             times = ([lease[0] + self.lease_gap_ms] if lease else []) + ([due[0]] if due else [])
-            tokens = (settings.token_comes_ms(self.now_ms) for settings in self.settings.values())
-            times += [comes_ms for comes_ms in tokens if comes_ms is not None]
-            times += self.partitions.next_ms(self.read, self.now_ms)
-            self._first_due_ms = min(times, default=None)
-            self._first_due_exact = True
-        return self._first_due_ms
+            tokens = (settings.next_token_ms(self.now_ms) for settings in self.settings.values())
+            times += [next_token_ms for next_token_ms in tokens if next_token_ms is not None]
+            times += self.partitions.next_due_times(self.read, self.now_ms)
+            self._next_due_ms = min(times, default=None)
+            self._is_next_due_exact = True
+        return self._next_due_ms
 
-    def is_due(self, now_ms: int) -> bool:
+    def has_due_timers(self, now_ms: int) -> bool:
         """Return whether a timer, lease expiry or rate-limited start is due by the cluster time `now_ms`."""
-        if self._first_due_ms is None or self._first_due_ms > now_ms:
+        if self._next_due_ms is None or self._next_due_ms > now_ms:
             return False
-        first = self.first_due_ms()
+        first = self.next_due_ms()
         return first is not None and first <= now_ms
 
     # The next schedule. The leader fires it, because the state machine does no calendar arithmetic.
 
-    def schedules_changed(self) -> None:
-        self._first_schedule = None
+    def invalidate_next_firing(self) -> None:
+        self._cached_next_firing = None
 
-    def first_schedule_ms(self) -> int | None:
+    def next_firing_ms(self) -> int | None:
         """Return the cluster time at which the next schedule is due, or None if none is."""
-        if self._first_schedule is None:
-            row = self.read(FIRST_SCHEDULE).fetchone()
-            self._first_schedule = (None,) if row is None else row
-        return self._first_schedule[0]
+        if self._cached_next_firing is None:
+            row = self.read(SELECT_NEXT_FIRING).fetchone()
+            self._cached_next_firing = (None,) if row is None else row
+        return self._cached_next_firing[0]
 
     # Queue settings
 
-    def set_settings(self, queue: str, settings: QueueSettings) -> None:
+    def set_queue_settings(self, queue: str, settings: QueueSettings) -> None:
         self.settings[queue] = settings
         self.write("queue", [(queue, *astuple(settings))])
-        self._settings_changed(queue)
-        comes_ms = settings.token_comes_ms(self.now_ms)
-        if comes_ms is not None:
-            self.expect(comes_ms)
+        self._on_settings_changed(queue)
+        next_token_ms = settings.next_token_ms(self.now_ms)
+        if next_token_ms is not None:
+            self.record_due_time(next_token_ms)
 
-    def forget_settings(self, queue: str) -> None:
+    def delete_default_settings(self, queue: str) -> None:
         """Delete the settings row of a queue whose settings all have their default values."""
         self.settings.pop(queue)
         self.write("queue gone", [(queue,)])
-        self._settings_changed(queue)
+        self._on_settings_changed(queue)
 
-    def drop_settings(self, queue: str) -> None:
+    def drop_queue(self, queue: str) -> None:
         """Delete the settings, partition limits and partition rows of a dropped queue."""
         self.settings.pop(queue, None)
         for name in ("queue gone", "all partition limits gone", "partitions gone"):
             self.write(name, [(queue,)])
-        self.partitions.drop(queue)
-        self._settings_changed(queue)
+        self.partitions.drop_queue(queue)
+        self._on_settings_changed(queue)
 
-    def _settings_changed(self, queue: str) -> None:
-        self.partitions.settings_changed(queue)
-        self.expect_less()
+    def _on_settings_changed(self, queue: str) -> None:
+        self.partitions.on_settings_changed(queue)
+        self.invalidate_next_due_time()
 
     # Reading
 
-    def job(self, number: int) -> Job | None:
-        row = self.read(_BY_ID, (number,)).fetchone()
+    def job(self, job_id: int) -> Job | None:
+        row = self.read(_SELECT_JOB, (job_id,)).fetchone()
         return None if row is None else Job._make(row)
 
-    def jobs(self, numbers: Sequence[int]) -> dict[int, Job]:
+    def jobs(self, job_ids: Sequence[int]) -> dict[int, Job]:
         """Return the existing jobs among these IDs, keyed by ID."""
-        return {row[0]: Job._make(row) for row in look_up(self.read, _BY_IDS, numbers)}
+        return {row[0]: Job._make(row) for row in fetch_job_rows(self.read, _SELECT_JOBS, job_ids)}
 
-    def ready(self, queue: str, count: int) -> list[Job]:
+    def next_ready_jobs(self, queue: str, count: int) -> list[Job]:
         """Return up to `count` ready jobs of a queue, ordered by priority and then by ID.
 
         Up to `MAX_SKIPPED_JOBS` jobs whose deadline has passed are skipped. Their timers end them in later commands.
         """
         jobs: list[Job] = []
-        if queue in self.partitions.in_use:
-            rows = self.read(_READY_OF_ALL, (queue, queue, count + SKIPPED))
+        if queue in self.partitions.queues_with_rows:
+            rows = self.read(_SELECT_ALL_READY, (queue, queue, count + MAX_SKIPPED_JOBS))
         else:
-            rows = self.read(_READY, (queue, count + SKIPPED))
+            rows = self.read(_SELECT_READY_UNPARTITIONED, (queue, count + MAX_SKIPPED_JOBS))
         for row in rows:
             self.rows_read += 1
             job = Job._make(row)
@@ -488,6 +491,6 @@ class Store:
                     break
         return jobs
 
-    def find_first_session_check(self) -> None:
+    def refresh_next_session_check(self) -> None:
         """Cache the time of the next session expiry check, so that most commands need no query."""
-        self.first_session_check_ms = self.read(FIRST_SESSION_CHECK).fetchone()[0]
+        self.next_session_check_ms = self.read(SELECT_NEXT_SESSION_CHECK).fetchone()[0]

@@ -11,22 +11,22 @@ from typing import Final
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.dispatch import partitions
 from glassraft.jobqueue.machine.jobs import unique_keys
-from glassraft.jobqueue.machine.jobs.attempts import deadline_passed, lease_ran_out
-from glassraft.jobqueue.machine.schema import KIND_CASCADE, KIND_COMES_DUE, KIND_DEADLINE, KIND_KEY
-from glassraft.jobqueue.machine.store import BrokenQueue, Store
+from glassraft.jobqueue.machine.jobs.attempts import handle_expired_lease, handle_missed_deadline
+from glassraft.jobqueue.machine.schema import KIND_CASCADE, KIND_DEADLINE, KIND_KEY_EXPIRY, KIND_START_TIME
+from glassraft.jobqueue.machine.store import CorruptQueue, Store
 from glassraft.jobqueue.machine.versions import V3
 from glassraft.jobqueue.machine.workflows import cascade
 from glassraft.jobqueue.states import READY, RUNNING, SCHEDULED, WAITING
 
-DUE_BUDGET: Final = 256
+MAX_TIMERS_PER_COMMAND: Final = 256
 
 KIND_LEASE: Final = 0
 
-LEASES_OVER: Final = (
+SELECT_EXPIRED_LEASES: Final = (
     "SELECT lease_until_ms, id FROM jobs INDEXED BY jobs_leased"
     " WHERE state = 'running' AND lease_until_ms <= ? ORDER BY lease_until_ms, id LIMIT ?"
 )
-ROWS_DUE: Final = "SELECT at_ms, kind, id FROM due WHERE at_ms <= ? ORDER BY at_ms, kind, id LIMIT ?"
+SELECT_DUE_TIMERS: Final = "SELECT at_ms, kind, id FROM due WHERE at_ms <= ? ORDER BY at_ms, kind, id LIMIT ?"
 
 
 def advance(store: Store, ids_needed: int = 0) -> None:
@@ -34,26 +34,30 @@ def advance(store: Store, ids_needed: int = 0) -> None:
 
     Fewer are handled if the command needs most of its entry's IDs, because each job that dies may submit another.
     """
-    if not store.is_due(store.now_ms):
+    if not store.has_due_timers(store.now_ms):
         return
-    budget = min(DUE_BUDGET, ids.POSITIONS - ids_needed)
+    budget = min(MAX_TIMERS_PER_COMMAND, ids.IDS_PER_ENTRY - ids_needed)
     handled: set[tuple[int, int]] = set()
-    budget = _handle(store, budget, handled)
-    while store.since(V3) and budget > 0 and (left := _handle(store, budget, handled)) < budget:
-        budget = left
-    if store.partitions.told_apart or store.partitions.swept:
+    budget = _handle_due_timers(store, budget, handled)
+    while (
+        store.has_version(V3)
+        and budget > 0
+        and (remaining := _handle_due_timers(store, budget, handled)) < budget
+    ):
+        budget = remaining
+    if store.partitions.partitioned_queues or store.partitions.sweeping_queues:
         partitions.advance(store)
-    store.expect_less()
+    store.invalidate_next_due_time()
 
 
-def _handle(store: Store, budget: int, handled: set[tuple[int, int]]) -> int:
+def _handle_due_timers(store: Store, budget: int, handled: set[tuple[int, int]]) -> int:
     """Handle the due timers that this command has not handled yet, and return the remaining budget.
 
     Each timer fires once per command, so a bulk operation continues with the next command.
     """
-    most = budget + len(handled)
-    leases = store.read(LEASES_OVER, (store.lease_now_ms, most)).fetchall()
-    rows = store.read(ROWS_DUE, (store.now_ms, most)).fetchall()
+    limit = budget + len(handled)
+    leases = store.read(SELECT_EXPIRED_LEASES, (store.lease_now_ms, limit)).fetchall()
+    rows = store.read(SELECT_DUE_TIMERS, (store.now_ms, limit)).fetchall()
     steps = sorted([(until_ms + store.lease_gap_ms, KIND_LEASE, job) for until_ms, job in leases] + rows)
     steps = [step for step in steps if (step[1], step[2]) not in handled]
     for at_ms, kind, job in steps[:budget]:
@@ -62,42 +66,44 @@ def _handle(store: Store, budget: int, handled: set[tuple[int, int]]) -> int:
         handled.add((kind, job))
         budget -= 1
         if kind == KIND_LEASE:
-            _end_lease(store, job)
+            _handle_lease_timer(store, job)
             continue
         store.write("due done", [(at_ms, kind, job)])
         if kind == KIND_CASCADE:
             used = cascade.step(store, job, budget + 1)
             if used > budget:
-                store.cascade(job)  # continue after the other due timers
+                store.schedule_cascade(job)  # continue after the other due timers
             budget -= max(used - 1, 0)
         elif kind == KIND_DEADLINE:
-            _end_at_deadline(store, at_ms, job)
-        elif kind == KIND_KEY:
-            unique_keys.come_free(store, at_ms, job)
-        elif kind == KIND_COMES_DUE:
-            _come_due(store, at_ms, job)
+            _handle_deadline_timer(store, at_ms, job)
+        elif kind == KIND_KEY_EXPIRY:
+            unique_keys.expire(store, at_ms, job)
+        elif kind == KIND_START_TIME:
+            _handle_start_timer(store, at_ms, job)
         else:
-            raise BrokenQueue(f"a row of kind {kind} is due, which this version of the machine does not know")
+            raise CorruptQueue(
+                f"a row of kind {kind} is due, which this version of the machine does not know"
+            )
     return budget
 
 
-def _end_lease(store: Store, number: int) -> None:
-    job = store.job(number)
+def _handle_lease_timer(store: Store, job_id: int) -> None:
+    job = store.job(job_id)
     if job is not None and job.state == RUNNING:
-        lease_ran_out(store, job)
+        handle_expired_lease(store, job)
 
 
-def _end_at_deadline(store: Store, at_ms: int, number: int) -> None:
-    job = store.job(number)
+def _handle_deadline_timer(store: Store, at_ms: int, job_id: int) -> None:
+    job = store.job(job_id)
     if job is None or job.state not in (WAITING, SCHEDULED, READY) or job.deadline_ms != at_ms:
         return
     if store.rules.deadline_has_passed(at_ms, store.now_ms):
-        deadline_passed(store, job)
+        handle_missed_deadline(store, job)
 
 
-def _come_due(store: Store, at_ms: int, number: int) -> None:
+def _handle_start_timer(store: Store, at_ms: int, job_id: int) -> None:
     """Make a scheduled job ready, unless it has changed state or been postponed since its timer was set."""
-    job = store.job(number)
+    job = store.job(job_id)
     if job is not None and job.state == SCHEDULED and job.at_ms <= at_ms:
-        [n] = store.move([job], "came_due", READY)
-        store.write("job ready", [(n, number)])
+        [n] = store.record_transition([job], "came_due", READY)
+        store.write("job ready", [(n, job_id)])

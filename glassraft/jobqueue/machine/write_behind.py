@@ -10,20 +10,20 @@ from collections.abc import Sequence
 from itertools import chain, pairwise
 from typing import Any, Final
 
-from glassraft.jobqueue.machine.schema import REMOVALS, WRITES, of_many
+from glassraft.jobqueue.machine.schema import JOB_DELETIONS, WRITES, multi_row_insert
 
 Row = tuple[Any, ...]
 
-ONLY_ADDED: Final = ("plain job", "job", "job arguments", "history", "due")
+BUFFERED_INSERTS: Final = ("plain job", "job", "job arguments", "history", "due")
 """The INSERT statements that are buffered. Their order relative to each other does not matter."""
 
-MANY: Final = 1_000
+MAX_BUFFERED_ROWS: Final = 1_000
 """Number of buffered rows for one statement at which the buffer is drained after a batch of commands."""
 
-AT_ONCE: Final = (64, 8, 1)
+INSERT_BATCH_SIZES: Final = (64, 8, 1)
 """Rows per INSERT statement, tried from largest to smallest. A statement opens each index only once."""
 
-BETWEEN: Final = "SELECT 1 FROM jobs WHERE id > ? AND id < ? LIMIT 1"
+SELECT_JOB_BETWEEN: Final = "SELECT 1 FROM jobs WHERE id > ? AND id < ? LIMIT 1"
 
 
 class WriteBehind:
@@ -31,65 +31,65 @@ class WriteBehind:
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
-        self._added: dict[str, list[Row]] = {name: [] for name in ONLY_ADDED}
-        self._used: dict[str, Row] = {}  # the latest "session used" row per session
-        self._low: dict[str, int] = {}  # the lowest awaited sequence number per session
-        self._answers: list[Row] = []
-        self._waits = False
+        self._inserts: dict[str, list[Row]] = {name: [] for name in BUFFERED_INSERTS}
+        self._session_updates: dict[str, Row] = {}  # the latest "session used" row per session
+        self._lowest_awaited: dict[str, int] = {}  # the lowest awaited sequence number per session
+        self._responses: list[Row] = []
+        self._has_buffered_rows = False
 
     def write(self, name: str, rows: Sequence[Row]) -> None:
         """Run the named statement of `schema.WRITES` once per row, either immediately or before the next read."""
-        added = self._added.get(name)
-        if added is not None:
-            added.extend(rows)
+        buffer = self._inserts.get(name)
+        if buffer is not None:
+            buffer.extend(rows)
         elif name == "answer":
-            self._answers.extend(rows)
+            self._responses.extend(rows)
         elif name == "session used":
             for row in rows:
-                self._used[row[2]] = row
+                self._session_updates[row[2]] = row
         elif name == "answers below":
-            self._low.update(rows)  # a session's lowest awaited number never decreases
+            self._lowest_awaited.update(rows)  # a session's lowest awaited number never decreases
         else:
             self.drain()
             self._execute(name, rows)
             return
-        self._waits = True
+        self._has_buffered_rows = True
 
-    def remove(self, jobs: Sequence[int]) -> Sequence[tuple[int, int]]:
+    def delete_jobs(self, jobs: Sequence[int]) -> Sequence[tuple[int, int]]:
         """Delete the rows of these jobs by ID ranges, which takes half as long as deleting them one by one.
 
         Return the first and last ID of each range. The ranges cover all of these jobs and no others.
         """
-        rising = sorted(jobs)
-        ends = [rising[0]]
-        for last, first in pairwise(rising):
-            if first - last > 1 and self.read(BETWEEN, (last, first)).fetchone():
+        sorted_ids = sorted(jobs)
+        ends = [sorted_ids[0]]
+        for last, first in pairwise(sorted_ids):
+            if first - last > 1 and self.read(SELECT_JOB_BETWEEN, (last, first)).fetchone():
                 ends += last, first
-        ranges = list(zip(ends[::2], [*ends[1::2], rising[-1]], strict=True))
+        ranges = list(zip(ends[::2], [*ends[1::2], sorted_ids[-1]], strict=True))
         self.drain()
-        for statement in REMOVALS.values():
+        for statement in JOB_DELETIONS.values():
             self._connection.executemany(statement, ranges)
         return ranges
 
     def read(self, query: str, parameters: Sequence[Any] = ()) -> sqlite3.Cursor:
         """Run a query after writing any buffered rows."""
-        if self._waits:
+        if self._has_buffered_rows:
             self.drain()
         return self._connection.execute(query, parameters)
 
-    def drain_if_many(self) -> None:
+    def drain_if_full(self) -> None:
         """Write the buffered rows if there are enough to use noticeable memory or to delay a loop iteration."""
-        if self.most_added() >= MANY:
+        if self.largest_buffer_size() >= MAX_BUFFERED_ROWS:
             self.drain()
 
-    def most_added(self) -> int:
-        return max(map(len, self._added.values()))
+    def largest_buffer_size(self) -> int:
+        return max(map(len, self._inserts.values()))
 
     def drain(self) -> None:
         """Write all buffered rows to the tables. On failure, roll back the transaction, even during a read."""
-        if not self._waits:
+        if not self._has_buffered_rows:
             return
-        self._waits = False
+        self._has_buffered_rows = False
         try:
             self._drain()
         except BaseException:
@@ -97,36 +97,36 @@ class WriteBehind:
             raise
 
     def _drain(self) -> None:
-        for name, rows in self._added.items():
+        for name, rows in self._inserts.items():
             if rows:
                 self._execute(name, rows)
                 rows.clear()
-        if self._used:
-            self._execute("session used", list(self._used.values()))
-            self._used.clear()
-        if self._answers or self._low:
-            self._drain_answers()
+        if self._session_updates:
+            self._execute("session used", list(self._session_updates.values()))
+            self._session_updates.clear()
+        if self._responses or self._lowest_awaited:
+            self._drain_responses()
 
-    def _drain_answers(self) -> None:
-        low = self._low
+    def _drain_responses(self) -> None:
+        low = self._lowest_awaited
         self._execute("answers below", list(low.items()))
         # A sequence number below the session's lowest awaited one never runs, so no response for it arrives later.
-        self._execute("answer", [row for row in self._answers if row[1] >= low.get(row[0], 0)])
+        self._execute("answer", [row for row in self._responses if row[1] >= low.get(row[0], 0)])
         low.clear()
-        self._answers.clear()
+        self._responses.clear()
 
     def _execute(self, name: str, rows: Sequence[Row]) -> None:
         if len(rows) == 1:
             self._connection.execute(WRITES[name], rows[0])
-        elif name in self._added:
+        elif name in self._inserts:
             self._insert(name, rows)
         elif rows:
             self._connection.executemany(WRITES[name], rows)
 
     def _insert(self, name: str, rows: Sequence[Row]) -> None:
         done = 0
-        for count in AT_ONCE:
+        for count in INSERT_BATCH_SIZES:
             end = len(rows) - (len(rows) - done) % count
-            groups = (chain.from_iterable(rows[at : at + count]) for at in range(done, end, count))
-            self._connection.executemany(of_many(name, count), map(tuple, groups))
+            groups = (chain.from_iterable(rows[start : start + count]) for start in range(done, end, count))
+            self._connection.executemany(multi_row_insert(name, count), map(tuple, groups))
             done = end

@@ -8,14 +8,14 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical import parse
 from glassraft.jobqueue.fields import check_name
 from glassraft.jobqueue.machine.jobs import bulk
-from glassraft.jobqueue.machine.workflows.batches import BY_ID, BY_NAME, Batch
+from glassraft.jobqueue.machine.workflows.batches import SELECT_BATCH_BY_ID, SELECT_BATCH_BY_NAME, Batch
 
-PAGE: Final = 1_000
+PAGE_SIZE: Final = 1_000
 
 _COLUMNS: Final = ", ".join(Batch._fields)
-PAGE_OF: Final = f"SELECT {_COLUMNS} FROM batches WHERE id < ? ORDER BY id DESC LIMIT ?"
-AT_OR_BELOW: Final = "SELECT id, submitted_ms FROM jobs WHERE id <= ? ORDER BY id DESC LIMIT 1"
-BULK: Final = (
+SELECT_BATCH_PAGE: Final = f"SELECT {_COLUMNS} FROM batches WHERE id < ? ORDER BY id DESC LIMIT ?"
+SELECT_JOB_AT_OR_BELOW_ID: Final = "SELECT id, submitted_ms FROM jobs WHERE id <= ? ORDER BY id DESC LIMIT 1"
+SELECT_BULK_OPERATION: Final = (
     "SELECT op, arguments, began_ms, finished_ms, at, looked_at, changed, refused FROM bulk WHERE id = ?"
 )
 
@@ -26,69 +26,73 @@ def get_batch(connection: sqlite3.Connection, name: str) -> dict[str, Any] | Non
     The keys are "id", "name", "opened_ms", "is_open", "is_finished", "jobs" and "counts" (by state), plus
     "closed_ms" and "finished_ms" if they apply.
     """
-    row = connection.execute(BY_NAME, (check_name(name, "a batch's name"),)).fetchone()
+    row = connection.execute(SELECT_BATCH_BY_NAME, (check_name(name, "a batch's name"),)).fetchone()
     if row is None:
         try:
-            row = connection.execute(BY_ID, (ids.from_text(name),)).fetchone()
+            row = connection.execute(SELECT_BATCH_BY_ID, (ids.from_text(name),)).fetchone()
         except BadArgument:
             return None
-    return None if row is None else _shown(Batch._make(row))
+    return None if row is None else _batch_to_dict(Batch._make(row))
 
 
 def list_batches(connection: sqlite3.Connection, after: str) -> dict[str, Any]:
     """Return a page of batches, newest first, as {"batches": [...], "next": cursor or ""}."""
     below = ids.from_text(after) if after else 2**63 - 1
-    found = [Batch._make(row) for row in connection.execute(PAGE_OF, (below, PAGE))]
+    found = [Batch._make(row) for row in connection.execute(SELECT_BATCH_PAGE, (below, PAGE_SIZE))]
     return {
-        "batches": [_shown(batch) for batch in found],
-        "next": ids.to_text(found[-1].id) if len(found) == PAGE else "",
+        "batches": [_batch_to_dict(batch) for batch in found],
+        "next": ids.to_text(found[-1].id) if len(found) == PAGE_SIZE else "",
     }
 
 
-def name_of(connection: sqlite3.Connection, number: int) -> str:
+def get_batch_name(connection: sqlite3.Connection, number: int) -> str:
     """Return the name of the batch with this numeric ID, or the formatted ID if the batch does not exist."""
-    row = connection.execute(BY_ID, (number,)).fetchone()
+    row = connection.execute(SELECT_BATCH_BY_ID, (number,)).fetchone()
     return ids.to_text(number) if row is None else str(Batch._make(row).name)
 
 
-def number_of(connection: sqlite3.Connection, name: str) -> int:
+def get_batch_id(connection: sqlite3.Connection, name: str) -> int:
     """Return the numeric ID of the named batch, or 0, which matches no job, if it does not exist."""
     found = get_batch(connection, name)
     return 0 if found is None else ids.from_text(found["id"])
 
 
-def get_bulk(connection: sqlite3.Connection, id: str) -> dict[str, Any] | None:
+def get_bulk_progress(connection: sqlite3.Connection, id: str) -> dict[str, Any] | None:
     """Return the progress of a bulk operation, or None if it is unknown. "done" is in thousandths."""
     number = ids.from_text(id)
-    row = connection.execute(BULK, (number,)).fetchone()
+    row = connection.execute(SELECT_BULK_OPERATION, (number,)).fetchone()
     if row is None:
         return None
-    op, arguments, began_ms, finished_ms, at, looked_at, changed, refused = row
-    wanted = parse(arguments)["filter"]
-    left = 0
+    op, arguments, began_ms, finished_ms, cursor, looked_at, changed, refused = row
+    criteria = parse(arguments)["filter"]
+    remaining = 0
     if finished_ms is None:
-        until = min(number, first_since(connection, wanted["before_ms"])) if "before_ms" in wanted else number
-        left = bulk.rows_left(connection, op, wanted, at, until)
-    shown = {
+        until = (
+            min(number, first_job_id_since(connection, criteria["before_ms"]))
+            if "before_ms" in criteria
+            else number
+        )
+        remaining = bulk.count_remaining_rows(connection, op, criteria, cursor, until)
+    response = {
         "id": ids.to_text(number),
         "op": op,
-        "filter": wanted,
+        "filter": criteria,
         "is_done": finished_ms is not None,
-        "done": 1_000 * looked_at // (looked_at + left) if left else 1_000,
+        "done": 1_000 * looked_at // (looked_at + remaining) if remaining else 1_000,
         "looked_at": looked_at,
         "changed": changed,
         "refused": refused,
         "began_ms": began_ms,
     }
-    return shown if finished_ms is None else shown | {"finished_ms": finished_ms}
+    return response if finished_ms is None else response | {"finished_ms": finished_ms}
 
 
-def first_since(connection: sqlite3.Connection, ms: int) -> int:
+def first_job_id_since(connection: sqlite3.Connection, ms: int) -> int:
     """Binary-search for the job ID below which all jobs were submitted before `ms`. IDs increase with time."""
     low, high = 0, 2**63 - 1
     while low < high:
         middle = (low + high) // 2
-        row = connection.execute(AT_OR_BELOW, (middle,)).fetchone()
+        row = connection.execute(SELECT_JOB_AT_OR_BELOW_ID, (middle,)).fetchone()
         if row is None or row[1] < ms:
             low = middle + 1
         else:
@@ -96,14 +100,14 @@ def first_since(connection: sqlite3.Connection, ms: int) -> int:
     return low
 
 
-def _shown(batch: Batch) -> dict[str, Any]:
+def _batch_to_dict(batch: Batch) -> dict[str, Any]:
     times = {"closed_ms": batch.closed_ms, "finished_ms": batch.finished_ms}
     return {
         "id": ids.to_text(batch.id),
         "name": batch.name,
         "opened_ms": batch.opened_ms,
         "is_open": batch.closed_ms is None,
-        "is_finished": batch.is_over,
+        "is_finished": batch.is_finished,
         "jobs": sum(batch.counts.values()),
         "counts": batch.counts,
         **{name: ms for name, ms in times.items() if ms is not None},

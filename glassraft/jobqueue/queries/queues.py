@@ -3,34 +3,36 @@
 import sqlite3
 from typing import Any, Final
 
-from glassraft.jobqueue.machine.dispatch.limits import PartitionException
-from glassraft.jobqueue.machine.dispatch.partition_settings import as_shown
+from glassraft.jobqueue.machine.dispatch.limits import PartitionOverride
+from glassraft.jobqueue.machine.dispatch.partition_settings import describe_override
 
-PARTITIONS_LOOKED_AT: Final = 1_000
+PARTITION_PAGE_SIZE: Final = 1_000
 
-SETTINGS: Final = (
+SELECT_SETTINGS: Final = (
     "SELECT queue, paused, max_running, starts, per_ms, fair, partition_max_running, partition_starts,"
     " partition_per_ms FROM queues ORDER BY queue"
 )
-COUNTS: Final = "SELECT what, n FROM counts WHERE queue = ? ORDER BY what"
-EXCEPTIONS: Final = (
+SELECT_COUNTS: Final = "SELECT what, n FROM counts WHERE queue = ? ORDER BY what"
+SELECT_PARTITION_OVERRIDES: Final = (
     "SELECT partition, max_running, starts, per_ms, since FROM partition_limits"
     " WHERE queue = ? ORDER BY partition"
 )
-PARTITIONS: Final = (
+SELECT_PARTITION_PAGE: Final = (
     "SELECT partition, ready, running FROM partitions WHERE queue = ? AND partition >= ?"
     " ORDER BY partition LIMIT ?"
 )
 
 
-def settings(connection: sqlite3.Connection) -> dict[str, dict[str, Any]]:
+def get_all_settings(connection: sqlite3.Connection) -> dict[str, dict[str, Any]]:
     """Return the non-default settings of each configured queue, in the format of SetQueue."""
     found = {}
-    for queue, paused, max_running, *rate, fair, of_each, starts, per_ms in connection.execute(SETTINGS):
+    for queue, paused, max_running, *rate, fair, partition_max_running, starts, per_ms in connection.execute(
+        SELECT_SETTINGS
+    ):
         limits = {
             "max_running": max_running,
             "rate": None if rate[0] is None else rate,
-            "partition_max_running": of_each,
+            "partition_max_running": partition_max_running,
             "partition_rate": None if starts is None else [starts, per_ms],
         }
         flags = {name: True for name, is_on in (("paused", paused), ("fair", fair)) if is_on}
@@ -44,23 +46,23 @@ def get_queue(connection: sqlite3.Connection, queue: str, start: str) -> dict[st
     "exceptions" holds the partitions that have their own limits. "partitions" lists those with ready or running
     jobs, in name order from `start`. "next" is the `start` of the next page, or "" on the last page.
     """
-    counts = dict(connection.execute(COUNTS, (queue,)))
-    known = settings(connection)
-    if not counts and queue not in known:
+    counts = dict(connection.execute(SELECT_COUNTS, (queue,)))
+    all_settings = get_all_settings(connection)
+    if not counts and queue not in all_settings:
         return None
-    rows = connection.execute(PARTITIONS, (queue, start, PARTITIONS_LOOKED_AT + 1)).fetchall()
+    rows = connection.execute(SELECT_PARTITION_PAGE, (queue, start, PARTITION_PAGE_SIZE + 1)).fetchall()
     return {
         "queue": queue,
         "jobs": counts,
-        "settings": known.get(queue, {}),
+        "settings": all_settings.get(queue, {}),
         "exceptions": {
-            partition: as_shown(PartitionException(*limits))
-            for partition, *limits in connection.execute(EXCEPTIONS, (queue,))
+            partition: describe_override(PartitionOverride(*limits))
+            for partition, *limits in connection.execute(SELECT_PARTITION_OVERRIDES, (queue,))
         },
         "partitions": [
             {"partition": partition, "ready": ready, "running": running}
-            for partition, ready, running in rows[:PARTITIONS_LOOKED_AT]
+            for partition, ready, running in rows[:PARTITION_PAGE_SIZE]
             if ready or running
         ],
-        "next": rows[-1][0] if len(rows) > PARTITIONS_LOOKED_AT else "",
+        "next": rows[-1][0] if len(rows) > PARTITION_PAGE_SIZE else "",
     }

@@ -5,15 +5,15 @@ from collections.abc import Mapping
 from typing import Any, Final
 
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.batch_lookup import rows_of
+from glassraft.jobqueue.batch_lookup import rows_as_dicts
 from glassraft.jobqueue.canonical import parse
 
-PAGE: Final = 1_000
+PAGE_SIZE: Final = 1_000
 
 _COLUMNS: Final = "name, version, every_ms, cron, zone, overlap, catch_up, job, due_ms, last_job"
-PAGE_AFTER: Final = f"SELECT {_COLUMNS} FROM schedules WHERE name > ? ORDER BY name LIMIT ?"
-ONE: Final = f"SELECT {_COLUMNS} FROM schedules WHERE name = ?"
-FIRINGS: Final = "SELECT n, ms, due_ms, event, job, reason FROM firings WHERE schedule = ? ORDER BY n"
+SELECT_SCHEDULE_PAGE: Final = f"SELECT {_COLUMNS} FROM schedules WHERE name > ? ORDER BY name LIMIT ?"
+SELECT_SCHEDULE: Final = f"SELECT {_COLUMNS} FROM schedules WHERE name = ?"
+SELECT_FIRINGS: Final = "SELECT n, ms, due_ms, event, job, reason FROM firings WHERE schedule = ? ORDER BY n"
 
 
 def list_schedules(connection: sqlite3.Connection, after: str) -> dict[str, Any]:
@@ -21,25 +21,25 @@ def list_schedules(connection: sqlite3.Connection, after: str) -> dict[str, Any]
 
     Only the task and queue of each schedule's job are included.
     """
-    shown = []
-    for row in _rows(connection.execute(PAGE_AFTER, (after, PAGE))):
+    page = []
+    for row in _decode_schedule_rows(connection.execute(SELECT_SCHEDULE_PAGE, (after, PAGE_SIZE))):
         job = row.pop("job")
-        shown.append({**row, "task": job["task"], "queue": job.get("queue", "default")})
-    return {"schedules": shown, "next": shown[-1]["name"] if len(shown) == PAGE else ""}
+        page.append({**row, "task": job["task"], "queue": job.get("queue", "default")})
+    return {"schedules": page, "next": page[-1]["name"] if len(page) == PAGE_SIZE else ""}
 
 
 def get_schedule(connection: sqlite3.Connection, name: str) -> dict[str, Any] | None:
     """Return a schedule with its last 50 firing events as "history", or None if it does not exist."""
-    found = list(_rows(connection.execute(ONE, (name,))))
+    found = list(_decode_schedule_rows(connection.execute(SELECT_SCHEDULE, (name,))))
     if not found:
         return None
-    rows = map(_without_nothing, rows_of(connection.execute(FIRINGS, (name,))))
-    return {**found[0], "history": [_with_id(row, "job") for row in rows]}
+    rows = map(_drop_empty_values, rows_as_dicts(connection.execute(SELECT_FIRINGS, (name,))))
+    return {**found[0], "history": [_format_job_id_column(row, "job") for row in rows]}
 
 
-def _rows(cursor: sqlite3.Cursor) -> Any:
-    for found in rows_of(cursor):
-        row = _with_id(_without_nothing(found), "last_job")
+def _decode_schedule_rows(cursor: sqlite3.Cursor) -> Any:
+    for found in rows_as_dicts(cursor):
+        row = _format_job_id_column(_drop_empty_values(found), "last_job")
         job = parse(row["job"])
         for part in ("args", "kwargs"):
             if part in job:
@@ -47,9 +47,9 @@ def _rows(cursor: sqlite3.Cursor) -> Any:
         yield {**row, "job": job}
 
 
-def _without_nothing(row: Mapping[str, Any]) -> dict[str, Any]:
+def _drop_empty_values(row: Mapping[str, Any]) -> dict[str, Any]:
     return {key: value for key, value in row.items() if value not in (None, "")}
 
 
-def _with_id(row: dict[str, Any], which: str) -> dict[str, Any]:
-    return {**row, which: ids.to_text(row[which])} if which in row else row
+def _format_job_id_column(row: dict[str, Any], column: str) -> dict[str, Any]:
+    return {**row, column: ids.to_text(row[column])} if column in row else row

@@ -6,78 +6,82 @@ from typing import TYPE_CHECKING, Literal
 
 from glassraft.replica.inputs import (
     Applied,
-    ChangeArrived,
     Input,
+    MembershipChangeRequest,
     NotServed,
     Result,
-    TransferArrived,
     TransferCompleted,
+    TransferRequest,
 )
 
 if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
     from glassraft.simulation.world.world import World
 
-Change = Literal["add", "remove"]
+MembershipChange = Literal["add", "remove"]
 
-IN_DOUBT = frozenset({"deposed", "no_quorum", "shutting_down"})
+IN_DOUBT_REASONS = frozenset({"deposed", "no_quorum", "shutting_down"})
 """The `NotServed` reasons after which a command may still take effect."""
 
 
-class Operator:
+class MembershipAdmin:
     """A simulated operator that sends membership changes and leadership transfers to the newest leader."""
 
     def __init__(self, world: "World") -> None:
         self._world = world
 
-    def change(self, change: Change, server: int) -> None:
+    def change_membership(self, change: MembershipChange, server: int) -> None:
         """Ask the leader to add or remove a server, and count the result for coverage. Do nothing without a leader."""
-        leader = self._leader()
+        leader = self._find_leader()
         if leader is not None:
-            self.ask(change, server, Ticket(partial(self._changed, leader, change, server)))
+            self.request_change(
+                change, server, CallbackCompletion(partial(self._on_change_done, leader, change, server))
+            )
 
-    def ask(self, change: Change, server: int, completion: "Ticket") -> None:
+    def request_change(self, change: MembershipChange, server: int, completion: "CallbackCompletion") -> None:
         """Ask the leader, if there is one, to add or remove a server. `completion` receives the result, if any."""
-        leader = self._leader()
+        leader = self._find_leader()
         if leader is not None:
             address = self._world.addresses[server] if change == "add" else None
-            self._ask(leader, f"{change} n{server}", ChangeArrived(change, server, completion, address))
+            self._send_request(
+                leader, f"{change} n{server}", MembershipChangeRequest(change, server, completion, address)
+            )
 
-    def transfer(self, target: int) -> None:
+    def transfer_leadership(self, target: int) -> None:
         """Ask the leader, if there is one, to transfer leadership to `target`, or to any server if `target` is 0."""
-        leader = self._leader()
+        leader = self._find_leader()
         if leader is not None:
-            item = TransferArrived(Ticket(self._transferred), target or None)
-            self._ask(leader, f"hand over to {f'n{target}' if target else 'any'}", item)
+            item = TransferRequest(CallbackCompletion(self._on_transfer_done), target or None)
+            self._send_request(leader, f"hand over to {f'n{target}' if target else 'any'}", item)
 
-    def _leader(self) -> "Node | None":
+    def _find_leader(self) -> "Node | None":
         return max(self._world.leaders, key=lambda node: node.server.current_term, default=None)
 
-    def _ask(self, leader: "Node", what: str, item: Input) -> None:
-        self._world.tell(f"the operator asks n{leader.id} to {what}")
-        self._world.after(self._world.client_delay_s(), partial(leader.arrive, item))
+    def _send_request(self, leader: "Node", description: str, item: Input) -> None:
+        self._world.log(f"the operator asks n{leader.id} to {description}")
+        self._world.call_later(self._world.client_delay_s(), partial(leader.deliver, item))
 
-    def _changed(self, leader: "Node", change: str, server: int, result: Result) -> None:
-        saw = self._world.coverage.saw
+    def _on_change_done(self, leader: "Node", change: str, server: int, result: Result) -> None:
+        record_hit = self._world.coverage.record_hit
         if isinstance(result, Applied):
-            saw("servers_added" if change == "add" else "servers_removed")
+            record_hit("servers_added" if change == "add" else "servers_removed")
             if server == leader.id:
-                saw("leaders_removed")
+                record_hit("leaders_removed")
             if self._world.network.cut_links:
-                saw("changes_during_a_partition")
+                record_hit("changes_during_a_partition")
         elif isinstance(result, NotServed):
-            saw("changes_in_doubt" if result.why in IN_DOUBT else "changes_refused")
+            record_hit("changes_in_doubt" if result.reason in IN_DOUBT_REASONS else "changes_refused")
 
-    def _transferred(self, result: Result) -> None:
+    def _on_transfer_done(self, result: Result) -> None:
         is_done = isinstance(result, TransferCompleted)
-        self._world.coverage.saw("leads_handed_over" if is_done else "transfers_failed")
+        self._world.coverage.record_hit("leads_handed_over" if is_done else "transfers_failed")
 
 
-class Ticket:
+class CallbackCompletion:
     """A completion that passes its result to a callback, from within the node's Ready loop."""
 
-    def __init__(self, tell: Callable[[Result], None]) -> None:
-        self._tell = tell
+    def __init__(self, callback: Callable[[Result], None]) -> None:
+        self._callback = callback
 
     def resolve(self, result: Result) -> None:
-        self._tell(result)
+        self._callback(result)

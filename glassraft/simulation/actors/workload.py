@@ -9,29 +9,29 @@ from random import Random
 from typing import Any, Final
 
 QUEUES: Final = ("default", "side")
-KEYS: Final = ("k1", "k2")
+UNIQUENESS_KEYS: Final = ("k1", "k2")
 """Uniqueness keys for jobs. There are only two, so that conflicts are frequent."""
-ON_CONFLICT: Final = ("return", "replace", "refuse", "refuse")
+CONFLICT_POLICIES: Final = ("return", "replace", "refuse", "refuse")
 
 RETENTION_MS: Final = 600_000
 """The minimum job retention, in milliseconds. It expires only in runs with a long outage of all nodes."""
 
-TAG: Final = "nightly"
+BULK_TAG: Final = "nightly"
 """The tag by which bulk operations select jobs to cancel, retry or purge."""
 
-PARTITIONS: Final = ("ada", "bob", "cyd")
+QUEUE_PARTITIONS: Final = ("ada", "bob", "cyd")
 """The queue partitions (tenants) of simulated jobs. Some jobs have no partition."""
 
-TIMEOUT_MS: Final = 1_000
+JOB_TIMEOUT_MS: Final = 1_000
 """The minimum job timeout, in milliseconds. The state machine ends an attempt that overruns it by ten seconds."""
 
 
-def enrich(random: Random, job: dict[str, Any]) -> None:
+def add_random_options(random: Random, job: dict[str, Any]) -> None:
     """Add random options, such as a key, a deadline or a queue partition, to `job` in place."""
     if random.random() < 0.3:
         job["queue"] = "side"
     if random.random() < 0.4:
-        job |= {"key": random.choice(KEYS), "on_conflict": random.choice(ON_CONFLICT)}
+        job |= {"key": random.choice(UNIQUENESS_KEYS), "on_conflict": random.choice(CONFLICT_POLICIES)}
         if random.random() < 0.4:
             job["unique_for_ms"] = random.randrange(100, 2_000)
     if random.random() < 0.15:
@@ -39,14 +39,16 @@ def enrich(random: Random, job: dict[str, Any]) -> None:
     if random.random() < 0.6:
         job["retention_ms"] = RETENTION_MS
     if random.random() < 0.4:
-        job["tags"] = [TAG]
+        job["tags"] = [BULK_TAG]
     if random.random() < 0.6:
-        job["partition"] = random.choice(PARTITIONS)
+        job["partition"] = random.choice(QUEUE_PARTITIONS)
     if random.random() < 0.08:
-        job["timeout_ms"] = TIMEOUT_MS
+        job["timeout_ms"] = JOB_TIMEOUT_MS
 
 
-def link(random: Random, jobs: Sequence[dict[str, Any]], known: Sequence[str]) -> None:
+def add_random_dependencies(
+    random: Random, jobs: Sequence[dict[str, Any]], earlier_jobs: Sequence[str]
+) -> None:
     """Randomly link the jobs of one submission as a chain, group or fan-in, and sometimes to an earlier job."""
     shape = random.choice(("none", "chain", "group", "fan-in"))
     for position in range(1, len(jobs)):
@@ -56,8 +58,8 @@ def link(random: Random, jobs: Sequence[dict[str, Any]], known: Sequence[str]) -
             jobs[position]["after"] = [0]
     if shape == "fan-in" and len(jobs) > 1:
         jobs[-1]["after"] = list(range(len(jobs) - 1))
-    if known and random.random() < 0.25:
-        jobs[0]["after"] = [random.choice(known[-6:])]
+    if earlier_jobs and random.random() < 0.25:
+        jobs[0]["after"] = [random.choice(earlier_jobs[-6:])]
     for job in jobs:
         if "after" in job and random.random() < 0.4:
             job["on_dependency"] = "run"

@@ -9,102 +9,104 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.jobqueue import ids
-from glassraft.simulation.actors.client_call import Answer
-from glassraft.simulation.checks.job_model import REFUSED, Submission
+from glassraft.simulation.actors.client_call import CallOutcome
+from glassraft.simulation.checks.job_model import REJECTED, Submission
 from glassraft.simulation.checks.linearizability import Operation
 
 if TYPE_CHECKING:
     from glassraft.simulation.world.world import World
 
-NO_EFFECT = frozenset({"no_quorum", "full", "not_yet"})
+NO_EFFECT_REJECTIONS = frozenset({"no_quorum", "full", "not_yet"})
 """Codes of the rejections that are issued before a command reaches the log."""
 
-HISTORY_KEPT: Final = "jobqueue.machine.jobs.history.HISTORY_KEPT"
+JOB_HISTORY_TUNABLE: Final = "jobqueue.machine.jobs.history.MAX_JOB_HISTORY"
 """Path of the tunable that limits a job's history. A small limit can drop an attempt before a retry."""
 
 
-class History:
+class ClientHistory:
     """The client operations of one run, in the order in which they returned."""
 
     def __init__(self, world: "World") -> None:
         self._world = world
         self.operations: list[Operation] = []
         self._reads: set[tuple[Any, ...]] = set()
-        self._doubtful_takes: list[tuple[str, float, tuple[str, int], int, set[Any]]] = []
+        self._takes_in_doubt: list[tuple[str, float, tuple[str, int], int, set[Any]]] = []
 
-    def _note(
+    def _record(
         self,
         client: str,
         called_at: float,
-        answer: Answer | None,
+        response: CallOutcome | None,
         kind: str,
         key: Any,
         argument: Any,
         result: Any,
     ) -> None:
-        in_doubt = answer is not None and answer.in_doubt
-        self._world.coverage.saw("outcomes_unknown" if in_doubt else "operations")
+        in_doubt = response is not None and response.in_doubt
+        self._world.coverage.record_hit("outcomes_unknown" if in_doubt else "operations")
         return_at = None if in_doubt else self._world.time.now
         self.operations.append(
             Operation(client, called_at, return_at, kind, key, argument, None if in_doubt else result)
         )
 
-    def submitted(
-        self, client: str, called_at: float, items: Sequence[dict[str, Any]], answer: Answer
+    def record_submit(
+        self, client: str, called_at: float, items: Sequence[dict[str, Any]], response: CallOutcome
     ) -> None:
         """Record a submission, except for items whose uniqueness key was held, which created no job."""
-        result = REFUSED if answer.refusal is not None else "submitted"
-        hows = answer.value.get("how") if answer.value is not None else None
+        result = REJECTED if response.rejection is not None else "submitted"
+        outcomes = response.value.get("how") if response.value is not None else None
         for position, item in enumerate(items):
-            if hows is None or hows[position] == "new":
+            if outcomes is None or outcomes[position] == "new":
                 key = tuple(item["args"])
-                self._note(client, called_at, answer, "submit", key, asked_for(item), result)
+                self._record(client, called_at, response, "submit", key, submission_from_item(item), result)
 
-    def handed_on(
-        self, worker: str, called_at: float, items: Sequence[dict[str, Any]], answer: Answer
+    def record_follow_up_jobs(
+        self, worker: str, called_at: float, items: Sequence[dict[str, Any]], response: CallOutcome
     ) -> None:
         """Record the jobs that were submitted with a completion. They exist only if it was accepted."""
-        is_done = answer.value is not None and answer.value["jobs"][0]["ok"]
-        answer = self._or_forgotten(answer)
+        is_accepted = response.value is not None and response.value["jobs"][0]["ok"]
+        response = self._mark_in_doubt_if_pruned(response)
         for item in items:
-            result = "submitted" if is_done else REFUSED
-            self._note(worker, called_at, answer, "submit", tuple(item["args"]), asked_for(item), result)
+            result = "submitted" if is_accepted else REJECTED
+            self._record(
+                worker, called_at, response, "submit", tuple(item["args"]), submission_from_item(item), result
+            )
 
-    def got(self, client: str, called_at: float, submission: Any, state: str | None) -> None:
+    def record_get(self, client: str, called_at: float, submission: Any, state: str | None) -> None:
         """Record a read of a job's state. Identical reads, made via a shared uniqueness key, count once."""
         read = client, called_at, self._world.time.now, submission, state
         if read not in self._reads:  # duplicates would make the search try equivalent orders
             self._reads.add(read)
-            self._note(client, called_at, None, "get", submission, None, state)
+            self._record(client, called_at, None, "get", submission, None, state)
 
-    def took(
-        self, worker: str, called_at: float, call: tuple[str, int], lease_ms: int, answer: Answer
+    def record_take(
+        self, worker: str, called_at: float, call: tuple[str, int], lease_ms: int, response: CallOutcome
     ) -> None:
         """Record a Take request, whether or not it got a response. `call` is (session, sequence number)."""
-        told = set()
-        for job, token in answer.value["jobs"] if answer.value else []:
-            seen = self._world.queue_checks.jobs[ids.from_text(job)]
-            lease_s = (seen.lease_ms or lease_ms) / 1000
-            told.add(seen.submission)
-            self._note(worker, called_at, answer, "take", seen.submission, lease_s, token)
-        if answer.in_doubt or answer.repeated:
-            self._doubtful_takes.append((worker, called_at, call, lease_ms, told))
+        reported = set()
+        for job, token in response.value["jobs"] if response.value else []:
+            model_job = self._world.queue_checks.jobs[ids.from_text(job)]
+            lease_s = (model_job.lease_ms or lease_ms) / 1000
+            reported.add(model_job.submission)
+            self._record(worker, called_at, response, "take", model_job.submission, lease_s, token)
+        if response.in_doubt or response.was_retried:
+            self._takes_in_doubt.append((worker, called_at, call, lease_ms, reported))
 
-    def whole(self) -> list[Operation]:
+    def all_operations(self) -> list[Operation]:
         """Return the complete history, including scheduled jobs and claims whose response was lost.
 
         A worker never learns which jobs such a Take request claimed. They are read from the log, so that the
         search does not have to try every job.
         """
-        untold = [
+        unreported = [
             Operation(worker, called_at, None, "take", job.submission, (job.lease_ms or lease_ms) / 1000)
-            for worker, called_at, call, lease_ms, told in self._doubtful_takes
-            for job in self._world.queue_checks.takes.get(call, ())
-            if job.submission not in told
+            for worker, called_at, call, lease_ms, reported in self._takes_in_doubt
+            for job in self._world.queue_checks.jobs_by_take.get(call, ())
+            if job.submission not in reported
         ]
-        return self.operations + untold + self._fired()
+        return self.operations + unreported + self._scheduled_submissions()
 
-    def _fired(self) -> list[Operation]:
+    def _scheduled_submissions(self) -> list[Operation]:
         """Return a submit operation for each job that a schedule created. schedules.py checks their times."""
         jobs = self._world.queue_checks.jobs.items()
         fired = [(number, job.max_attempts) for number, job in jobs if job.submission == number]
@@ -115,57 +117,65 @@ class History:
             for number, max_attempts in fired
         ]
 
-    def ended(self, worker: str, called_at: float, op: str, job: str, argument: Any, answer: Answer) -> None:
+    def record_worker_request(
+        self, worker: str, called_at: float, op: str, job: str, argument: Any, response: CallOutcome
+    ) -> None:
         """Record a worker's Extend, Complete, Fail or Release request."""
-        if answer.refusal is not None and answer.refusal.code_name in NO_EFFECT:
+        if response.rejection is not None and response.rejection.code_name in NO_EFFECT_REJECTIONS:
             return
         key = self._world.queue_checks.jobs[ids.from_text(job)].submission
-        result: Any = REFUSED
-        if answer.value is not None and answer.value["jobs"][0]["ok"]:
-            result = answer.value["jobs"][0].get("state", "running")
-        answer = self._or_forgotten(answer)
-        self._note(worker, called_at, answer, op.lower(), key, argument, result)
+        result: Any = REJECTED
+        if response.value is not None and response.value["jobs"][0]["ok"]:
+            result = response.value["jobs"][0].get("state", "running")
+        response = self._mark_in_doubt_if_pruned(response)
+        self._record(worker, called_at, response, op.lower(), key, argument, result)
 
-    def asked_by_hand(
-        self, who: str, called_at: float, op: str, jobs: Sequence[str], argument: Any, answer: Answer
+    def record_admin_request(
+        self,
+        client: str,
+        called_at: float,
+        op: str,
+        jobs: Sequence[str],
+        argument: Any,
+        response: CallOutcome,
     ) -> None:
         """Record a Cancel, Retry, Update or Purge request as one operation per job."""
-        if answer.refusal is not None:
+        if response.rejection is not None:
             return  # no effect: the session expired, or the command never reached the log
-        items = answer.value["jobs"] if answer.value is not None else [None] * len(jobs)
+        items = response.value["jobs"] if response.value is not None else [None] * len(jobs)
         for job, item in zip(jobs, items, strict=True):
             key = self._world.queue_checks.jobs[ids.from_text(job)].submission
-            result = REFUSED if item is None or not item["ok"] else item["state"] or "gone"
+            result = REJECTED if item is None or not item["ok"] else item["state"] or "gone"
             # "busy" reveals nothing about this job: earlier items used up the command's budget.
-            is_vague = item is not None and item.get("why") == "busy"
-            if result == REFUSED and (is_vague or self._may_have_run(answer)):
-                told = replace(answer, in_doubt=True)
+            is_busy = item is not None and item.get("why") == "busy"
+            if result == REJECTED and (is_busy or self._may_have_run_twice(response)):
+                reported = replace(response, in_doubt=True)
             else:
-                told = answer
-            self._note(who, called_at, told, op.lower(), key, argument, result)
+                reported = response
+            self._record(client, called_at, reported, op.lower(), key, argument, result)
 
-    def _may_have_run(self, answer: Answer) -> bool:
+    def _may_have_run_twice(self, response: CallOutcome) -> bool:
         """Return True if a blackout may have expired the session, so that a retried command ran twice."""
-        return answer.repeated and self._world.coverage["blackouts"] > 0
+        return response.was_retried and self._world.coverage["blackouts"] > 0
 
-    def _or_forgotten(self, answer: Answer) -> Answer:
+    def _mark_in_doubt_if_pruned(self, response: CallOutcome) -> CallOutcome:
         """Mark a retry's response as in doubt if the job or its record of the first try may be gone."""
-        why = None if answer.value is None else answer.value["jobs"][0].get("why")
-        is_cut = HISTORY_KEPT in self._world.settings.bounds
-        if answer.repeated and (why == "not_found" or (why == "stale_token" and is_cut)):
-            return replace(answer, in_doubt=True)
-        return answer
+        reason = None if response.value is None else response.value["jobs"][0].get("why")
+        is_history_short = JOB_HISTORY_TUNABLE in self._world.settings.bounds
+        if response.was_retried and (reason == "not_found" or (reason == "stale_token" and is_history_short)):
+            return replace(response, in_doubt=True)
+        return response
 
 
-def asked_for(item: Mapping[str, Any]) -> Submission:
+def submission_from_item(item: Mapping[str, Any]) -> Submission:
     """Extract the options that the job model needs from an item of a Submit command."""
     return Submission(
         item.get("max_attempts", 10),
         is_delayed="delay_ms" in item,
-        comes_after="after" in item,
-        follows="after" in item and item.get("on_dependency") != "run",
+        has_dependencies="after" in item,
+        fails_with_dependency="after" in item and item.get("on_dependency") != "run",
         has_deadline="start_within_ms" in item,
         has_key="key" in item,
         may_be_pruned="retention_ms" in item,
-        may_be_swept="tags" in item,
+        may_match_filter="tags" in item,
     )

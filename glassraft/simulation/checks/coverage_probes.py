@@ -3,7 +3,7 @@
 from typing import TYPE_CHECKING
 
 from glassraft.jobqueue import states
-from glassraft.jobqueue.commands.commands import op_of
+from glassraft.jobqueue.commands.commands import parse_operation
 from glassraft.jobqueue.machine.machine import Outcome
 from glassraft.raft.messages import Entry, InstallSnapshot, InstallSnapshotReply, SnapshotMeta
 from glassraft.raft.ready import TraceEvent
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
     from glassraft.simulation.world.world import World
 
-CUT_BEFORE = {
+PROBE_BY_CRASH_POINT = {
     "save": "cut_before_saving",
     "sync": "cut_while_syncing",
     "saved": "cut_after_saving",
@@ -30,150 +30,152 @@ CUT_BEFORE = {
 }
 
 
-class Situations:
+class CoverageProbes:
     """An observer that counts the notable situations of one run, such as split votes and log repairs."""
 
     def __init__(self, world: "World") -> None:
         self._world = world
-        self._saw = world.coverage.saw
-        self._campaigns: dict[int, int] = {}
-        self._elected: set[int] = set()
+        self._count = world.coverage.record_hit
+        self._candidates_per_term: dict[int, int] = {}
+        self._terms_with_leader: set[int] = set()
         self._applied_up_to = 0
-        self._applied_before: dict[int, int] = {}
+        self._applied_before_crash: dict[int, int] = {}
 
-    def noted(self, node: "Node", note: TraceEvent) -> None:
+    def on_trace_event(self, node: "Node", trace: TraceEvent) -> None:
         """Pass a server's trace event to the probe for its kind, if there is one."""
-        see = _NOTES.get(note.event)
-        if see is not None:
-            see(self, node, note)
+        probe = _PROBES_BY_EVENT.get(trace.event)
+        if probe is not None:
+            probe(self, node, trace)
 
-    def _role(self, node: "Node", note: TraceEvent) -> None:
-        role = note.fields["role"]
+    def _on_role_change(self, node: "Node", trace: TraceEvent) -> None:
+        role = trace.fields["role"]
         if role == "leader":
-            self._leads(node, note.term)
+            self._on_elected(node, trace.term)
         elif role == "candidate":
-            self._campaigns[note.term] = self._campaigns.get(note.term, 0) + 1
-        elif note.fields["was"] == "leader":
-            self._saw("leaders_deposed")
-            if note.why == "leads_until":
-                self._saw("leaders_without_quorum")
+            self._candidates_per_term[trace.term] = self._candidates_per_term.get(trace.term, 0) + 1
+        elif trace.fields["was"] == "leader":
+            self._count("leaders_deposed")
+            if trace.why == "leads_until":
+                self._count("leaders_without_quorum")
             if node.server.log.last_index > node.server.commit_index:
-                self._saw("leaders_deposed_with_uncommitted")
+                self._count("leaders_deposed_with_uncommitted")
 
-    def _leads(self, node: "Node", term: int) -> None:
-        self._saw("elections")
-        self._elected.add(term)
+    def _on_elected(self, node: "Node", term: int) -> None:
+        self._count("elections")
+        self._terms_with_leader.add(term)
         world = self._world
-        if world.network.cut_links or len(world.running) < len(world.members):
-            self._saw("elections_won_after_a_fault")
+        if world.network.cut_links or len(world.running_nodes) < len(world.host_ids):
+            self._count("elections_won_after_a_fault")
         if len(world.leaders) > 1:
-            self._saw("two_leaders_at_once")
+            self._count("two_leaders_at_once")
         if node.server.log.last_index > world.checks.commit_index:
-            self._saw("leaders_with_older_entries")
+            self._count("leaders_with_older_entries")
 
-    def _commit(self, node: "Node", note: TraceEvent) -> None:
-        if "holders" in note.fields:
-            first = note.fields["was"] + 1
-            if node.server.log.term_at(first) < note.term and note.fields["index"] > first:
-                self._saw("older_entries_committed")
+    def _on_commit(self, node: "Node", trace: TraceEvent) -> None:
+        if "holders" in trace.fields:
+            first = trace.fields["was"] + 1
+            if node.server.log.term_at(first) < trace.term and trace.fields["index"] > first:
+                self._count("older_entries_committed")
 
-    def _vote(self, node: "Node", note: TraceEvent) -> None:
-        if note.why == "candidate_log_is_up_to_date" and not note.fields["granted"]:
-            self._saw("refused_votes_for_the_log")
+    def _on_vote(self, node: "Node", trace: TraceEvent) -> None:
+        if trace.why == "candidate_log_is_up_to_date" and not trace.fields["granted"]:
+            self._count("refused_votes_for_the_log")
 
-    def _pre_vote(self, node: "Node", note: TraceEvent) -> None:
-        if note.fields["granted"]:
+    def _on_pre_vote(self, node: "Node", trace: TraceEvent) -> None:
+        if trace.fields["granted"]:
             return
-        if note.why == "leader_is_alive":
-            self._saw("pre_votes_refused_for_a_leader")
-        elif note.why == "candidate_log_is_up_to_date":
-            self._saw("pre_votes_refused_for_the_log")
+        if trace.why == "leader_is_alive":
+            self._count("pre_votes_refused_for_a_leader")
+        elif trace.why == "candidate_log_is_up_to_date":
+            self._count("pre_votes_refused_for_the_log")
 
-    def _membership(self, node: "Node", note: TraceEvent) -> None:
-        if note.why == "entry_conflicts":
-            self._saw("configurations_truncated")
+    def _on_membership_change(self, node: "Node", trace: TraceEvent) -> None:
+        if trace.why == "entry_conflicts":
+            self._count("configurations_truncated")
 
-    def _compact(self, node: "Node", note: TraceEvent) -> None:
-        self._saw("strides_compacted")
+    def _on_compaction(self, node: "Node", trace: TraceEvent) -> None:
+        self._count("strides_compacted")
 
-    def _snapshot(self, node: "Node", note: TraceEvent) -> None:
-        self._saw("snapshots_made")
+    def _on_snapshot_created(self, node: "Node", trace: TraceEvent) -> None:
+        self._count("snapshots_made")
 
-    def _install(self, node: "Node", note: TraceEvent) -> None:
-        self._saw("snapshots_installed")
-        if note.fields["keeps_log"]:
-            self._saw("snapshots_with_log_kept")
+    def _on_snapshot_installed(self, node: "Node", trace: TraceEvent) -> None:
+        self._count("snapshots_installed")
+        if trace.fields["keeps_log"]:
+            self._count("snapshots_with_log_kept")
 
-    def _truncate(self, node: "Node", note: TraceEvent) -> None:
-        self._saw("logs_repaired")
-        self._saw("entries_truncated", note.fields["last"] - note.fields["first"] + 1)
+    def _on_truncation(self, node: "Node", trace: TraceEvent) -> None:
+        self._count("logs_repaired")
+        self._count("entries_truncated", trace.fields["last"] - trace.fields["first"] + 1)
 
-    def _progress(self, node: "Node", note: TraceEvent) -> None:
-        if note.why == "log_holds_previous_entry":
-            self._saw("refused_appends")
+    def _on_follower_progress(self, node: "Node", trace: TraceEvent) -> None:
+        if trace.why == "log_holds_previous_entry":
+            self._count("refused_appends")
 
-    def chunk_answered(self, node: "Node", request: InstallSnapshot, reply: InstallSnapshotReply) -> None:
+    def on_chunk_reply(self, node: "Node", request: InstallSnapshot, reply: InstallSnapshotReply) -> None:
         """Count a snapshot chunk that a node stored, or a snapshot that the node no longer needs."""
         if not reply.installed:
-            self._saw("chunks_received")
+            self._count("chunks_received")
         elif node.server.log.base != request.snapshot.last:
-            self._saw("snapshots_overtaken")
+            self._count("snapshots_overtaken")
 
-    def snapshot_checked(self, node: "Node", snapshot: SnapshotMeta) -> None:
+    def on_snapshot_verified(self, node: "Node", snapshot: SnapshotMeta) -> None:
         """Count a verified snapshot as obsolete if the node has applied its entries in the meantime."""
         if snapshot.last.index <= node.server.last_applied:
-            self._saw("snapshots_overtaken")
+            self._count("snapshots_overtaken")
 
-    def cut(self, node: "Node") -> None:
+    def on_crash_point(self, node: "Node") -> None:
         """Count a crash that was injected between two effects of a Ready loop iteration."""
-        self._saw(CUT_BEFORE[node.last_cut_at])
+        self._count(PROBE_BY_CRASH_POINT[node.last_crash_effect])
 
-    def ends(self, node: "Node", power: bool) -> None:
+    def on_crash(self, node: "Node", power: bool) -> None:
         """Count a crash, and record the node's applied index for comparison after the restart."""
-        self._saw("crashes")
+        self._count("crashes")
         if power:
-            self._saw("power_failures")
-        self._applied_before[node.id] = node.machine.applied_index
-        if len(self._world.running) - 1 == len(self._world.members) // 2:
-            self._saw("clusters_without_quorum")
+            self._count("power_failures")
+        self._applied_before_crash[node.id] = node.machine.applied_index
+        if len(self._world.running_nodes) - 1 == len(self._world.host_ids) // 2:
+            self._count("clusters_without_quorum")
 
-    def started(self, node: "Node") -> None:
+    def on_node_started(self, node: "Node") -> None:
         """Count a restart after which the node's queue is behind its state before the crash."""
-        if node.machine.applied_index < self._applied_before.get(node.id, 0):
-            self._saw("queues_behind_at_a_start")
+        if node.machine.applied_index < self._applied_before_crash.get(node.id, 0):
+            self._count("queues_behind_at_a_start")
 
-    def applied(self, entry: Entry, outcome: Outcome) -> None:
+    def on_entry_applied(self, entry: Entry, outcome: Outcome) -> None:
         """Count ticks and finished jobs when an entry is applied for the first time."""
         if entry.index <= self._applied_up_to:
             return
         self._applied_up_to = entry.index
-        if op_of(entry.command) == "Tick":
-            self._saw("ticks")
+        if parse_operation(entry.command) == "Tick":
+            self._count("ticks")
         for _, _, state in outcome.transitions:
             if state == states.DEAD:
-                self._saw("jobs_dead")
+                self._count("jobs_dead")
             elif state == states.SUCCEEDED:
-                self._saw("jobs_succeeded")
+                self._count("jobs_succeeded")
 
-    def at_the_end(self) -> None:
+    def on_run_finished(self) -> None:
         """Add the counts that are known only at the end of the run, such as split votes."""
         world = self._world
-        self._saw("votes_split", sum(1 for term in self._campaigns if term not in self._elected))
-        for name, times in world.queue_checks.events.items():
-            self._saw(name, times)
-        self._saw("messages_lost", world.network.lost)
-        self._saw("messages_doubled", world.network.doubled)
+        self._count(
+            "votes_split", sum(1 for term in self._candidates_per_term if term not in self._terms_with_leader)
+        )
+        for name, times in world.queue_checks.probe_counts.items():
+            self._count(name, times)
+        self._count("messages_lost", world.network.lost_count)
+        self._count("messages_doubled", world.network.duplicated_count)
 
 
-_NOTES = {
-    "role": Situations._role,
-    "commit": Situations._commit,
-    "vote": Situations._vote,
-    "pre_vote": Situations._pre_vote,
-    "membership": Situations._membership,
-    "compact": Situations._compact,
-    "snapshot": Situations._snapshot,
-    "install": Situations._install,
-    "truncate": Situations._truncate,
-    "progress": Situations._progress,
+_PROBES_BY_EVENT = {
+    "role": CoverageProbes._on_role_change,
+    "commit": CoverageProbes._on_commit,
+    "vote": CoverageProbes._on_vote,
+    "pre_vote": CoverageProbes._on_pre_vote,
+    "membership": CoverageProbes._on_membership_change,
+    "compact": CoverageProbes._on_compaction,
+    "snapshot": CoverageProbes._on_snapshot_created,
+    "install": CoverageProbes._on_snapshot_installed,
+    "truncate": CoverageProbes._on_truncation,
+    "progress": CoverageProbes._on_follower_progress,
 }

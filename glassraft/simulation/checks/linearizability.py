@@ -34,7 +34,7 @@ class Operation:
     result: Any = None
 
     @property
-    def is_answered(self) -> bool:
+    def has_response(self) -> bool:
         return self.return_at is not None
 
 
@@ -59,167 +59,171 @@ class Violation:
     """A minimal set of operations on one key that has no linearization."""
 
     key: Hashable
-    part: tuple[Operation, ...]
+    operations: tuple[Operation, ...]
     """The operations that contradict each other, in call order."""
     culprit: Operation
     """The first operation whose response cannot be explained."""
-    possible: tuple[Any, ...]
+    possible_states: tuple[Any, ...]
     """The states that were possible just before the culprit's response."""
-    left_out: int
+    omitted_count: int
     """Number of completed operations on the key that are irrelevant to the violation."""
 
     def __str__(self) -> str:
-        states = " or ".join(sorted(str(state) for state in self.possible))
+        states = " or ".join(sorted(str(state) for state in self.possible_states))
         lines = [f"no order explains what the clients of {self.key} were told:"]
-        lines += [f"  {describe(operation)}" for operation in self.part]
+        lines += [f"  {format_operation(operation)}" for operation in self.operations]
         lines.append(
             f"when {self.culprit.client}'s {self.culprit.kind} was answered it can only have been: {states}"
         )
-        if self.left_out:
-            lines.append(f"({self.left_out} other operations on it make no difference)")
+        if self.omitted_count:
+            lines.append(f"({self.omitted_count} other operations on it make no difference)")
         return "\n".join(lines)
 
 
-def describe(operation: Operation) -> str:
+def format_operation(operation: Operation) -> str:
     """Format an operation as one line with its times, client, kind, argument and result."""
     argument = "" if operation.argument is None else f" {operation.argument}"
-    when, came = f"{operation.call_at:8.3f}          ", "never answered"
+    times, result = f"{operation.call_at:8.3f}          ", "never answered"
     if operation.return_at is not None:
-        when, came = f"{operation.call_at:8.3f} to {operation.return_at:.3f}", f"{operation.result}"
-    return f"{when}  {operation.client}: {operation.kind}{argument} -> {came}"
+        times, result = f"{operation.call_at:8.3f} to {operation.return_at:.3f}", f"{operation.result}"
+    return f"{times}  {operation.client}: {operation.kind}{argument} -> {result}"
 
 
-def check(history: Iterable[Operation], model: Model[State]) -> Violation | None:
+def find_violation(history: Iterable[Operation], model: Model[State]) -> Violation | None:
     """Return the violation for the first key that is not linearizable, or None if all keys are."""
-    for key, operations in by_key(history).items():
-        violation = check_key(key, operations, model)
+    for key, operations in group_by_key(history).items():
+        violation = find_key_violation(key, operations, model)
         if violation is not None:
             return violation
     return None
 
 
-def by_key(history: Iterable[Operation]) -> dict[Hashable, list[Operation]]:
+def group_by_key(history: Iterable[Operation]) -> dict[Hashable, list[Operation]]:
     """Group operations by key, and sort each group by call time."""
-    parts: dict[Hashable, list[Operation]] = defaultdict(list)
+    groups: dict[Hashable, list[Operation]] = defaultdict(list)
     for operation in history:
-        parts[operation.key].append(operation)
-    return {key: sorted(part, key=attrgetter("call_at")) for key, part in parts.items()}
+        groups[operation.key].append(operation)
+    return {key: sorted(part, key=attrgetter("call_at")) for key, part in groups.items()}
 
 
-def check_key(key: Hashable, operations: Sequence[Operation], model: Model[State]) -> Violation | None:
+def find_key_violation(
+    key: Hashable, operations: Sequence[Operation], model: Model[State]
+) -> Violation | None:
     """Return a minimal violation among one key's operations, or None if they are linearizable."""
-    if first_unexplained(operations, model) is None:
+    if find_unexplained_response(operations, model) is None:
         return None
-    part = _shortest_part(operations, model)
-    unexplained = first_unexplained(part, model)
+    minimal = _minimise_history(operations, model)
+    unexplained = find_unexplained_response(minimal, model)
     assert unexplained is not None, "what was left out made a difference"
-    told = tuple(operation for operation in part if operation.is_answered)
+    completed = tuple(operation for operation in minimal if operation.has_response)
     return Violation(
         key=key,
-        part=told,
+        operations=completed,
         culprit=unexplained.operation,
-        possible=tuple(unexplained.possible),
-        left_out=sum(operation.is_answered for operation in operations) - len(told),
+        possible_states=tuple(unexplained.possible_states),
+        omitted_count=sum(operation.has_response for operation in operations) - len(completed),
     )
 
 
 @dataclass(frozen=True, slots=True)
-class Unexplained:
+class UnexplainedResponse:
     """An operation whose result is impossible, and the states that were possible before its response."""
 
     operation: Operation
-    possible: frozenset[Any]
+    possible_states: frozenset[Any]
 
 
-Configuration = tuple[int, State]
+SearchState = tuple[int, State]
 """A search state: a bit mask of the linearized operations that have not returned, and the model state."""
 
 
-def first_unexplained(operations: Sequence[Operation], model: Model[State]) -> Unexplained | None:
+def find_unexplained_response(
+    operations: Sequence[Operation], model: Model[State]
+) -> UnexplainedResponse | None:
     """Return the first response that no linearization can explain, or None if there is none."""
-    configurations: set[Configuration[State]] = {(0, model.initial)}
-    called: list[int] = []
-    for number, is_answer in _events(operations):
-        if not is_answer:
-            called.append(number)
+    search_states: set[SearchState[State]] = {(0, model.initial)}
+    pending: list[int] = []
+    for number, is_response in _events_in_time_order(operations):
+        if not is_response:
+            pending.append(number)
             continue
-        may_precede = _Choices(operations, [other for other in called if other != number])
-        explained, reached = _explain(number, configurations, may_precede, model)
+        may_precede = _PendingOperations(operations, [other for other in pending if other != number])
+        explained, reached = _linearize_operation(number, search_states, may_precede, model)
         if not explained:
-            return Unexplained(operations[number], frozenset(state for _, state in reached))
-        configurations = explained
-        called.remove(number)
+            return UnexplainedResponse(operations[number], frozenset(state for _, state in reached))
+        search_states = explained
+        pending.remove(number)
     return None
 
 
-def _events(operations: Sequence[Operation]) -> list[tuple[int, bool]]:
+def _events_in_time_order(operations: Sequence[Operation]) -> list[tuple[int, bool]]:
     """Return calls and responses as (operation index, is_response) in time order, calls first on ties."""
     calls = [(operation.call_at, False, number) for number, operation in enumerate(operations)]
-    answers = [
+    responses = [
         (operation.return_at, True, number)
         for number, operation in enumerate(operations)
         if operation.return_at is not None
     ]
-    return [(number, is_answer) for _, is_answer, number in sorted(calls + answers)]
+    return [(number, is_response) for _, is_response, number in sorted(calls + responses)]
 
 
-class _Choices:
+class _PendingOperations:
     """The operations that have been called but have not returned, and so may be linearized next."""
 
-    def __init__(self, operations: Sequence[Operation], open_: Sequence[int]) -> None:
+    def __init__(self, operations: Sequence[Operation], pending: Sequence[int]) -> None:
         self.operations = operations
-        alike = groupby(sorted(open_, key=self._likeness), key=self._likeness)
-        self._groups = [list(numbers) for _, numbers in alike]
+        groups = groupby(sorted(pending, key=self._equivalence_key), key=self._equivalence_key)
+        self._groups = [list(numbers) for _, numbers in groups]
 
-    def _likeness(self, number: int) -> tuple[str, int]:
+    def _equivalence_key(self, number: int) -> tuple[str, int]:
         operation = self.operations[number]
-        if operation.is_answered:
+        if operation.has_response:
             return "", number
         return f"{operation.kind} {operation.argument!r}", -1
 
-    def after(self, happened: int) -> Iterable[int]:
+    def next_candidates(self, linearized: int) -> Iterable[int]:
         """Yield the operations that may be linearized next, and only one of any identical in-doubt ones."""
         for group in self._groups:
             for number in group:
-                if not happened >> number & 1:
+                if not linearized >> number & 1:
                     yield number
                     break
 
 
-def _explain(
-    number: int, configurations: set[Configuration[State]], choices: _Choices, model: Model[State]
-) -> tuple[set[Configuration[State]], set[Configuration[State]]]:
+def _linearize_operation(
+    number: int, search_states: set[SearchState[State]], pending: _PendingOperations, model: Model[State]
+) -> tuple[set[SearchState[State]], set[SearchState[State]]]:
     """Linearize operation `number`. Return the search states after its response and those before it."""
-    operation = choices.operations[number]
-    explained: set[Configuration[State]] = set()
-    tried = set(configurations)
-    to_try = list(configurations)
+    operation = pending.operations[number]
+    explained: set[SearchState[State]] = set()
+    tried = set(search_states)
+    to_try = list(search_states)
     while to_try:
-        happened, state = to_try.pop()
-        if happened >> number & 1:
-            explained.add((happened & ~(1 << number), state))
+        linearized, state = to_try.pop()
+        if linearized >> number & 1:
+            explained.add((linearized & ~(1 << number), state))
             continue
-        explained.update((happened, after) for after in model.apply(state, operation))
-        for other in choices.after(happened):
-            for after in model.apply(state, choices.operations[other]):
-                configuration = (happened | 1 << other, after)
-                changes_nothing = after == state and not choices.operations[other].is_answered
-                if not changes_nothing and configuration not in tried:
-                    tried.add(configuration)
-                    to_try.append(configuration)
+        explained.update((linearized, after) for after in model.apply(state, operation))
+        for other in pending.next_candidates(linearized):
+            for after in model.apply(state, pending.operations[other]):
+                search_state = (linearized | 1 << other, after)
+                changes_nothing = after == state and not pending.operations[other].has_response
+                if not changes_nothing and search_state not in tried:
+                    tried.add(search_state)
+                    to_try.append(search_state)
     return explained, tried
 
 
-def _shortest_part(operations: Sequence[Operation], model: Model[State]) -> list[Operation]:
+def _minimise_history(operations: Sequence[Operation], model: Model[State]) -> list[Operation]:
     """Remove as many responses as possible while the history remains non-linearizable.
 
     An operation whose response is removed may still take effect, so a removal never creates a violation. Later
     responses are removed first, because the write is usually more informative than the reads that observed it.
     """
-    part = list(operations)
-    for number, operation in reversed(list(enumerate(part))):
-        if operation.is_answered:
-            part[number] = replace(operation, return_at=None, result=None)
-            if first_unexplained(part, model) is None:
-                part[number] = operation
-    return part
+    minimal = list(operations)
+    for number, operation in reversed(list(enumerate(minimal))):
+        if operation.has_response:
+            minimal[number] = replace(operation, return_at=None, result=None)
+            if find_unexplained_response(minimal, model) is None:
+                minimal[number] = operation
+    return minimal

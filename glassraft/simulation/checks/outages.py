@@ -2,10 +2,10 @@
 
 from glassraft.jobqueue.states import RUNNING
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
-from glassraft.simulation.queue_model.attempts import LEASE_OVER
+from glassraft.simulation.queue_model.attempts import LEASE_EXPIRED_EVENT
 from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.model import QueueModel
-from glassraft.simulation.world.clock import FASTEST, SLOWEST, WALL_MS
+from glassraft.simulation.world.clock import MAX_CLOCK_RATE, MIN_CLOCK_RATE, START_WALL_MS
 
 
 class OutageChecks:
@@ -13,27 +13,33 @@ class OutageChecks:
 
     def __init__(self, model: QueueModel) -> None:
         self._model = model
-        self._last_until_s: dict[Job, tuple[int, int, float]] = {}
+        self._tracked_leases: dict[Job, tuple[int, int, float]] = {}
         """Per job: fencing token, lease expiry in ms, and earliest permitted expiry in simulated seconds."""
 
-    def all_is_dark(self, at_s: float, clocks_apart_s: float) -> None:
+    def on_blackout(self, at_s: float, clock_skew_s: float) -> None:
         """Record the minimum remaining time of each job lease at a blackout, allowing for clock skew."""
-        off_s = clocks_apart_s + (FASTEST - SLOWEST) * at_s
-        since_ms = max(0.0, WALL_MS + (at_s + off_s) * 1000 - self._model.now_ms)
+        max_skew_s = clock_skew_s + (MAX_CLOCK_RATE - MIN_CLOCK_RATE) * at_s
+        elapsed_ms = max(0.0, START_WALL_MS + (at_s + max_skew_s) * 1000 - self._model.now_ms)
         for job in self._model.jobs.values():
-            left_ms = job.lease_until_ms - self._model.lease_now_ms - since_ms
-            if job.state == RUNNING and left_ms > 0:
-                self._last_until_s[job] = (job.token, job.lease_until_ms, at_s + left_ms / 1000 / FASTEST)
-                self._model.saw["leases_in_a_blackout"] += 1
+            remaining_ms = job.lease_until_ms - self._model.lease_now_ms - elapsed_ms
+            if job.state == RUNNING and remaining_ms > 0:
+                self._tracked_leases[job] = (
+                    job.token,
+                    job.lease_until_ms,
+                    at_s + remaining_ms / 1000 / MAX_CLOCK_RATE,
+                )
+                self._model.probe_counts["leases_in_a_blackout"] += 1
 
-    def applied(self, index: int, at_s: float) -> None:
+    def on_entry_applied(self, index: int, at_s: float) -> None:
         """Check that a newly applied entry has not expired a recorded job lease too early."""
-        for job, (token, until_ms, until_s) in tuple(self._last_until_s.items()):
+        for job, (token, until_ms, until_s) in tuple(self._tracked_leases.items()):
             if job.state == RUNNING and (job.token, job.lease_until_ms) == (token, until_ms):
                 continue
-            del self._last_until_s[job]
-            is_over = any((event, of) == (LEASE_OVER, token) for event, of, _ in job.history)
-            if is_over and at_s < until_s:
+            del self._tracked_leases[job]
+            has_expired = any(
+                (event, event_token) == (LEASE_EXPIRED_EVENT, token) for event, event_token, _ in job.history
+            )
+            if has_expired and at_s < until_s:
                 raise PropertyViolation(
                     "No lease is lost to an outage",
                     f"{index} at {at_s:.3f} s ends that of {job.name}, not {until_s}",

@@ -14,14 +14,14 @@ from glassraft.raft.messages import Entry
 from glassraft.simulation.checks.outages import OutageChecks
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.checks.schedules import ScheduleChecks
-from glassraft.simulation.checks.task_routing import TaskChecks
+from glassraft.simulation.checks.task_routing import TaskRoutingChecks
 from glassraft.simulation.queue_model.job import Job
-from glassraft.simulation.queue_model.model import QueueModel, is_answered
+from glassraft.simulation.queue_model.model import QueueModel, outcome_matches
 
 if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
 
-AS_PROMISED: Final = "The queue does as promised"
+MATCHES_MODEL_PROPERTY: Final = "The queue does as promised"
 """Name of the property that the state machine and the reference model give the same results."""
 
 
@@ -33,50 +33,50 @@ class QueueChecks:
         self.jobs: dict[int, Job] = {}
         """All jobs that have ever existed, including purged and pruned ones."""
         self.schedules = model.schedules
-        self.events = model.saw
-        self.known: dict[str, frozenset[str]] = {}
+        self.probe_counts = model.probe_counts
+        self.tasks_by_worker: dict[str, frozenset[str]] = {}
         """The tasks that each worker supports. Workers that support all tasks are not listed."""
-        self._tasks = TaskChecks(model, self.known)
-        self._times = ScheduleChecks(model)
-        self._outages = OutageChecks(model)
+        self._routing_checks = TaskRoutingChecks(model, self.tasks_by_worker)
+        self._schedule_checks = ScheduleChecks(model)
+        self._outage_checks = OutageChecks(model)
         self.digests: dict[int, str] = {}
-        self.answers: dict[int, dict[str, Any] | None] = {}
-        self.takes: dict[tuple[str, int], list[Job]] = {}
+        self.responses: dict[int, dict[str, Any] | None] = {}
+        self.jobs_by_take: dict[tuple[str, int], list[Job]] = {}
         """The jobs that each Take request claimed, by (session, sequence number)."""
-        self._submitted: dict[Any, int] = {}
+        self._job_by_submission: dict[Any, int] = {}
         """The job ID for each submission, which is identified by its unique arguments."""
         self._states: dict[int, str] = {}
         """The most recent state that the state machine reported for each job."""
-        self.unfinished = 0
+        self.unfinished_count = 0
 
     @property
-    def is_quiet(self) -> bool:
+    def is_drained(self) -> bool:
         """Whether all jobs are finished and no bulk operation is in progress."""
-        return not self.unfinished and all(bulk.is_done for bulk in self.model.bulk.values())
+        return not self.unfinished_count and all(bulk.is_done for bulk in self.model.bulk_operations.values())
 
     # Applied entries
 
-    def applied(self, node: "Node", entry: Entry, outcome: Outcome) -> None:
+    def on_entry_applied(self, node: "Node", entry: Entry, outcome: Outcome) -> None:
         """Check that an entry produces the same digest and the same response on every node."""
         digest = node.machine.digest
         known = self.digests.get(entry.index)
         if known is None:
             self.digests[entry.index] = digest
-            self.answers[entry.index] = outcome.answer
-            self.first_applied(node.world.time.now, entry, outcome)
+            self.responses[entry.index] = outcome.response
+            self.compare_with_model(node.world.time.now, entry, outcome)
             return
         if known != digest:
             raise PropertyViolation(
                 "All nodes hold the same queue",
                 f"after {entry.index} n{node.id} has another digest than the others",
             )
-        if self.answers[entry.index] != outcome.answer:
+        if self.responses[entry.index] != outcome.response:
             raise PropertyViolation(
                 "All nodes hold the same queue",
-                f"n{node.id} answers {entry.index} with {outcome.answer}, another with {self.answers[entry.index]}",
+                f"n{node.id} answers {entry.index} with {outcome.response}, another with {self.responses[entry.index]}",
             )
 
-    def installed(self, node: "Node") -> None:
+    def on_snapshot_installed(self, node: "Node") -> None:
         """Check that an installed snapshot has the digest that other nodes had at its index (§7)."""
         index = node.machine.applied_index
         if self.digests.get(index) != node.machine.digest:
@@ -84,7 +84,7 @@ class QueueChecks:
                 "All nodes hold the same queue", f"n{node.id} installs a snapshot that differs at {index}"
             )
 
-    def first_applied(self, at_s: float, entry: Entry, outcome: Outcome) -> None:
+    def compare_with_model(self, at_s: float, entry: Entry, outcome: Outcome) -> None:
         """Apply a new entry to the reference model and compare the result with the state machine's."""
         model = self.model
         if entry.kind != "command":
@@ -92,38 +92,42 @@ class QueueChecks:
             return
         command: dict[str, Any] = json.loads(entry.command)
         op = command["op"]
-        self._times.comes(entry.index, command)
-        told = outcome.answer["jobs"] if op == "Take" and outcome.answer is not None else ()
-        taken = [job for text, _ in told if (job := model.jobs.get(ids.from_text(text))) is not None]
+        self._schedule_checks.check_command(entry.index, command)
+        reported = outcome.response["jobs"] if op == "Take" and outcome.response is not None else ()
+        taken = [job for text, _ in reported if (job := model.jobs.get(ids.from_text(text))) is not None]
         expected = model.apply(entry.index, entry.term, entry.kind, entry.command, taken)
-        for number, was, state in outcome.transitions:
+        for number, old_state, state in outcome.transitions:
             self._states[number] = state
-            self.unfinished += (state in states.UNFINISHED) - (was in states.UNFINISHED)
+            self.unfinished_count += (state in states.UNFINISHED) - (old_state in states.UNFINISHED)
             if state == states.READY:
-                self._tasks.ready_at_s[number] = at_s
-        self._states |= {number: states.NOWHERE for _, numbers in outcome.removed for number in numbers}
+                self._routing_checks.ready_at_s[number] = at_s
+        self._states |= {number: states.NONEXISTENT for _, numbers in outcome.removed for number in numbers}
         self.jobs.update(model.jobs)
-        if self._states != (theirs := {number: job.state for number, job in self.jobs.items()}):
-            number = min(set(self._states.items()) ^ set(theirs.items()))[0]
+        if self._states != (model_states := {number: job.state for number, job in self.jobs.items()}):
+            number = min(set(self._states.items()) ^ set(model_states.items()))[0]
             text = f"leaves {ids.to_text(number)} {self._states.get(number) or 'nowhere'}"
             raise PropertyViolation(
-                AS_PROMISED, f"{entry.index}, a {op}, {text}; it should be {self.jobs.get(number, 'nowhere')}"
+                MATCHES_MODEL_PROPERTY,
+                f"{entry.index}, a {op}, {text}; it should be {self.jobs.get(number, 'nowhere')}",
             )
-        if not is_answered(outcome, expected):
-            answer = outcome.refusal or outcome.answer
+        if not outcome_matches(outcome, expected):
+            response = outcome.rejection or outcome.response
             raise PropertyViolation(
-                AS_PROMISED, f"{entry.index}, a {op}, is answered {answer}; it should be {expected}"
+                MATCHES_MODEL_PROPERTY,
+                f"{entry.index}, a {op}, is answered {response}; it should be {expected}",
             )
         if op == "Take" and (started := [job for job in taken if job.token == entry.index]):
-            self.takes[command["s"], command["n"]] = started
-            self._tasks.taken(entry.index, command["a"]["worker"], started)
-        elif op == "Submit" and outcome.answer is not None:
-            for item, text in zip(command["a"]["jobs"], outcome.answer["jobs"], strict=True):
-                self._is(tuple(json.loads(item.get("args", "[]"))), ids.from_text(text))
-        self._outages.applied(entry.index, at_s)
+            self.jobs_by_take[command["s"], command["n"]] = started
+            self._routing_checks.on_jobs_claimed(entry.index, command["a"]["worker"], started)
+        elif op == "Submit" and outcome.response is not None:
+            for item, text in zip(command["a"]["jobs"], outcome.response["jobs"], strict=True):
+                self._check_single_job_per_submission(
+                    tuple(json.loads(item.get("args", "[]"))), ids.from_text(text)
+                )
+        self._outage_checks.on_entry_applied(entry.index, at_s)
 
-    def _is(self, submission: Any, number: int) -> None:
-        first = self._submitted.setdefault(submission or number, number)
+    def _check_single_job_per_submission(self, submission: Any, number: int) -> None:
+        first = self._job_by_submission.setdefault(submission or number, number)
         if first != number:
             raise PropertyViolation(
                 "Exactly once", f"{submission} is there as {ids.to_text(first)} and as {ids.to_text(number)}"
@@ -131,49 +135,49 @@ class QueueChecks:
 
     # Responses to clients
 
-    def told_submitted(self, submission: Any, job: str) -> None:
+    def on_submit_acknowledged(self, submission: Any, job: str) -> None:
         """Check that an acknowledged submission was applied and has the job ID that the client received."""
-        if self._submitted.get(submission) != ids.from_text(job):
+        if self._job_by_submission.get(submission) != ids.from_text(job):
             raise PropertyViolation(
                 "What was acknowledged is there", f"{submission} was acknowledged as {job}, and is not there"
             )
 
-    def told_of_nothing(self, worker: str, queues: Sequence[str], at_s: float, calm_since_s: float) -> None:
+    def on_empty_take(self, worker: str, queues: Sequence[str], at_s: float, healed_at_s: float) -> None:
         """Check for a starved job when a worker's long poll returns empty."""
-        self._tasks.found_nothing(worker, queues, at_s, calm_since_s)
+        self._routing_checks.on_empty_take(worker, queues, at_s, healed_at_s)
 
-    def told_completed(self, job: str, token: int) -> None:
+    def on_completion_acknowledged(self, job: str, token: int) -> None:
         """Check that a job whose completion was acknowledged has succeeded with that fencing token."""
-        seen = self.jobs[ids.from_text(job)]
-        if seen.state not in (states.SUCCEEDED, states.NOWHERE) or seen.token != token:
+        model_job = self.jobs[ids.from_text(job)]
+        if model_job.state not in (states.SUCCEEDED, states.NONEXISTENT) or model_job.token != token:
             raise PropertyViolation(
                 "A completion stands",
-                f"{job} was completed under {token}, but is {seen.state} under {seen.token}",
+                f"{job} was completed under {token}, but is {model_job.state} under {model_job.token}",
             )
 
-    def all_is_dark(self, at_s: float, clocks_apart_s: float) -> None:
+    def on_blackout(self, at_s: float, clock_skew_s: float) -> None:
         """Record the job leases at the start of a blackout, which must not shorten them."""
-        self._outages.all_is_dark(at_s, clocks_apart_s)
+        self._outage_checks.on_blackout(at_s, clock_skew_s)
 
     # The end of the run
 
-    def are_fired(self, now_ms: int) -> bool:
+    def has_no_due_schedules(self, now_ms: int) -> bool:
         return all(schedule.due_ms > now_ms for schedule in self.schedules.values())
 
-    def at_the_end(self, node: "Node") -> None:
+    def check_final_state(self, node: "Node") -> None:
         """Check that a node's tables contain exactly the model's jobs, and that all are finished."""
         rows = node.queue.connection.execute(
             "SELECT id, state, queue, args FROM jobs JOIN arguments ON job = id ORDER BY id"
         ).fetchall()
-        held = {number: (state, queue, args) for number, state, queue, args in rows}
+        stored = {number: (state, queue, args) for number, state, queue, args in rows}
         expected = {number: (job.state, job.queue, job.args) for number, job in self.model.jobs.items()}
-        if held != expected:
-            number = min(set(held.items()) ^ set(expected.items()))[0]
+        if stored != expected:
+            number = min(set(stored.items()) ^ set(expected.items()))[0]
             raise PropertyViolation(
                 "What was acknowledged is there",
-                f"n{node.id} holds {held.get(number)} as {ids.to_text(number)}, which is {expected.get(number)}",
+                f"n{node.id} holds {stored.get(number)} as {ids.to_text(number)}, which is {expected.get(number)}",
             )
-        unfinished = [ids.to_text(number) for number, row in held.items() if row[0] not in states.FINISHED]
+        unfinished = [ids.to_text(number) for number, row in stored.items() if row[0] not in states.FINISHED]
         if unfinished:
             raise PropertyViolation(
                 "Every job is finished", f"n{node.id} still holds {', '.join(unfinished[:5])} unfinished"

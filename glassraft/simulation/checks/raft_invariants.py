@@ -17,7 +17,7 @@ from glassraft.raft.messages import (
     RequestVoteReply,
 )
 from glassraft.raft.ready import HardState, TraceEvent
-from glassraft.simulation.trace_text import entry_text
+from glassraft.simulation.trace_text import format_entry
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -29,40 +29,40 @@ if TYPE_CHECKING:
 class PropertyViolation(AssertionError):
     """The error raised when a checked property is violated, with the property's name and the details."""
 
-    def __init__(self, name: str, text: str) -> None:
-        super().__init__(f"{name}: {text}")
+    def __init__(self, name: str, details: str) -> None:
+        super().__init__(f"{name}: {details}")
         self.property = name
-        self.text = text
+        self.details = details
 
 
-Runs = list[tuple[int, int, int]]
+TermRuns = list[tuple[int, int, int]]
 """A log's terms, run-length encoded as (first index, last index, term)."""
 
 
-def term_in(runs: Runs, index: int) -> int:
+def term_at_index(runs: TermRuns, index: int) -> int:
     """Return the term of the entry at an index, or 0 if the log has no such entry."""
     return next((term for first, last, term in reversed(runs) if first <= index <= last), 0)
 
 
 @dataclass(slots=True)
-class Seen:
+class ObservedState:
     """A node's Raft state at the end of its most recent Ready loop iteration."""
 
-    life: int
+    incarnation: int
     term: int
     role: str
     last: LogPosition
     commit_index: int
 
 
-class Checks:
+class RaftChecks:
     """A checker of Raft's invariants, with the votes, entries and commits that it has observed so far."""
 
     def __init__(self, world: "World") -> None:
         self._world = world
         self.leaders: dict[int, tuple[int, int]] = {}
         """The leader of each term, as (node ID, incarnation)."""
-        self.elected_with: dict[int, Runs] = {}
+        self.logs_at_election: dict[int, TermRuns] = {}
         """The terms in the log of each term's leader at the time of its election."""
         self.entries: dict[tuple[int, int], tuple[Entry, int]] = {}
         """Every entry that reached a disk and the term of the preceding entry, by (index, term)."""
@@ -70,53 +70,58 @@ class Checks:
         """For each committed index: the entry's term, and the earliest term in which it was committed."""
         self.commit_index = 0
         self.applied_entries: dict[int, Entry] = {}
-        self.told_term: dict[int, int] = {}
+        self.announced_terms: dict[int, int] = {}
         """The highest term that each node has sent in a message."""
-        self.told_vote: dict[tuple[int, int], int] = {}
+        self.announced_votes: dict[tuple[int, int], int] = {}
         """The candidate for which a node has announced its vote, by (node ID, term)."""
-        self._voted_before: dict[tuple[int, int], int] = {}
+        self._votes_before_rejoin: dict[tuple[int, int], int] = {}
         """Votes that servers cast before they were removed and rejoined with an empty disk."""
-        self.begun_terms = {0}
+        self.terms_with_candidate = {0}
         """The terms in which some server has been a candidate."""
-        self.wanted: set[tuple[int, int]] = set()
+        self.transfer_elections: set[tuple[int, int]] = set()
         """The (candidate, term) pairs of elections started by a leadership transfer (diss. §3.10)."""
-        self._heard: dict[int, tuple[int, float]] = {}
+        self._last_leader_contact: dict[int, tuple[int, float]] = {}
         """Each node's last reply to a leader, as (incarnation, time on the node's own clock)."""
-        self._other_log: set[int] = set()
+        self._needs_configuration_check: set[int] = set()
         """Nodes whose configuration may have changed with their log in the current iteration."""
-        self._seen: dict[int, Seen] = {}
+        self._observed_states: dict[int, ObservedState] = {}
 
     # Terms and votes must be on disk before they are sent, and must survive crashes (§5.1, §5.2)
 
-    def sent(self, node: "Node", message: Message) -> None:
+    def on_message_sent(self, node: "Node", message: Message) -> None:
         """Check that the term, vote or acknowledgement in an outgoing message is on the sender's disk."""
         on_disk = node.disk.hard_state
         is_pre_vote = isinstance(message, RequestVote | RequestVoteReply) and message.pre_vote
         # A pre-vote request carries the sender's next term (diss. §9.6).
         term = message.term - (is_pre_vote and isinstance(message, RequestVote))
-        if term < self.told_term.get(node.id, 0):
-            raise PropertyViolation("Terms", f"n{node.id} says term {term} after {self.told_term[node.id]}")
-        self.told_term[node.id] = term
+        if term < self.announced_terms.get(node.id, 0):
+            raise PropertyViolation(
+                "Terms", f"n{node.id} says term {term} after {self.announced_terms[node.id]}"
+            )
+        self.announced_terms[node.id] = term
         if on_disk.term < term:
             raise PropertyViolation("Terms", f"n{node.id} says term {term}, its disk has {on_disk.term}")
         if is_pre_vote:
             return
         if isinstance(message, RequestVote):
             if message.transfer:
-                self.wanted.add((node.id, message.term))
-            self._votes(node.id, node.id, message.term, on_disk)
+                self.transfer_elections.add((node.id, message.term))
+            self._check_vote(node.id, node.id, message.term, on_disk)
         elif isinstance(message, RequestVoteReply) and message.vote_granted:
-            self._votes(node.id, message.receiver, message.term, on_disk)
+            self._check_vote(node.id, message.receiver, message.term, on_disk)
         elif isinstance(message, AppendEntriesReply) and (message.success or message.conflict_index):
             # During a fast election, the node knows that this leader is gone.
             if node.server.now >= node.server.check_quorum.fast_election_until:
-                self._heard[node.id] = (node.life, node.clock.shown_at(self._world.time.now))
+                self._last_leader_contact[node.id] = (
+                    node.incarnation,
+                    node.clock.to_monotonic(self._world.time.now),
+                )
             if message.success:
-                self._holds(node, message)
+                self._check_acknowledgement(node, message)
 
-    def _votes(self, node: int, candidate: int, term: int, on_disk: HardState) -> None:
-        told = self.told_vote.setdefault((node, term), candidate)
-        voted = self._voted_before.get((node, term), told)
+    def _check_vote(self, node: int, candidate: int, term: int, on_disk: HardState) -> None:
+        announced = self.announced_votes.setdefault((node, term), candidate)
+        voted = self._votes_before_rejoin.get((node, term), announced)
         if voted != candidate:
             raise PropertyViolation(
                 "One vote a term", f"n{node} votes for n{voted} and n{candidate} in term {term}"
@@ -126,7 +131,7 @@ class Checks:
                 "Votes are durable", f"n{node} votes for n{candidate} in term {term}, its disk says {on_disk}"
             )
 
-    def _holds(self, node: "Node", reply: AppendEntriesReply) -> None:
+    def _check_acknowledgement(self, node: "Node", reply: AppendEntriesReply) -> None:
         """Check that acknowledged entries are on disk (§5.3), unless the node is already in a later term."""
         disk = node.disk
         if reply.match_index > disk.last_index and disk.hard_state.term == reply.term:
@@ -135,7 +140,7 @@ class Checks:
                 f"n{node.id} acknowledges {reply.match_index}, its disk ends at {disk.last_index}",
             )
 
-    def committed_on(self, node: "Node", first: int) -> LogPosition | None:
+    def last_committed_on_disk(self, node: "Node", first: int) -> LogPosition | None:
         """Return the last committed entry, at index `first` or later, that the node must not lose.
 
         The node may lose an entry that was committed in a term later than its own. Its copy did not count towards
@@ -148,130 +153,131 @@ class Checks:
                 return LogPosition(term, index)
         return None
 
-    def truncated(self, node: "Node", committed: LogPosition) -> None:
+    def on_log_truncated(self, node: "Node", committed: LogPosition) -> None:
         """Check that a node's disk still has its last committed entry after a log truncation (§5.4)."""
         if node.disk.term_at(committed.index) != committed.term:
             raise PropertyViolation(
                 "Committed entries stay", f"n{node.id} no longer has {committed}, which is committed"
             )
 
-    def saved(self, node: "Node", entries: "Sequence[Entry]") -> None:
+    def on_entries_saved(self, node: "Node", entries: "Sequence[Entry]") -> None:
         """Check Log Matching (§5.3): equal index and term imply equal entries and equal preceding terms."""
         for entry in entries:
-            before = node.disk.term_at(entry.index - 1)
-            place = (entry.index, entry.term)
-            known = self.entries.get(place)
+            previous_term = node.disk.term_at(entry.index - 1)
+            key = (entry.index, entry.term)
+            known = self.entries.get(key)
             if known is None:
-                self.entries[place] = (entry, before)
-            elif known[0] != entry or known[1] != before:
+                self.entries[key] = (entry, previous_term)
+            elif known[0] != entry or known[1] != previous_term:
                 raise PropertyViolation(
                     "Log Matching",
-                    f"n{node.id} holds {entry_text(entry)} after one of term {before}, "
-                    f"another holds {entry_text(known[0])} after one of term {known[1]}",
+                    f"n{node.id} holds {format_entry(entry)} after one of term {previous_term}, "
+                    f"another holds {format_entry(known[0])} after one of term {known[1]}",
                 )
 
-    def started(self, node: "Node") -> None:
+    def on_node_started(self, node: "Node") -> None:
         """Check that a starting node's disk has the term and vote that the node last announced (§5.1)."""
         on_disk = node.disk.hard_state
-        if on_disk.term < self.told_term.get(node.id, 0):
+        if on_disk.term < self.announced_terms.get(node.id, 0):
             raise PropertyViolation(
-                "Terms", f"n{node.id} restarts in term {on_disk.term} after it said {self.told_term[node.id]}"
+                "Terms",
+                f"n{node.id} restarts in term {on_disk.term} after it said {self.announced_terms[node.id]}",
             )
-        voted = self.told_vote.get((node.id, on_disk.term), on_disk.voted_for)
+        voted = self.announced_votes.get((node.id, on_disk.term), on_disk.voted_for)
         if on_disk.voted_for != voted:
             raise PropertyViolation(
                 "Votes are durable",
                 f"n{node.id} restarts with {on_disk}, but said that it votes for n{voted}",
             )
 
-    def joins_anew(self, node: int) -> None:
+    def on_node_rejoined(self, node: int) -> None:
         """Reset the records of a removed server that rejoins with an empty disk.
 
         Its earlier votes for other candidates still count, so it must not vote differently in those terms. Its
         votes for itself are dropped, because only its old process ever counted them.
         """
-        self.told_term.pop(node, None)
-        for place in [place for place in self.told_vote if place[0] == node]:
-            candidate = self.told_vote.pop(place)
+        self.announced_terms.pop(node, None)
+        for key in [key for key in self.announced_votes if key[0] == node]:
+            candidate = self.announced_votes.pop(key)
             if candidate != node:
-                self._voted_before[place] = candidate
+                self._votes_before_rejoin[key] = candidate
 
     # Elections and commits, as reported in trace events
 
-    def noted(self, node: "Node", note: TraceEvent) -> None:
+    def on_trace_event(self, node: "Node", trace: TraceEvent) -> None:
         """Run the checks for a server's trace event, such as an election, a vote or a commit."""
-        if note.event == "role" and note.fields["role"] == "leader":
-            self._leads(node, note.term)
-        elif note.event == "role" and note.fields["role"] == "candidate":
-            self.begun_terms.add(note.term)
-        elif note.event == "leader" and note.why == "leader_is_gone":
-            self._heard.pop(node.id, None)  # the node is free to vote again
-        elif note.event in ("vote", "pre_vote") and note.fields["granted"]:
-            self._stands_by_its_leader(node, note)
-        elif note.event in ("truncate", "membership", "install"):
-            self._other_log.add(node.id)
-        elif note.event == "commit" and "holders" in note.fields:
-            self._commits(node, note.fields["was"] + 1, note.fields["index"], note.term)
-        elif note.event == "progress":
-            self._counts_on(node, note.fields["peer"], note.fields["match"], note.term)
+        if trace.event == "role" and trace.fields["role"] == "leader":
+            self._check_new_leader(node, trace.term)
+        elif trace.event == "role" and trace.fields["role"] == "candidate":
+            self.terms_with_candidate.add(trace.term)
+        elif trace.event == "leader" and trace.why == "leader_is_gone":
+            self._last_leader_contact.pop(node.id, None)  # the node is free to vote again
+        elif trace.event in ("vote", "pre_vote") and trace.fields["granted"]:
+            self._check_leader_stickiness(node, trace)
+        elif trace.event in ("truncate", "membership", "install"):
+            self._needs_configuration_check.add(node.id)
+        elif trace.event == "commit" and "holders" in trace.fields:
+            self._check_commit(node, trace.fields["was"] + 1, trace.fields["index"], trace.term)
+        elif trace.event == "progress":
+            self._check_match_index(node, trace.fields["peer"], trace.fields["match"], trace.term)
 
-    def _stands_by_its_leader(self, node: "Node", note: TraceEvent) -> None:
+    def _check_leader_stickiness(self, node: "Node", trace: TraceEvent) -> None:
         """Check that no vote follows leader contact within the minimum election timeout (diss. §4.2.3, §9.6)."""
-        raft, candidate = self._world.settings.raft, note.fields["candidate"]
-        is_bound = raft.check_quorum or note.event == "pre_vote"
-        if not is_bound or candidate == node.id or (candidate, note.term) in self.wanted:
+        raft, candidate = self._world.settings.raft, trace.fields["candidate"]
+        rule_applies = raft.check_quorum or trace.event == "pre_vote"
+        if not rule_applies or candidate == node.id or (candidate, trace.term) in self.transfer_elections:
             return
         heard_at = node.server.check_quorum.leader_contact_at
-        life, answered_at = self._heard.get(node.id, (0, 0.0))
-        if life == node.life:
-            heard_at = max(heard_at, answered_at)
-        heard_s = node.clock.monotonic() - heard_at
-        if heard_s < raft.election_shortest_s:
+        incarnation, replied_at = self._last_leader_contact.get(node.id, (0, 0.0))
+        if incarnation == node.incarnation:
+            heard_at = max(heard_at, replied_at)
+        elapsed_s = node.clock.monotonic() - heard_at
+        if elapsed_s < raft.election_shortest_s:
             raise PropertyViolation(
                 "Voters stand by their leader",
-                f"n{node.id} would have n{candidate}, {heard_s:.3f} s after it heard its leader",
+                f"n{node.id} would have n{candidate}, {elapsed_s:.3f} s after it heard its leader",
             )
 
-    def _leads(self, node: "Node", term: int) -> None:
+    def _check_new_leader(self, node: "Node", term: int) -> None:
         """Check Election Safety (§5.2) and Leader Completeness (§5.4) for a newly elected leader."""
-        leader = (node.id, node.life)
+        leader = (node.id, node.incarnation)
         first = self.leaders.setdefault(term, leader)
         if first != leader:
             raise PropertyViolation(
                 "Election Safety", f"n{first[0]} and n{node.id} are elected in term {term}"
             )
-        self._is_elected(node, term)
+        self._check_vote_majority(node, term)
         log = node.server.log
-        runs = self.elected_with[term] = list(log.terms)
+        runs = self.logs_at_election[term] = list(log.terms)
         for index in range(log.first_index, self.commit_index + 1):
             entry_term, committed_in = self.committed.get(index, (0, term))
-            if committed_in < term and term_in(runs, index) != entry_term:
+            if committed_in < term and term_at_index(runs, index) != entry_term:
                 raise PropertyViolation(
                     "Leader Completeness", f"n{node.id} leads term {term} without {index}, which is committed"
                 )
 
-    def _is_elected(self, node: "Node", term: int) -> None:
+    def _check_vote_majority(self, node: "Node", term: int) -> None:
         """Check that a majority of the voters really voted for the new leader (§5.2)."""
         voters = self._world.voters(node)
-        votes = self._voted_before | self.told_vote
-        cast = [id for id in voters if id == node.id or votes.get((id, term)) == node.id]
-        if len(cast) <= len(voters) // 2:
+        votes = self._votes_before_rejoin | self.announced_votes
+        supporters = [id for id in voters if id == node.id or votes.get((id, term)) == node.id]
+        if len(supporters) <= len(voters) // 2:
             raise PropertyViolation(
                 "Elected by a majority",
-                f"n{node.id} leads term {term}, in which of {voters} only {cast} voted for it",
+                f"n{node.id} leads term {term}, in which of {voters} only {supporters} voted for it",
             )
 
-    def _counts_on(self, node: "Node", peer: int, match: int, term: int) -> None:
+    def _check_match_index(self, node: "Node", peer: int, match: int, term: int) -> None:
         """Check that a follower's disk has the entry at its matchIndex (§5.3), unless its term changed."""
         disk, log = self._world.nodes[peer].disk, node.server.log
-        own = log.term_at(match)
-        if disk.hard_state.term == term and match > log.base.index and not disk.holds(match, own):
+        entry_term = log.term_at(match)
+        if disk.hard_state.term == term and match > log.base.index and not disk.has_entry(match, entry_term):
             raise PropertyViolation(
                 "Acknowledged entries are durable",
-                f"n{node.id} takes n{peer} to hold {match} of term {own}, which its disk does not",
+                f"n{node.id} takes n{peer} to hold {match} of term {entry_term}, which its disk does not",
             )
 
-    def _commits(self, node: "Node", first: int, last: int, term: int) -> None:
+    def _check_commit(self, node: "Node", first: int, last: int, term: int) -> None:
         """Check that newly committed entries are on a majority of disks and in all later leaders' logs."""
         log = node.server.log
         for index in range(first, last + 1):
@@ -283,30 +289,30 @@ class Checks:
                     f"{index} is committed with term {entry_term} and with term {known}",
                 )
             self.committed[index] = (entry_term, min(committed_in, term))
-            self._later_leaders_have(index, entry_term, term)
+            self._check_later_leaders_have_entry(index, entry_term, term)
         self.commit_index = max(self.commit_index, last)
         # By Log Matching, a disk that has the last entry also has the earlier ones.
-        self._is_on_majority(node, last, log.term_at(last))
+        self._check_stored_on_majority(node, last, log.term_at(last))
 
-    def _is_on_majority(self, node: "Node", index: int, term: int) -> None:
+    def _check_stored_on_majority(self, node: "Node", index: int, term: int) -> None:
         voters = self._world.voters(node)
-        holders = [id for id in voters if self._world.nodes[id].disk.holds(index, term)]
+        holders = [id for id in voters if self._world.nodes[id].disk.has_entry(index, term)]
         if len(holders) <= len(voters) // 2:
             raise PropertyViolation(
                 "Committed entries are on a majority of disks",
                 f"n{node.id} calls {index} of term {term} committed, but it is on disk at {holders} of {voters} alone",
             )
 
-    def _later_leaders_have(self, index: int, entry_term: int, term: int) -> None:
-        for later, runs in self.elected_with.items():
-            if later > term and runs and index >= runs[0][0] and term_in(runs, index) != entry_term:
+    def _check_later_leaders_have_entry(self, index: int, entry_term: int, term: int) -> None:
+        for later, runs in self.logs_at_election.items():
+            if later > term and runs and index >= runs[0][0] and term_at_index(runs, index) != entry_term:
                 raise PropertyViolation(
                     "Leader Completeness", f"the leader of term {later} was elected without {index}"
                 )
 
     # Reads (§8)
 
-    def read(self, node: "Node", committed_before: int) -> None:
+    def on_read_served(self, node: "Node", committed_before: int) -> None:
         """Check that a read reflects everything committed before it was requested (§8, diss. §6.4)."""
         if node.machine.applied_index < committed_before:
             raise PropertyViolation(
@@ -316,7 +322,7 @@ class Checks:
 
     # Applied entries, and changes between iterations of the Ready loop
 
-    def applied(self, node: "Node", entry: Entry) -> None:
+    def on_entry_applied(self, node: "Node", entry: Entry) -> None:
         """Check that an applied entry is the same on all nodes (§5.4), committed, and on the local disk."""
         first = self.applied_entries.setdefault(entry.index, entry)
         if first is not entry and first != entry:
@@ -333,7 +339,7 @@ class Checks:
                 f"n{node.id} applies {entry.index}, which its disk does not have",
             )
 
-    def compacted(self, node: "Node", base: LogPosition) -> None:
+    def on_log_compacted(self, node: "Node", base: LogPosition) -> None:
         """Check that the effects of all compacted entries are synced to the queue's database (§7)."""
         if node.queue.synced_index < base.index:
             raise PropertyViolation(
@@ -341,7 +347,7 @@ class Checks:
                 f"n{node.id} forgets its log up to {base.index}, its queue is synced up to {node.queue.synced_index}",
             )
 
-    def installed(self, node: "Node", applied_before: int) -> None:
+    def on_snapshot_installed(self, node: "Node", applied_before: int) -> None:
         """Check that installing a snapshot has not decreased lastApplied (Figure 2, §7)."""
         if node.machine.applied_index < applied_before:
             raise PropertyViolation(
@@ -350,35 +356,41 @@ class Checks:
                 f"{node.machine.applied_index}",
             )
 
-    def settled(self, node: "Node") -> None:
+    def on_iteration_finished(self, node: "Node") -> None:
         """Check that the term and commitIndex never decrease and that a leader only appends (§5.1, §5.3)."""
         server = node.server
-        if node.id in self._other_log:
-            self._other_log.discard(node.id)
-            self._newest_configuration_counts(node)
+        if node.id in self._needs_configuration_check:
+            self._needs_configuration_check.discard(node.id)
+            self._check_latest_configuration(node)
         last = server.log.last
-        now = Seen(node.life, server.current_term, server.role, last, server.commit_index)
-        was = self._seen.get(node.id)
-        self._seen[node.id] = now
-        if now.term not in self.begun_terms:
+        current = ObservedState(node.incarnation, server.current_term, server.role, last, server.commit_index)
+        previous = self._observed_states.get(node.id)
+        self._observed_states[node.id] = current
+        if current.term not in self.terms_with_candidate:
             raise PropertyViolation(
-                "Somebody stands in each term", f"n{node.id} is in term {now.term}, in which nobody stood"
+                "Somebody stands in each term", f"n{node.id} is in term {current.term}, in which nobody stood"
             )
-        if was is None or was.life != now.life:
+        if previous is None or previous.incarnation != current.incarnation:
             return
-        if now.term < was.term:
-            raise PropertyViolation("Terms", f"n{node.id} goes back from term {was.term} to {now.term}")
-        if now.commit_index < was.commit_index:
+        if current.term < previous.term:
+            raise PropertyViolation(
+                "Terms", f"n{node.id} goes back from term {previous.term} to {current.term}"
+            )
+        if current.commit_index < previous.commit_index:
             raise PropertyViolation(
                 "Commit never goes back",
-                f"n{node.id} goes back from {was.commit_index} to {now.commit_index}",
+                f"n{node.id} goes back from {previous.commit_index} to {current.commit_index}",
             )
-        if now.role == was.role == "leader" and now.term == was.term and not server.log.matches(was.last):
-            raise PropertyViolation("Leader Append-Only", f"n{node.id} no longer has {was.last}")
+        if (
+            current.role == previous.role == "leader"
+            and current.term == previous.term
+            and not server.log.matches(previous.last)
+        ):
+            raise PropertyViolation("Leader Append-Only", f"n{node.id} no longer has {previous.last}")
 
-    def _newest_configuration_counts(self, node: "Node") -> None:
+    def _check_latest_configuration(self, node: "Node") -> None:
         """Check that a server uses the latest configuration in its log, committed or not (diss. §4.1)."""
-        index, newest = node.disk.history(self._world.first_configuration(node.id))[-1]
+        index, newest = node.disk.configuration_history(self._world.initial_configuration(node.id))[-1]
         if node.server.configuration != newest:
             raise PropertyViolation(
                 "The newest configuration counts",

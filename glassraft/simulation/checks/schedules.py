@@ -9,8 +9,8 @@ from typing import Any, Final
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.queue_model.model import QueueModel, Schedule
 
-CAUGHT_UP: Final = 100
-ON_TIME_MS: Final = 10_000
+MAX_CATCH_UP_FIRINGS: Final = 100
+MISFIRE_GRACE_MS: Final = 10_000
 """Maximum delay of a firing with `catch_up="none"` before it is skipped (docs/guarantees.md)."""
 
 
@@ -20,19 +20,21 @@ class ScheduleChecks:
     def __init__(self, model: QueueModel) -> None:
         self._model = model
 
-    def comes(self, index: int, command: Mapping[str, Any]) -> None:
+    def check_command(self, index: int, command: Mapping[str, Any]) -> None:
         """Check a command's schedule times before the command is applied for the first time."""
         now_ms, arguments = command["t"], command["a"]
         schedule = self._model.schedules.get(arguments.get("name", ""))
         if command["op"] == "SetSchedule":
-            is_right = arguments["due_ms"] == now_ms + arguments["every_ms"]
-        elif command["op"] == "FireSchedule" and schedule is not None and schedule.is_due(arguments):
+            is_correct = arguments["due_ms"] == now_ms + arguments["every_ms"]
+        elif command["op"] == "FireSchedule" and schedule is not None and schedule.matches_firing(arguments):
             times = (arguments["for_ms"], arguments["next_ms"])
-            is_right = schedule.due_ms <= now_ms and times == _expected_times(schedule, now_ms)
-            self._model.saw["schedules_caught_up"] += schedule.due_ms + schedule.options["every_ms"] <= now_ms
+            is_correct = schedule.due_ms <= now_ms and times == _expected_times(schedule, now_ms)
+            self._model.probe_counts["schedules_caught_up"] += (
+                schedule.due_ms + schedule.options["every_ms"] <= now_ms
+            )
         else:
             return
-        if not is_right:
+        if not is_correct:
             raise PropertyViolation(
                 "A schedule keeps its times", f"{index} is {command}; the schedule is {schedule}"
             )
@@ -43,7 +45,7 @@ def _expected_times(schedule: Schedule, now_ms: int) -> tuple[int | None, int]:
     due_ms, every_ms, catch_up = schedule.due_ms, schedule.options["every_ms"], schedule.options["catch_up"]
     latest_ms = due_ms + (now_ms - due_ms) // every_ms * every_ms
     if catch_up == "all":
-        first_ms = max(due_ms, latest_ms - (CAUGHT_UP - 1) * every_ms)
+        first_ms = max(due_ms, latest_ms - (MAX_CATCH_UP_FIRINGS - 1) * every_ms)
         return first_ms, first_ms + every_ms
-    is_missed = catch_up == "none" and now_ms - latest_ms > ON_TIME_MS
+    is_missed = catch_up == "none" and now_ms - latest_ms > MISFIRE_GRACE_MS
     return None if is_missed else latest_ms, latest_ms + every_ms

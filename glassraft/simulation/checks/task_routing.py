@@ -8,42 +8,44 @@ from glassraft.simulation.checks.raft_invariants import PropertyViolation
 from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.model import QueueModel
 
-STARVES_S: Final = 1.5
+STARVATION_TIMEOUT_S: Final = 1.5
 """Maximum number of seconds, without faults or limits, that a ready job may be withheld from a worker."""
 
 
-class TaskChecks:
+class TaskRoutingChecks:
     """Checks of job routing for the workers that have declared which tasks they support."""
 
-    def __init__(self, model: QueueModel, known: Mapping[str, frozenset[str]]) -> None:
+    def __init__(self, model: QueueModel, tasks_by_worker: Mapping[str, frozenset[str]]) -> None:
         self._model = model
-        self._known = known
+        self._tasks_by_worker = tasks_by_worker
         self.ready_at_s: dict[int, float] = {}
         """Simulated time at which each job last became ready."""
 
-    def taken(self, index: int, worker: str, started: Collection[Job]) -> None:
+    def on_jobs_claimed(self, index: int, worker: str, claimed: Collection[Job]) -> None:
         """Check that the worker supports the task of every job that it has claimed."""
-        known = self._known.get(worker)
-        strange = [job for job in started if known is not None and job.task not in known]
-        if strange:
+        tasks = self._tasks_by_worker.get(worker)
+        unsupported = [job for job in claimed if tasks is not None and job.task not in tasks]
+        if unsupported:
             raise PropertyViolation(
                 "A job goes to who knows its task",
-                f"{index} gives {strange[0].name} to {worker}, which knows {known}",
+                f"{index} gives {unsupported[0].name} to {worker}, which knows {tasks}",
             )
 
-    def found_nothing(self, worker: str, queues: Collection[str], at_s: float, calm_since_s: float) -> None:
+    def on_empty_take(self, worker: str, queues: Collection[str], at_s: float, healed_at_s: float) -> None:
         """Check that an empty long poll did not miss a long-ready job. Queues with settings are exempt."""
-        known = self._known.get(worker)
-        if known is None:
+        tasks = self._tasks_by_worker.get(worker)
+        if tasks is None:
             return
-        before_s = at_s - STARVES_S
-        free = set(queues) - self._model.limits.queues
+        cutoff_s = at_s - STARVATION_TIMEOUT_S
+        unlimited_queues = set(queues) - self._model.limits.configured_queues
         waiting = [
-            job for job in self._model.jobs.values() if job.state == states.READY and job.queue in free
+            job
+            for job in self._model.jobs.values()
+            if job.state == states.READY and job.queue in unlimited_queues
         ]
-        self._model.saw["left_to_others"] += any(job.task not in known for job in waiting)
+        self._model.probe_counts["left_to_others"] += any(job.task not in tasks for job in waiting)
         for job in waiting:
-            if job.task in known and max(self.ready_at_s[job.number], calm_since_s) < before_s:
+            if job.task in tasks and max(self.ready_at_s[job.number], healed_at_s) < cutoff_s:
                 raise PropertyViolation(
                     "No job starves beside a worker that knows its task",
                     f"{worker} is told at {at_s:.3f} s that there is none, and {job.name} is ready",

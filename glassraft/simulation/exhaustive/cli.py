@@ -15,147 +15,157 @@ from collections.abc import Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import Final
 
-from glassraft.simulation.exhaustive.cluster import Bounds
-from glassraft.simulation.exhaustive.history import FIGURE_3
+from glassraft.simulation.exhaustive.cluster import SearchBounds
+from glassraft.simulation.exhaustive.history import FIGURE_3_PROPERTIES
 from glassraft.simulation.exhaustive.macro_steps import Move
-from glassraft.simulation.exhaustive.report import result_text, told
-from glassraft.simulation.exhaustive.search import MOST_STATES, Result, search
-from glassraft.simulation.exhaustive.shard import Plan
-from glassraft.simulation.mutants.raft import ZOO
-from glassraft.simulation.scenario.differential import Heading, shortened, written
-from glassraft.util.argparse_types import at_least
-from glassraft.util.paths import PROGRAMS
+from glassraft.simulation.exhaustive.report import describe_action, format_result
+from glassraft.simulation.exhaustive.search import DEFAULT_MAX_STATES, SearchResult, search
+from glassraft.simulation.exhaustive.shard import SearchPlan
+from glassraft.simulation.mutants.raft import MUTANTS
+from glassraft.simulation.scenario.differential import RuleHeader, minimise_script, strip_output
+from glassraft.util.argparse_types import int_at_least
+from glassraft.util.paths import SCRIPTS_DIR
 
-MOST_NODES: Final = 6
+MAX_NODES: Final = 6
 
 
 def add_options(parser: argparse.ArgumentParser) -> None:
     """Add the arguments for `--exhaustive` and `--shortest` to the simulator's parser."""
     group = parser.add_argument_group("all states of a small cluster")
     group.add_argument("--exhaustive", action="store_true", help="visit every state within these bounds")
-    group.add_argument("--shortest", choices=list(ZOO), metavar="RULE", help="its shortest run that matters")
-    usual = Bounds()
+    group.add_argument(
+        "--shortest", choices=list(MUTANTS), metavar="RULE", help="its shortest run that matters"
+    )
+    defaults = SearchBounds()
     group.add_argument(
         "--nodes",
         type=int,
-        choices=range(1, MOST_NODES + 1),
-        default=usual.nodes,
+        choices=range(1, MAX_NODES + 1),
+        default=defaults.nodes,
         metavar="N",
-        help=f"servers, {MOST_NODES} at most: those that are alike are tried in every order (default {usual.nodes})",
+        help=f"servers, {MAX_NODES} at most: those that are alike are tried in every order (default {defaults.nodes})",
     )
-    for name, least, most, of in (
-        ("terms", 1, usual.terms, "terms in a run"),
-        ("entries", 0, usual.entries, "commands of clients"),
-        ("crashes", 0, usual.crashes, "processes that end and begin again"),
-        ("late", 0, usual.late, "messages that come late, or twice"),
+    for name, minimum, default, description in (
+        ("terms", 1, defaults.terms, "terms in a run"),
+        ("entries", 0, defaults.entries, "commands of clients"),
+        ("crashes", 0, defaults.crashes, "processes that end and begin again"),
+        ("late", 0, defaults.late_messages, "messages that come late, or twice"),
     ):
         group.add_argument(
-            f"--{name}", type=at_least(least), default=most, metavar="N", help=f"{of} (default {most})"
+            f"--{name}",
+            type=int_at_least(minimum),
+            default=default,
+            metavar="N",
+            help=f"{description} (default {default})",
         )
     group.add_argument(
         "--by-messages", action="store_true", help="one message a step, in any order, not a whole move"
     )
     group.add_argument(
         "--most-states",
-        type=at_least(1),
-        default=MOST_STATES,
+        type=int_at_least(1),
+        default=DEFAULT_MAX_STATES,
         metavar="N",
-        help=f"stop once so many are known (default {MOST_STATES:,})",
+        help=f"stop once so many are known (default {DEFAULT_MAX_STATES:,})",
     )
 
 
-def tell_exhaustive(options: argparse.Namespace) -> int:
+def run_exhaustive_search(options: argparse.Namespace) -> int:
     """Run `--exhaustive` and return the exit status: 1 for a violation, 3 if the search stopped early, else 0."""
-    bounds = Bounds(options.nodes, options.terms, options.entries, options.crashes, options.late)
+    bounds = SearchBounds(options.nodes, options.terms, options.entries, options.crashes, options.late)
     result = search(
-        Plan(bounds, options.broken or "", options.by_messages), options.jobs, options.most_states
+        SearchPlan(bounds, options.broken or "", options.by_messages), options.jobs, options.most_states
     )
-    print(result_text(result))
-    if result.broken:
+    print(format_result(result))
+    if result.violation:
         return 1
     return 0 if result.is_complete else 3
 
 
-def tell_shortest(rule: str, jobs: int) -> int:
+def print_shortest_counterexample(rule: str, jobs: int) -> int:
     """Print the shortest known counterexample for a broken rule as a scenario script."""
-    if rule in SEARCHED:
-        result = shortest(rule, jobs)
-        print(result_text(result))
-        if result.run:
-            print(f"\n{script(rule, result.plan.bounds, result.run)}")
+    if rule in BOUNDS_BY_BROKEN_RULE:
+        result = find_shortest_counterexample(rule, jobs)
+        print(format_result(result))
+        if result.counterexample:
+            print(f"\n{counterexample_to_script(rule, result.plan.bounds, result.counterexample)}")
         return 0
-    text = written(lesson(rule).read_text(encoding="utf-8"))
+    text = strip_output(rule_lesson_path(rule).read_text(encoding="utf-8"))
     print(
         "No search can reach this rule. This is the shortest run that was found, without what it does not need:\n"
     )
-    print(shortened(text, Heading.of(text).breaks))
+    print(minimise_script(text, RuleHeader.parse(text).violated_property))
     return 0
 
 
-def script(rule: str, bounds: Bounds, run: Sequence[Move]) -> str:
+def counterexample_to_script(rule: str, bounds: SearchBounds, run: Sequence[Move]) -> str:
     """Convert a counterexample to a scenario script, with a comment before each move."""
-    batch = f" batch={bounds.batch}" if bounds.batch != Bounds().batch else ""
+    batch = f" batch={bounds.batch_entries}" if bounds.batch_entries != SearchBounds().batch_entries else ""
     lines = [f"cluster {bounds.nodes} broken={rule}{batch}", "quiet", "hold * -> *"]
     for move in run:
-        lines += ["", f"# {told(move)}.", *_lines(move)]
+        lines += ["", f"# {describe_action(move)}.", *_move_to_commands(move)]
     return "\n".join([*lines, "logs"])
 
 
-def _lines(move: Move) -> Iterator[str]:
+def _move_to_commands(move: Move) -> Iterator[str]:
     node = f"n{move.node}"
-    if move.does == "crash":
+    if move.kind == "crash":
         yield from (f"crash {node}", f"restart {node}")
         return
-    if move.does == "late" and move.message is not None:
+    if move.kind == "late" and move.message is not None:
         yield f"release n{move.message.sender} -> {node} {type(move.message).__name__}"
-        if move.answers:
+        if move.responders:
             yield f"release {node} -> n{move.message.sender}"
         return
-    if move.ends:
-        yield f"crash n{move.ends} before {'save' if move.ends != move.node else 'save 2'}"
-    yield f"propose {node} x" if move.does == "propose" else f"{move.does.removeprefix('empty ')} {node}"
-    yield from (f"release {node} -> n{peer}" for peer in move.reaches)
-    yield from (f"release n{peer} -> {node}" for peer in move.answers)
-    if move.ends:
-        yield f"restart n{move.ends}"
+    if move.crashed_node:
+        yield f"crash n{move.crashed_node} before {'save' if move.crashed_node != move.node else 'save 2'}"
+    yield f"propose {node} x" if move.kind == "propose" else f"{move.kind.removeprefix('empty ')} {node}"
+    yield from (f"release {node} -> n{peer}" for peer in move.recipients)
+    yield from (f"release n{peer} -> {node}" for peer in move.responders)
+    if move.crashed_node:
+        yield f"restart n{move.crashed_node}"
     if move.message is None:
         yield "drop"
         return
-    kept = move.message
-    yield f"# All are lost but: {type(kept).__name__} from n{kept.sender} to n{kept.receiver}."
+    delayed = move.message
+    yield f"# All are lost but: {type(delayed).__name__} from n{delayed.sender} to n{delayed.receiver}."
 
 
-FOLDER: Final = PROGRAMS / "lessons" / "rules"
+RULE_LESSONS_DIR: Final = SCRIPTS_DIR / "lessons" / "rules"
 
-THREE: Final = Bounds(nodes=3, terms=5, entries=3, crashes=3, late=2, midway=False)
-FIVE: Final = Bounds(nodes=5, terms=3, entries=2, crashes=2, late=1, midway=False)
+THREE_NODE_BOUNDS: Final = SearchBounds(
+    nodes=3, terms=5, entries=3, crashes=3, late_messages=2, crash_mid_move=False
+)
+FIVE_NODE_BOUNDS: Final = SearchBounds(
+    nodes=5, terms=3, entries=2, crashes=2, late_messages=1, crash_mid_move=False
+)
 
-SEARCHED: Final[Mapping[str, Bounds]] = {
-    "stale-terms-accepted": THREE,
-    "newer-terms-ignored": Bounds(nodes=3, terms=3, entries=1, crashes=1, midway=False),
-    "term-forgotten-at-a-crash": THREE,
-    "votes-twice": THREE,
-    "vote-forgotten-at-a-crash": THREE,
-    "own-vote-not-saved": THREE._replace(midway=True),
-    "vote-cleared-in-the-same-term": THREE,
-    "old-votes-count": THREE,
-    "votes-counted-twice": FIVE,
-    "campaigns-in-the-same-term": THREE,
-    "half-is-a-majority": THREE._replace(nodes=4),
-    "no-log-check-on-votes": THREE,
-    "longer-log-wins": THREE,
-    "previous-entry-not-checked": THREE,
-    "conflicts-kept": THREE,
-    "every-append-truncates": Bounds(nodes=3, terms=3, entries=1, crashes=0, late=1),
-    "leader-gives-way": THREE,
-    "committed-by-one-more": FIVE,
-    "older-terms-committed-by-counting": Bounds(
-        nodes=3, terms=5, entries=1, crashes=1, batch=1, midway=False
+BOUNDS_BY_BROKEN_RULE: Final[Mapping[str, SearchBounds]] = {
+    "stale-terms-accepted": THREE_NODE_BOUNDS,
+    "newer-terms-ignored": SearchBounds(nodes=3, terms=3, entries=1, crashes=1, crash_mid_move=False),
+    "term-forgotten-at-a-crash": THREE_NODE_BOUNDS,
+    "votes-twice": THREE_NODE_BOUNDS,
+    "vote-forgotten-at-a-crash": THREE_NODE_BOUNDS,
+    "own-vote-not-saved": THREE_NODE_BOUNDS._replace(crash_mid_move=True),
+    "vote-cleared-in-the-same-term": THREE_NODE_BOUNDS,
+    "old-votes-count": THREE_NODE_BOUNDS,
+    "votes-counted-twice": FIVE_NODE_BOUNDS,
+    "campaigns-in-the-same-term": THREE_NODE_BOUNDS,
+    "half-is-a-majority": THREE_NODE_BOUNDS._replace(nodes=4),
+    "no-log-check-on-votes": THREE_NODE_BOUNDS,
+    "longer-log-wins": THREE_NODE_BOUNDS,
+    "previous-entry-not-checked": THREE_NODE_BOUNDS,
+    "conflicts-kept": THREE_NODE_BOUNDS,
+    "every-append-truncates": SearchBounds(nodes=3, terms=3, entries=1, crashes=0, late_messages=1),
+    "leader-gives-way": THREE_NODE_BOUNDS,
+    "committed-by-one-more": FIVE_NODE_BOUNDS,
+    "older-terms-committed-by-counting": SearchBounds(
+        nodes=3, terms=5, entries=1, crashes=1, batch_entries=1, crash_mid_move=False
     ),
-    "commits-beyond-what-was-checked": THREE,
-    "applies-before-commit": THREE,
-    "answers-before-saving": THREE._replace(midway=True),
-    "tail-lost-at-a-crash": THREE,
+    "commits-beyond-what-was-checked": THREE_NODE_BOUNDS,
+    "applies-before-commit": THREE_NODE_BOUNDS,
+    "answers-before-saving": THREE_NODE_BOUNDS._replace(crash_mid_move=True),
+    "tail-lost-at-a-crash": THREE_NODE_BOUNDS,
 }
 """Search bounds within which each broken rule has a counterexample.
 
@@ -164,11 +174,11 @@ cluster size, given that crashes happen between moves.
 """
 
 
-def shortest(rule: str, jobs: int = 1) -> Result:
+def find_shortest_counterexample(rule: str, jobs: int = 1) -> SearchResult:
     """Search for the shortest run in which a broken rule violates a property of Figure 3."""
-    return search(Plan(SEARCHED[rule], rule, watched=FIGURE_3), jobs)
+    return search(SearchPlan(BOUNDS_BY_BROKEN_RULE[rule], rule, checked_properties=FIGURE_3_PROPERTIES), jobs)
 
 
-def lesson(rule: str) -> Path:
+def rule_lesson_path(rule: str) -> Path:
     """Return the path of the lesson script that demonstrates a broken rule."""
-    return FOLDER / f"{rule}.txt"
+    return RULE_LESSONS_DIR / f"{rule}.txt"

@@ -5,17 +5,17 @@ from dataclasses import replace
 from typing import Generic, NamedTuple, TypeVar
 
 from glassraft.raft.messages import Message
-from glassraft.simulation.exhaustive.history import History, Past, Servers, State
-from glassraft.simulation.exhaustive.interning import Ask, Numbers
-from glassraft.simulation.exhaustive.message_set import Mail
-from glassraft.simulation.exhaustive.server_state import Frozen, Kind
-from glassraft.simulation.exhaustive.symmetry import Look, Names
-from glassraft.simulation.exhaustive.transitions import Steps
-from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
-from glassraft.simulation.world.components import REAL, Components
+from glassraft.simulation.exhaustive.history import ModelState, RunHistory, SafetyChecker, ServerStateIds
+from glassraft.simulation.exhaustive.interning import InternTable, RemoteInternTable
+from glassraft.simulation.exhaustive.message_set import MessagePruner
+from glassraft.simulation.exhaustive.server_state import FrozenServer, ServerConfig
+from glassraft.simulation.exhaustive.symmetry import ServerSignature, SymmetryReducer
+from glassraft.simulation.exhaustive.transitions import TransitionCache
+from glassraft.simulation.scenario.commands.cluster import BASIC_RAFT_SETTINGS
+from glassraft.simulation.world.components import REAL_COMPONENTS, Components
 
 
-class Bounds(NamedTuple):
+class SearchBounds(NamedTuple):
     """Limits on the size of the cluster and on the number of events in a model-checked run."""
 
     nodes: int = 3
@@ -23,34 +23,34 @@ class Bounds(NamedTuple):
     entries: int = 1
     """Maximum number of client commands in a run, not counting the no-op entries of leaders."""
     crashes: int = 1
-    late: int = 0
+    late_messages: int = 0
     """Maximum number of delayed or duplicated messages. Applies only to a search by moves."""
-    batch: int = AS_PRINTED.batch_entries
+    batch_entries: int = BASIC_RAFT_SETTINGS.batch_entries
     """Maximum number of entries per AppendEntries message."""
-    midway: bool = True
+    crash_mid_move: bool = True
     """Whether a server may also crash in the middle of a move, before it has persisted its changes."""
 
 
-What = TypeVar("What")
+ActionT = TypeVar("ActionT")
 
 
-class Next(NamedTuple, Generic[What]):
+class Successor(NamedTuple, Generic[ActionT]):
     """An action, the cluster state that it leads to, and the name of the property that it violates, or ""."""
 
-    what: What
-    state: State
-    broken: str
+    action: ActionT
+    state: ModelState
+    violation: str
 
 
-class Cluster:
+class ClusterModel:
     """The model checker's view of a cluster of correct servers or of mutants."""
 
     def __init__(
         self,
-        bounds: Bounds,
-        parts: Components,
-        watched: Collection[str],
-        ask: Sequence[Ask | None] = (None,) * 4,
+        bounds: SearchBounds,
+        components: Components,
+        checked_properties: Collection[str],
+        remote_tables: Sequence[RemoteInternTable | None] = (None,) * 4,
     ) -> None:
         """Create the intern tables and caches.
 
@@ -59,42 +59,54 @@ class Cluster:
         """
         self.bounds = bounds
         self.members = tuple(range(1, bounds.nodes + 1))
-        self.rules_are_kept = parts is REAL
-        self.servers: Numbers[Frozen] = Numbers(ask[0])
-        self.said: Numbers[Message] = Numbers(ask[1])
-        self.pasts: Numbers[Past] = Numbers(ask[2])
-        looks: Numbers[Look] = Numbers(ask[3])
-        kind = Kind(self.members, parts, replace(AS_PRINTED, batch_entries=bounds.batch))
-        self.steps = Steps(kind, self.servers, self.said, watched)
-        self.history = History(self.servers, self.pasts, watched, rules_are_kept=self.rules_are_kept)
-        self.names = Names(self.servers, self.said, self.pasts, looks)
-        self.tables = self.servers, self.said, self.pasts, looks
+        self.is_unmutated = components is REAL_COMPONENTS
+        self.servers: InternTable[FrozenServer] = InternTable(remote_tables[0])
+        self.messages: InternTable[Message] = InternTable(remote_tables[1])
+        self.histories: InternTable[RunHistory] = InternTable(remote_tables[2])
+        signatures: InternTable[ServerSignature] = InternTable(remote_tables[3])
+        config = ServerConfig(
+            self.members, components, replace(BASIC_RAFT_SETTINGS, batch_entries=bounds.batch_entries)
+        )
+        self.transitions = TransitionCache(config, self.servers, self.messages, checked_properties)
+        self.checker = SafetyChecker(
+            self.servers, self.histories, checked_properties, is_unmutated=self.is_unmutated
+        )
+        self.symmetry = SymmetryReducer(self.servers, self.messages, self.histories, signatures)
+        self.intern_tables = self.servers, self.messages, self.histories, signatures
         """All intern tables, in the order by which shard processes refer to them."""
-        self._mail = Mail(self.servers, self.said, rules_are_kept=self.rules_are_kept)
+        self._pruner = MessagePruner(self.servers, self.messages, is_unmutated=self.is_unmutated)
 
     @property
-    def first(self) -> State:
+    def initial_state(self) -> ModelState:
         """The cluster state in which every server is a follower in term 0 with an empty log."""
-        servers = (self.servers.of(Frozen(id)) for id in self.members)
-        return (*servers, self.pasts.of(Past()), 0)
+        servers = (self.servers.intern(FrozenServer(id)) for id in self.members)
+        return (*servers, self.histories.intern(RunHistory()), 0)
 
-    def hear(self, server: int, past: int, events: Iterable[int]) -> tuple[int, int, str]:
+    def apply_events(self, server: int, history: int, events: Iterable[int]) -> tuple[int, int, str]:
         """Apply events to one server, and return the new server ID, the new history ID and any violation.
 
         The history is updated after each event, so even a momentary leader is recorded.
         """
-        broken = ""
+        violation = ""
         for event in events:
-            step = self.steps.take(server, event)
-            server = step.server
-            past, found = self.history.met(past, server if step.was is None else step.was)
-            broken = broken or step.broken or found
-        return server, past, broken
+            transition = self.transitions.apply(server, event)
+            server = transition.server
+            history, new_violation = self.checker.check_server(
+                history, server if transition.server_before_crash is None else transition.server_before_crash
+            )
+            violation = violation or transition.violation or new_violation
+        return server, history, violation
 
-    def resolve(
-        self, what: What, servers: Servers, past: int, mail: int, broken: str, changed: Iterable[int]
-    ) -> Next[What]:
+    def make_successor(
+        self,
+        action: ActionT,
+        servers: ServerStateIds,
+        history: int,
+        in_flight: int,
+        violation: str,
+        changed: Iterable[int],
+    ) -> Successor[ActionT]:
         """Check the servers at the `changed` positions, prune obsolete messages and return the successor."""
-        past, found = self.history.settled(past, servers, changed)
-        mail = self._mail.left(mail, servers)
-        return Next(what, (*servers, past, mail), broken or found)
+        history, new_violation = self.checker.check_cluster(history, servers, changed)
+        in_flight = self._pruner.prune(in_flight, servers)
+        return Successor(action, (*servers, history, in_flight), violation or new_violation)

@@ -10,10 +10,10 @@ from itertools import combinations
 from typing import Final, NamedTuple
 
 from glassraft.raft.messages import Entry
-from glassraft.simulation.exhaustive.interning import Numbers
-from glassraft.simulation.exhaustive.server_state import Frozen
+from glassraft.simulation.exhaustive.interning import InternTable
+from glassraft.simulation.exhaustive.server_state import FrozenServer
 
-FIGURE_3: Final = (
+FIGURE_3_PROPERTIES: Final = (
     "Election Safety",
     "Leader Append-Only",
     "Log Matching",
@@ -22,8 +22,8 @@ FIGURE_3: Final = (
 )
 """Names of the five safety properties in Figure 3 of the Raft paper."""
 
-PROPERTIES: Final = (
-    *FIGURE_3,
+ALL_PROPERTIES: Final = (
+    *FIGURE_3_PROPERTIES,
     "Terms",
     "One vote a term",
     "Votes are durable",
@@ -33,14 +33,14 @@ PROPERTIES: Final = (
 """Names of all properties that the model checker checks: those of Figure 3 and the invariants they rely on."""
 
 
-Servers = tuple[int, ...]
+ServerStateIds = tuple[int, ...]
 """The interned state of each server in a cluster, indexed by node ID minus one."""
 
-State = tuple[int, ...]
+ModelState = tuple[int, ...]
 """A cluster state: the interned servers, then the interned history, then the bit set of messages in flight."""
 
 
-class Past(NamedTuple):
+class RunHistory(NamedTuple):
     """Facts that no later state may contradict, and counters for how much of the search bounds a run has used."""
 
     leaders: tuple[tuple[int, int], ...] = ()
@@ -50,101 +50,103 @@ class Past(NamedTuple):
     applied: tuple[Entry, ...] = ()
     proposals: int = 0
     crashes: int = 0
-    late: int = 0
+    late_messages: int = 0
     """Number of messages that the run has delayed or duplicated so far."""
 
 
-class Facts(NamedTuple):
+class ServerSummary(NamedTuple):
     """The cached term and log of a server state, which the checks need for every cluster state."""
 
     term: int
-    log: int
+    log_id: int
     """Interned ID of the server's log."""
 
 
-class History:
+class SafetyChecker:
     """Checks servers against the history and against each other, and caches every result."""
 
     def __init__(
         self,
-        servers: Numbers[Frozen],
-        pasts: Numbers[Past],
-        watched: Collection[str],
+        servers: InternTable[FrozenServer],
+        histories: InternTable[RunHistory],
+        checked_properties: Collection[str],
         *,
-        rules_are_kept: bool,
+        is_unmutated: bool,
     ) -> None:
-        self._rules_are_kept = rules_are_kept
+        self._is_unmutated = is_unmutated
         self._servers = servers
-        self._pasts = pasts
-        self._watched = watched
-        self._met: dict[tuple[int, int], tuple[int, str]] = {}
-        self._facts: dict[int, Facts] = {}
-        self._logs: Numbers[tuple[Entry, ...]] = Numbers()
-        self._committed: dict[int, int] = {}
+        self._histories = histories
+        self._checked_properties = checked_properties
+        self._server_check_cache: dict[tuple[int, int], tuple[int, str]] = {}
+        self._summaries: dict[int, ServerSummary] = {}
+        self._logs: InternTable[tuple[Entry, ...]] = InternTable()
+        self._committed_log_ids: dict[int, int] = {}
         """ID in the log table of each history's committed entries, by history ID."""
-        self._compared: dict[tuple[int, tuple[int, ...]], str] = {}
+        self._log_check_cache: dict[tuple[int, tuple[int, ...]], str] = {}
 
-    def met(self, past: int, server: int) -> tuple[int, str]:
+    def check_server(self, history: int, server: int) -> tuple[int, str]:
         """Add a server's state to a history. Return the new history ID and the violated property, or ""."""
-        known = self._met.get((past, server))
-        if known is None:
-            after, broken = _meet(self._pasts[past], self._servers[server])
-            seen = next((name for name in broken if name in self._watched), "")
-            known = self._met[past, server] = self._pasts.of(after), seen
-        return known
+        cached = self._server_check_cache.get((history, server))
+        if cached is None:
+            after, violations = _extend_history(self._histories[history], self._servers[server])
+            violation = next((name for name in violations if name in self._checked_properties), "")
+            cached = self._server_check_cache[history, server] = self._histories.intern(after), violation
+        return cached
 
-    def settled(self, past: int, servers: Servers, changed: Iterable[int]) -> tuple[int, str]:
+    def check_cluster(self, history: int, servers: ServerStateIds, changed: Iterable[int]) -> tuple[int, str]:
         """Check all servers after a move. Return the new history ID and the violated property, or "".
 
         `changed` holds the positions in `servers` that the move affected.
         """
-        before, broken = past, ""
-        for place in changed:
-            past, found = self.met(past, servers[place])
-            broken = broken or found
-        if past != before:  # Another server may lack an entry that has just been committed.
+        before, violation = history, ""
+        for position in changed:
+            history, new_violation = self.check_server(history, servers[position])
+            violation = violation or new_violation
+        if history != before:  # Another server may lack an entry that has just been committed.
             for server in servers:
-                past, found = self.met(past, server)
-                broken = broken or found
-        facts = [self._facts.get(server) or self._look_at(server) for server in servers]
-        leaders = self._pasts[past].leaders
-        if leaders and self._rules_are_kept and all(leaders[0][0] < fact.term for fact in facts):
-            past = self._without_what_is_over(past, min(fact.term for fact in facts))
-        return past, broken or self._compare(past, tuple([fact.log for fact in facts]))
+                history, new_violation = self.check_server(history, server)
+                violation = violation or new_violation
+        summaries = [self._summaries.get(server) or self._summarise_server(server) for server in servers]
+        leaders = self._histories[history].leaders
+        if leaders and self._is_unmutated and all(leaders[0][0] < summary.term for summary in summaries):
+            history = self._drop_old_leaders(history, min(summary.term for summary in summaries))
+        return history, violation or self._check_logs(
+            history, tuple([summary.log_id for summary in summaries])
+        )
 
-    def _look_at(self, number: int) -> Facts:
+    def _summarise_server(self, number: int) -> ServerSummary:
         server = self._servers[number]
-        facts = self._facts[number] = Facts(server.term, self._logs.of(server.log))
-        return facts
+        summary = self._summaries[number] = ServerSummary(server.term, self._logs.intern(server.log))
+        return summary
 
-    def _without_what_is_over(self, past: int, lowest: int) -> int:
+    def _drop_old_leaders(self, history: int, lowest: int) -> int:
         """Drop the leaders of terms below `lowest`. Terms only increase, so those terms cannot get another leader."""
-        leaders = tuple(leader for leader in self._pasts[past].leaders if leader[0] >= lowest)
-        return self._pasts.of(self._pasts[past]._replace(leaders=leaders))
+        leaders = tuple(leader for leader in self._histories[history].leaders if leader[0] >= lowest)
+        return self._histories.intern(self._histories[history]._replace(leaders=leaders))
 
-    def _compare(self, past: int, logs: tuple[int, ...]) -> str:
+    def _check_logs(self, history: int, logs: tuple[int, ...]) -> str:
         """Compare the logs with each other and with the committed entries. Return the violated property, or ""."""
-        committed = self._committed.get(past)
+        committed = self._committed_log_ids.get(history)
         if committed is None:
-            entries = tuple(entry for entry, _ in self._pasts[past].committed)
-            committed = self._committed[past] = self._logs.of(entries)
-        broken = self._compared.get((committed, logs))
-        if broken is None:
-            found = _contradictions(self._logs[committed], [self._logs[log] for log in logs])
-            broken = next((name for name in found if name in self._watched), "")
-            self._compared[committed, logs] = broken
-        return broken
+            entries = tuple(entry for entry, _ in self._histories[history].committed)
+            committed = self._committed_log_ids[history] = self._logs.intern(entries)
+        violation = self._log_check_cache.get((committed, logs))
+        if violation is None:
+            violations = _find_log_violations(self._logs[committed], [self._logs[log] for log in logs])
+            violation = next((name for name in violations if name in self._checked_properties), "")
+            self._log_check_cache[committed, logs] = violation
+        return violation
 
 
-def _contradictions(committed: Sequence[Entry], logs: Sequence[Sequence[Entry]]) -> Iterator[str]:
+def _find_log_violations(committed: Sequence[Entry], logs: Sequence[Sequence[Entry]]) -> Iterator[str]:
     """Yield the violated log properties: Log Matching (§5.3), and a majority holding the last committed entry."""
-    if not all(_do_match(one, other) for one, other in combinations(logs, 2)):
+    if not all(_satisfy_log_matching(one, other) for one, other in combinations(logs, 2)):
         yield "Log Matching"
     if committed and 2 * sum(committed[-1] in log for log in logs) <= len(logs):
         yield "Committed entries are on a majority of disks"
 
 
-def _do_match(one: Sequence[Entry], other: Sequence[Entry]) -> bool:
+def _satisfy_log_matching(one: Sequence[Entry], other: Sequence[Entry]) -> bool:
     """Return True if two logs are identical up to the last index at which their terms agree (Log Matching)."""
     for length in range(min(len(one), len(other)), 0, -1):
         if one[length - 1].term == other[length - 1].term:
@@ -152,26 +154,31 @@ def _do_match(one: Sequence[Entry], other: Sequence[Entry]) -> bool:
     return True
 
 
-def _meet(past: Past, server: Frozen) -> tuple[Past, list[str]]:
+def _extend_history(history: RunHistory, server: FrozenServer) -> tuple[RunHistory, list[str]]:
     """Return the history extended with a server's state, and all properties that the server violates."""
-    broken = []
+    violations = []
     if server.role == "leader":
-        leaders = dict(past.leaders)
+        leaders = dict(history.leaders)
         if leaders.setdefault(server.term, server.id) != server.id:
-            broken.append("Election Safety")
-        past = past._replace(leaders=tuple(sorted(leaders.items())))
-    length = min(server.applied, len(past.applied))
-    if server.log[:length] != past.applied[:length]:
-        broken.append("State Machine Safety")
+            violations.append("Election Safety")
+        history = history._replace(leaders=tuple(sorted(leaders.items())))
+    length = min(server.applied, len(history.applied))
+    if server.log[:length] != history.applied[:length]:
+        violations.append("State Machine Safety")
     else:
-        past = past._replace(applied=max(past.applied, server.log[: server.applied], key=len))
-    if any(_lacks(server, entry, committed_in) for entry, committed_in in past.committed):
-        broken.append("Leader Completeness")
-    new = server.log[len(past.committed) : server.commit_index]
-    return past._replace(committed=past.committed + tuple((entry, server.term) for entry in new)), broken
+        history = history._replace(applied=max(history.applied, server.log[: server.applied], key=len))
+    if any(
+        _violates_leader_completeness(server, entry, committed_in)
+        for entry, committed_in in history.committed
+    ):
+        violations.append("Leader Completeness")
+    new = server.log[len(history.committed) : server.commit_index]
+    return history._replace(
+        committed=history.committed + tuple((entry, server.term) for entry in new)
+    ), violations
 
 
-def _lacks(server: Frozen, entry: Entry, committed_in: int) -> bool:
+def _violates_leader_completeness(server: FrozenServer, entry: Entry, committed_in: int) -> bool:
     """Return True if the server shows that the leader of a later term lacked a committed entry (§5.4).
 
     That is the case if the server lacks the entry, and either is that leader or has one of its entries.

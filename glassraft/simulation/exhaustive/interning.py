@@ -2,40 +2,40 @@
 
 from typing import Any, Generic, Protocol, TypeVar
 
-Thing = TypeVar("Thing")
+T = TypeVar("T")
 
 
-class Ask(Protocol):
+class RemoteInternTable(Protocol):
     """An intern table that is owned by another process."""
 
-    def number(self, thing: Any) -> int:
+    def intern(self, value: Any) -> int:
         """Return the ID of a value, assigning a new ID if necessary."""
 
-    def thing(self, number: int) -> Any:
+    def lookup(self, value_id: int) -> Any:
         """Return the value that has the given interned ID."""
 
 
-class Numbers(Generic[Thing]):
+class InternTable(Generic[T]):
     """A one-to-one mapping between values and integer IDs, counted from 0."""
 
-    def __init__(self, ask: Ask | None = None) -> None:
-        self._numbers: dict[Thing, int] = {}
-        self._things: dict[int, Thing] = {}
-        self._ask = ask
+    def __init__(self, remote: RemoteInternTable | None = None) -> None:
+        self._ids: dict[T, int] = {}
+        self._values: dict[int, T] = {}
+        self._remote = remote
 
-    def of(self, thing: Thing) -> int:
+    def intern(self, value: T) -> int:
         """Return the ID of a value, assigning a new ID if necessary."""
-        number = self._numbers.get(thing)
-        if number is None:
-            number = self._ask.number(thing) if self._ask else len(self._numbers)
-            self._keep(number, thing)
-        return number
+        value_id = self._ids.get(value)
+        if value_id is None:
+            value_id = self._remote.intern(value) if self._remote else len(self._ids)
+            self._store(value_id, value)
+        return value_id
 
-    def __getitem__(self, number: int) -> Thing:
-        if number not in self._things:
-            assert self._ask, f"nothing has the number {number}"
-            self._keep(number, self._ask.thing(number))
-        return self._things[number]
+    def __getitem__(self, value_id: int) -> T:
+        if value_id not in self._values:
+            assert self._remote, f"nothing has the number {value_id}"
+            self._store(value_id, self._remote.lookup(value_id))
+        return self._values[value_id]
 
-    def _keep(self, number: int, thing: Thing) -> None:
-        self._numbers[thing], self._things[number] = number, thing
+    def _store(self, value_id: int, value: T) -> None:
+        self._ids[value], self._values[value_id] = value_id, value

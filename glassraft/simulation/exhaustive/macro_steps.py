@@ -12,146 +12,189 @@ from itertools import combinations
 from typing import Literal, NamedTuple
 
 from glassraft.raft.messages import Message
-from glassraft.simulation.exhaustive.cluster import Cluster, Next
-from glassraft.simulation.exhaustive.history import Past, State
-from glassraft.simulation.exhaustive.message_set import numbers_in
-from glassraft.simulation.exhaustive.transitions import CRASH, CUT_SHORT, EMPTY, PROPOSE, TIMER, Step
+from glassraft.simulation.exhaustive.cluster import ClusterModel, Successor
+from glassraft.simulation.exhaustive.history import ModelState, RunHistory
+from glassraft.simulation.exhaustive.message_set import iter_message_ids
+from glassraft.simulation.exhaustive.transitions import (
+    CRASH_BEFORE_PERSIST,
+    CRASH_EVENT,
+    EMPTY_HEARTBEAT_EVENT,
+    PROPOSE_EVENT,
+    TIMER_EVENT,
+    Transition,
+)
 
-Does = Literal["timeout", "heartbeat", "empty heartbeat", "propose", "crash", "late"]
+MoveKind = Literal["timeout", "heartbeat", "empty heartbeat", "propose", "crash", "late"]
 
 
 class Move(NamedTuple):
     """A macro step: `node` acts, its requests reach `recipients`, and the replies of `responders` come back."""
 
     node: int
-    does: Does
-    reaches: tuple[int, ...] = ()
-    answers: tuple[int, ...] = ()
+    kind: MoveKind
+    recipients: tuple[int, ...] = ()
+    responders: tuple[int, ...] = ()
     message: Message | None = None
     """The message that a "late" move delivers, or that another move sends and retains for later delivery."""
-    ends: int = 0
+    crashed_node: int = 0
     """ID of the server that crashes and restarts before persisting the effects of the move, or 0 for none."""
 
 
-def after(cluster: Cluster, state: State) -> Iterator[Next[Move]]:
+def successors(cluster: ClusterModel, state: ModelState) -> Iterator[Successor[Move]]:
     """Yield every move that is possible in a state, with the state that it leads to."""
-    past, bounds = cluster.pasts[state[-2]], cluster.bounds
+    history, bounds = cluster.histories[state[-2]], cluster.bounds
     for id in cluster.members:
         server = cluster.servers[state[id - 1]]
-        leads = server.role == "leader"
-        if leads and past.proposals < bounds.entries:
-            then = past._replace(proposals=past.proposals + 1)
-            yield _alone(cluster, state, Move(id, "propose"), PROPOSE - past.proposals, then)
-        if leads:
-            yield from _timer(cluster, state, past, TIMER, Move(id, "heartbeat"))
-            yield from _timer(cluster, state, past, EMPTY, Move(id, "empty heartbeat"))
+        is_leader = server.role == "leader"
+        if is_leader and history.proposals < bounds.entries:
+            next_history = history._replace(proposals=history.proposals + 1)
+            yield _local_successor(
+                cluster, state, Move(id, "propose"), PROPOSE_EVENT - history.proposals, next_history
+            )
+        if is_leader:
+            yield from _timer_successors(cluster, state, history, TIMER_EVENT, Move(id, "heartbeat"))
+            yield from _timer_successors(
+                cluster, state, history, EMPTY_HEARTBEAT_EVENT, Move(id, "empty heartbeat")
+            )
         elif server.term < bounds.terms:
-            yield from _timer(cluster, state, past, TIMER, Move(id, "timeout"))
-        if past.crashes < bounds.crashes:
-            then = past._replace(crashes=past.crashes + 1)
-            yield _alone(cluster, state, Move(id, "crash"), CRASH, then)
-    for number in numbers_in(state[-1]):
-        yield from _late(cluster, state, number)
+            yield from _timer_successors(cluster, state, history, TIMER_EVENT, Move(id, "timeout"))
+        if history.crashes < bounds.crashes:
+            next_history = history._replace(crashes=history.crashes + 1)
+            yield _local_successor(cluster, state, Move(id, "crash"), CRASH_EVENT, next_history)
+    for message_id in iter_message_ids(state[-1]):
+        yield from _late_delivery_successors(cluster, state, message_id)
 
 
-def _alone(cluster: Cluster, state: State, move: Move, event: int, past: Past) -> Next[Move]:
+def _local_successor(
+    cluster: ClusterModel, state: ModelState, move: Move, event: int, history: RunHistory
+) -> Successor[Move]:
     """Return the successor for a move that affects only one server: a proposal or a crash."""
-    place = move.node - 1
-    server, _, broken, _ = cluster.steps.take(state[place], event)
-    servers = (*state[:place], server, *state[place + 1 : -2])
-    return cluster.resolve(move, servers, cluster.pasts.of(past), state[-1], broken, (place,))
+    position = move.node - 1
+    server, _, violation, _ = cluster.transitions.apply(state[position], event)
+    servers = (*state[:position], server, *state[position + 1 : -2])
+    return cluster.make_successor(
+        move, servers, cluster.histories.intern(history), state[-1], violation, (position,)
+    )
 
 
-def _timer(cluster: Cluster, state: State, past: Past, event: int, move: Move) -> Iterator[Next[Move]]:
+def _timer_successors(
+    cluster: ClusterModel, state: ModelState, history: RunHistory, event: int, move: Move
+) -> Iterator[Successor[Move]]:
     """Yield the successors of a timer firing, for every choice of delivered requests, replies and crashes."""
-    own = cluster.steps.take(state[move.node - 1], event)
-    to = {cluster.said[message].receiver: message for message in own.sent}
-    heard = {peer: cluster.steps.take(state[peer - 1], message) for peer, message in to.items()}
-    done: set[tuple[State, int]] = set()
-    for way in _ways(move, cluster.bounds.nodes):
-        yield from _round(cluster, state, state[-2], own, heard, way, done)
-    if past.crashes < cluster.bounds.crashes and cluster.bounds.midway:
-        crashed = cluster.pasts.of(past._replace(crashes=past.crashes + 1))
-        for way in _cut_short(move, cluster.bounds.nodes):
-            yield from _round(cluster, state, crashed, own, heard, way, done)
-        if not cluster.rules_are_kept:  # A correct server sends no reply before it has persisted.
-            for peer, message in to.items():
-                cut_short = {peer: cluster.steps.take(state[peer - 1], message + CUT_SHORT)}
-                way = move._replace(reaches=(peer,), answers=(peer,), ends=peer)
-                yield from _round(cluster, state, crashed, own, cut_short, way, done)
+    sender_transition = cluster.transitions.apply(state[move.node - 1], event)
+    request_by_peer = {cluster.messages[message].receiver: message for message in sender_transition.sent}
+    peer_transitions = {
+        peer: cluster.transitions.apply(state[peer - 1], message) for peer, message in request_by_peer.items()
+    }
+    seen: set[tuple[ModelState, int]] = set()
+    for variant in _delivery_variants(move, cluster.bounds.nodes):
+        yield from _round_trip_successors(
+            cluster, state, state[-2], sender_transition, peer_transitions, variant, seen
+        )
+    if history.crashes < cluster.bounds.crashes and cluster.bounds.crash_mid_move:
+        history_with_crash = cluster.histories.intern(history._replace(crashes=history.crashes + 1))
+        for variant in _crash_variants(move, cluster.bounds.nodes):
+            yield from _round_trip_successors(
+                cluster, state, history_with_crash, sender_transition, peer_transitions, variant, seen
+            )
+        if not cluster.is_unmutated:  # A correct server sends no reply before it has persisted.
+            for peer, message in request_by_peer.items():
+                crash_transitions = {
+                    peer: cluster.transitions.apply(state[peer - 1], message + CRASH_BEFORE_PERSIST)
+                }
+                variant = move._replace(recipients=(peer,), responders=(peer,), crashed_node=peer)
+                yield from _round_trip_successors(
+                    cluster, state, history_with_crash, sender_transition, crash_transitions, variant, seen
+                )
 
 
-def _round(
-    cluster: Cluster,
-    state: State,
-    past: int,
-    own: Step,
-    heard: dict[int, Step],
+def _round_trip_successors(
+    cluster: ClusterModel,
+    state: ModelState,
+    history: int,
+    sender_transition: Transition,
+    peer_transitions: dict[int, Transition],
     move: Move,
-    done: set[tuple[State, int]],
-) -> Iterator[Next[Move]]:
+    seen: set[tuple[ModelState, int]],
+) -> Iterator[Successor[Move]]:
     """Yield the successor for one delivery pattern unless it is in `seen`, then variants that retain a message."""
-    servers, place = list(state[:-2]), move.node - 1
-    broken, sent = own.broken, own.sent
-    answers: list[int] = []
-    for peer in move.reaches:
-        if peer in heard:
-            step = heard[peer]
-            servers[peer - 1] = step.server
-            broken = broken or step.broken
-            sent += step.sent
-            if peer in move.answers:
-                answers += step.sent
-    if len(answers) > 1:  # A newer term makes the server ignore later replies, which equals losing them.
-        answers.sort(key=lambda answer: cluster.said[answer].term)
-    if move.ends == move.node and answers:
-        answers[-1] += CUT_SHORT
-    servers[place], past, found = cluster.hear(own.server, past, answers)
-    broken = broken or found
-    changed = (place, *(peer - 1 for peer in move.reaches))
-    came_to = tuple(servers), past
-    if came_to not in done or broken:
-        done.add(came_to)
-        yield cluster.resolve(move, tuple(servers), past, state[-1], broken, changed)
-    then = cluster.pasts[past]
-    if then.late < cluster.bounds.late:
-        past = cluster.pasts.of(then._replace(late=then.late + 1))
+    servers, position = list(state[:-2]), move.node - 1
+    violation, sent = sender_transition.violation, sender_transition.sent
+    replies: list[int] = []
+    for peer in move.recipients:
+        if peer in peer_transitions:
+            transition = peer_transitions[peer]
+            servers[peer - 1] = transition.server
+            violation = violation or transition.violation
+            sent += transition.sent
+            if peer in move.responders:
+                replies += transition.sent
+    if len(replies) > 1:  # A newer term makes the server ignore later replies, which equals losing them.
+        replies.sort(key=lambda reply: cluster.messages[reply].term)
+    if move.crashed_node == move.node and replies:
+        replies[-1] += CRASH_BEFORE_PERSIST
+    servers[position], history, new_violation = cluster.apply_events(
+        sender_transition.server, history, replies
+    )
+    violation = violation or new_violation
+    changed = (position, *(peer - 1 for peer in move.recipients))
+    result = tuple(servers), history
+    if result not in seen or violation:
+        seen.add(result)
+        yield cluster.make_successor(move, tuple(servers), history, state[-1], violation, changed)
+    next_history = cluster.histories[history]
+    if next_history.late_messages < cluster.bounds.late_messages:
+        history = cluster.histories.intern(
+            next_history._replace(late_messages=next_history.late_messages + 1)
+        )
         for message in sent:
-            keeps = move._replace(message=cluster.said[message])
-            yield cluster.resolve(keeps, tuple(servers), past, state[-1] | 1 << message, broken, changed)
+            retaining_move = move._replace(message=cluster.messages[message])
+            yield cluster.make_successor(
+                retaining_move, tuple(servers), history, state[-1] | 1 << message, violation, changed
+            )
 
 
-def _late(cluster: Cluster, state: State, number: int) -> Iterator[Next[Move]]:
+def _late_delivery_successors(
+    cluster: ClusterModel, state: ModelState, message_id: int
+) -> Iterator[Successor[Move]]:
     """Yield the successors of delivering a retained message, with its reply lost and with its reply delivered."""
-    message, mail = cluster.said[number], state[-1] & ~(1 << number)
+    message, in_flight = cluster.messages[message_id], state[-1] & ~(1 << message_id)
     servers = list(state[:-2])
-    place, back = message.receiver - 1, message.sender - 1
-    servers[place], replies, broken, _ = cluster.steps.take(servers[place], number)
+    position, sender_position = message.receiver - 1, message.sender - 1
+    servers[position], replies, violation, _ = cluster.transitions.apply(servers[position], message_id)
     move = Move(message.receiver, "late", message=message)
-    yield cluster.resolve(move, tuple(servers), state[-2], mail, broken, (place,))
+    yield cluster.make_successor(move, tuple(servers), state[-2], in_flight, violation, (position,))
     if replies:
-        servers[back], past, found = cluster.hear(servers[back], state[-2], replies)
-        move = move._replace(answers=(message.receiver,))
-        yield cluster.resolve(move, tuple(servers), past, mail, broken or found, (place, back))
+        servers[sender_position], history, new_violation = cluster.apply_events(
+            servers[sender_position], state[-2], replies
+        )
+        move = move._replace(responders=(message.receiver,))
+        yield cluster.make_successor(
+            move, tuple(servers), history, in_flight, violation or new_violation, (position, sender_position)
+        )
 
 
 @cache
-def _ways(move: Move, nodes: int) -> Sequence[Move]:
+def _delivery_variants(move: Move, nodes: int) -> Sequence[Move]:
     """Return a variant of the move for each choice of recipients and responders, the most complete first."""
     peers = tuple(peer for peer in range(1, nodes + 1) if peer != move.node)
     return [
-        move._replace(reaches=reaches, answers=answers)
-        for reaches in _subsets(peers)
-        for answers in _subsets(reaches)
+        move._replace(recipients=recipients, responders=responders)
+        for recipients in _subsets(peers)
+        for responders in _subsets(recipients)
     ]
 
 
 @cache
-def _cut_short(move: Move, nodes: int) -> Sequence[Move]:
+def _crash_variants(move: Move, nodes: int) -> Sequence[Move]:
     """Return the variants of a move in which the sender crashes before persisting the effect of the last reply."""
-    return [way._replace(ends=way.node) for way in _ways(move, nodes) if way.answers]
+    return [
+        variant._replace(crashed_node=variant.node)
+        for variant in _delivery_variants(move, nodes)
+        if variant.responders
+    ]
 
 
-def _subsets(of: tuple[int, ...]) -> Iterator[tuple[int, ...]]:
-    for size in range(len(of), -1, -1):
-        yield from combinations(of, size)
+def _subsets(items: tuple[int, ...]) -> Iterator[tuple[int, ...]]:
+    for size in range(len(items), -1, -1):
+        yield from combinations(items, size)

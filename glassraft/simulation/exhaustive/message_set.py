@@ -7,53 +7,57 @@ merges equivalent states. Pruning is sound only for correct servers, so it is di
 from collections.abc import Iterable, Iterator
 
 from glassraft.raft.messages import AppendEntriesReply, Message, RequestVoteReply
-from glassraft.simulation.exhaustive.interning import Numbers
-from glassraft.simulation.exhaustive.server_state import Frozen
+from glassraft.simulation.exhaustive.interning import InternTable
+from glassraft.simulation.exhaustive.server_state import FrozenServer
 
 
-def numbers_in(mail: int) -> Iterator[int]:
+def iter_message_ids(in_flight: int) -> Iterator[int]:
     """Yield the IDs of the messages in a bit set, in increasing order."""
-    while mail:
-        lowest = mail & -mail
-        mail ^= lowest
+    while in_flight:
+        lowest = in_flight & -in_flight
+        in_flight ^= lowest
         yield lowest.bit_length() - 1
 
 
-def together(messages: Iterable[int]) -> int:
+def to_bit_set(messages: Iterable[int]) -> int:
     """Return the bit set that contains the given message IDs."""
-    mail = 0
-    for number in messages:
-        mail |= 1 << number
-    return mail
+    in_flight = 0
+    for message_id in messages:
+        in_flight |= 1 << message_id
+    return in_flight
 
 
-class Mail:
+class MessagePruner:
     """Removes messages that can never again affect their receivers from the set of messages in flight."""
 
-    def __init__(self, servers: Numbers[Frozen], said: Numbers[Message], *, rules_are_kept: bool) -> None:
+    def __init__(
+        self, servers: InternTable[FrozenServer], messages: InternTable[Message], *, is_unmutated: bool
+    ) -> None:
         self._servers = servers
-        self._said = said
-        self._rules_are_kept = rules_are_kept
-        self._over: dict[int, tuple[int, int]] = {}
+        self._messages = messages
+        self._is_unmutated = is_unmutated
+        self._obsolete_cache: dict[int, tuple[int, int]] = {}
         """For each server state: how many message IDs have been examined, and the bit set of the obsolete ones."""
 
-    def left(self, mail: int, servers: Iterable[int]) -> int:
+    def prune(self, in_flight: int, servers: Iterable[int]) -> int:
         """Return the bit set `in_flight` without the messages that are obsolete for their receivers."""
-        if mail and self._rules_are_kept:
+        if in_flight and self._is_unmutated:
             for server in servers:
-                known_to, over = self._over.get(server, (0, 0))
-                length = mail.bit_length()
-                if known_to < length:
+                examined, obsolete = self._obsolete_cache.get(server, (0, 0))
+                length = in_flight.bit_length()
+                if examined < length:
                     receiver = self._servers[server]
-                    over |= together(
-                        number for number in range(known_to, length) if _is_over(self._said[number], receiver)
+                    obsolete |= to_bit_set(
+                        message_id
+                        for message_id in range(examined, length)
+                        if _is_obsolete(self._messages[message_id], receiver)
                     )
-                    self._over[server] = length, over
-                mail &= ~over
-        return mail
+                    self._obsolete_cache[server] = length, obsolete
+                in_flight &= ~obsolete
+        return in_flight
 
 
-def _is_over(message: Message, receiver: Frozen) -> bool:
+def _is_obsolete(message: Message, receiver: FrozenServer) -> bool:
     """Return True for a reply that can never again affect `receiver`.
 
     A reply counts only in the term of its request, and only while the requester keeps its role (§5.2, §5.3).

@@ -10,52 +10,76 @@ from collections.abc import Iterator
 from typing import NamedTuple
 
 from glassraft.raft.messages import Message
-from glassraft.simulation.exhaustive.cluster import Cluster, Next
-from glassraft.simulation.exhaustive.history import Past, State
-from glassraft.simulation.exhaustive.message_set import numbers_in, together
-from glassraft.simulation.exhaustive.transitions import CRASH, CUT_SHORT, PROPOSE, TIMER, apart
+from glassraft.simulation.exhaustive.cluster import ClusterModel, Successor
+from glassraft.simulation.exhaustive.history import ModelState, RunHistory
+from glassraft.simulation.exhaustive.message_set import iter_message_ids, to_bit_set
+from glassraft.simulation.exhaustive.transitions import (
+    CRASH_BEFORE_PERSIST,
+    CRASH_EVENT,
+    PROPOSE_EVENT,
+    TIMER_EVENT,
+    split_crash_flag,
+)
 
 
-class Small(NamedTuple):
+class MicroStep(NamedTuple):
     """An action in which one server processes a single event."""
 
     node: int
-    does: str
+    kind: str
     message: Message | None = None
-    ends: bool = False
+    crashes_before_persist: bool = False
     """Whether the server crashes and restarts before it has persisted the effects of the event."""
 
 
-def after(cluster: Cluster, state: State) -> Iterator[Next[Small]]:
+def successors(cluster: ClusterModel, state: ModelState) -> Iterator[Successor[MicroStep]]:
     """Yield every single-event step that is possible in a state, with the state that it leads to."""
-    past, bounds = cluster.pasts[state[-2]], cluster.bounds
-    happens = [(cluster.said[number].receiver, number) for number in numbers_in(state[-1])]
+    history, bounds = cluster.histories[state[-2]], cluster.bounds
+    events = [
+        (cluster.messages[message_id].receiver, message_id) for message_id in iter_message_ids(state[-1])
+    ]
     for id in cluster.members:
         server = cluster.servers[state[id - 1]]
         if server.role == "leader" or server.term < bounds.terms:
-            happens.append((id, TIMER))
-        if server.role == "leader" and past.proposals < bounds.entries:
-            happens.append((id, PROPOSE - past.proposals))
-    for id, event in happens:
-        then = past._replace(proposals=past.proposals + 1) if event <= PROPOSE else past
-        yield _step(cluster, state, then, id, event)
-        if past.crashes < bounds.crashes and bounds.midway:
-            yield _step(cluster, state, then._replace(crashes=past.crashes + 1), id, event + CUT_SHORT)
-    if past.crashes < bounds.crashes:
+            events.append((id, TIMER_EVENT))
+        if server.role == "leader" and history.proposals < bounds.entries:
+            events.append((id, PROPOSE_EVENT - history.proposals))
+    for id, event in events:
+        next_history = (
+            history._replace(proposals=history.proposals + 1) if event <= PROPOSE_EVENT else history
+        )
+        yield _event_successor(cluster, state, next_history, id, event)
+        if history.crashes < bounds.crashes and bounds.crash_mid_move:
+            yield _event_successor(
+                cluster,
+                state,
+                next_history._replace(crashes=history.crashes + 1),
+                id,
+                event + CRASH_BEFORE_PERSIST,
+            )
+    if history.crashes < bounds.crashes:
         for id in cluster.members:
-            yield _step(cluster, state, past._replace(crashes=past.crashes + 1), id, CRASH)
+            yield _event_successor(
+                cluster, state, history._replace(crashes=history.crashes + 1), id, CRASH_EVENT
+            )
 
 
-def _step(cluster: Cluster, state: State, past: Past, id: int, event: int) -> Next[Small]:
-    place = id - 1
-    server, then, broken = cluster.hear(state[place], cluster.pasts.of(past), (event,))
-    mail = state[-1] | together(cluster.steps.take(state[place], event).sent)
-    servers = (*state[:place], server, *state[place + 1 : -2])
-    return cluster.resolve(_told(cluster, id, event), servers, then, mail, broken, (place,))
+def _event_successor(
+    cluster: ClusterModel, state: ModelState, history: RunHistory, id: int, event: int
+) -> Successor[MicroStep]:
+    position = id - 1
+    server, next_history, violation = cluster.apply_events(
+        state[position], cluster.histories.intern(history), (event,)
+    )
+    in_flight = state[-1] | to_bit_set(cluster.transitions.apply(state[position], event).sent)
+    servers = (*state[:position], server, *state[position + 1 : -2])
+    return cluster.make_successor(
+        _decode_event(cluster, id, event), servers, next_history, in_flight, violation, (position,)
+    )
 
 
-def _told(cluster: Cluster, id: int, event: int) -> Small:
-    event, ends = apart(event)
+def _decode_event(cluster: ClusterModel, id: int, event: int) -> MicroStep:
+    event, crashes = split_crash_flag(event)
     if event >= 0:
-        return Small(id, "hears", cluster.said[event], ends)
-    return Small(id, {TIMER: "timer", CRASH: "crash"}.get(event, "propose"), None, ends)
+        return MicroStep(id, "hears", cluster.messages[event], crashes)
+    return MicroStep(id, {TIMER_EVENT: "timer", CRASH_EVENT: "crash"}.get(event, "propose"), None, crashes)

@@ -1,22 +1,22 @@
 """Human-readable descriptions of model checker results and counterexamples."""
 
-from glassraft.simulation.exhaustive.cluster import Bounds
+from glassraft.simulation.exhaustive.cluster import SearchBounds
 from glassraft.simulation.exhaustive.macro_steps import Move
-from glassraft.simulation.exhaustive.message_steps import Small
-from glassraft.simulation.exhaustive.search import Result
-from glassraft.simulation.trace_text import message_text
+from glassraft.simulation.exhaustive.message_steps import MicroStep
+from glassraft.simulation.exhaustive.search import SearchResult
+from glassraft.simulation.trace_text import format_message
 
 
-def bounds_text(bounds: Bounds) -> str:
+def format_bounds(bounds: SearchBounds) -> str:
     """Format the search bounds, for example as "3 nodes, 2 terms, 1 entry"."""
     counts = {
         "node": bounds.nodes,
         "term": bounds.terms,
         "entry": bounds.entries,
         "crash": bounds.crashes,
-        "late message": bounds.late,
+        "late message": bounds.late_messages,
     }
-    if not bounds.midway:
+    if not bounds.crash_mid_move:
         counts["crash between moves"] = counts.pop("crash")
     plurals = {"entry": "entries", "crash": "crashes", "crash between moves": "crashes between moves"}
     return ", ".join(
@@ -26,58 +26,66 @@ def bounds_text(bounds: Bounds) -> str:
     )
 
 
-def result_text(result: Result) -> str:
+def format_result(result: SearchResult) -> str:
     """Format the number of states, the duration, and the counterexample or the depth that was checked."""
     plan, unit = result.plan, "step" if result.plan.by_messages else "move"
-    lines = [f"{bounds_text(plan.bounds)}: {result.states:,} states in {result.took_s:.0f} s"]
-    if result.broken:
-        proof = f"no property breaks in fewer than {len(result.run)} {unit}s"
-        lines += [f"{number:3}. {told(what)}" for number, what in enumerate(result.run, 1)]
-        lines += [f"BROKEN {result.broken}; {proof}"]
+    lines = [f"{format_bounds(plan.bounds)}: {result.states:,} states in {result.duration_s:.0f} s"]
+    if result.violation:
+        proof = f"no property breaks in fewer than {len(result.counterexample)} {unit}s"
+        lines += [
+            f"{number:3}. {describe_action(action)}" for number, action in enumerate(result.counterexample, 1)
+        ]
+        lines += [f"BROKEN {result.violation}; {proof}"]
     elif result.is_complete:
-        lines.append(f"All were visited, the last after {result.moves} {unit}s. No property was broken.")
+        lines.append(f"All were visited, the last after {result.depth} {unit}s. No property was broken.")
     else:
         lines.append(
-            f"Stopped before the end: up to {result.moves} {unit}s no property can be broken; "
+            f"Stopped before the end: up to {result.depth} {unit}s no property can be broken; "
             f"what comes after more {unit}s was not looked at."
         )
     return "\n".join(lines)
 
 
-def told(what: Move | Small) -> str:
+def describe_action(action: Move | MicroStep) -> str:
     """Describe one move or single-event step of a counterexample in English."""
-    return _small(what) if isinstance(what, Small) else _move(what)
+    return _describe_micro_step(action) if isinstance(action, MicroStep) else _describe_move(action)
 
 
-def _small(step: Small) -> str:
-    ends = ", and its process ends before its disk has what came of it" if step.ends else ""
-    if step.message is not None:
-        return f"n{step.node} receives: {message_text(step.message)}{ends}"
-    does = {"timer": "its timer runs out", "crash": "its process ends, and begins again"}
-    return f"n{step.node}: {does.get(step.does, 'a client submits a job to it')}{ends}"
-
-
-def _move(move: Move) -> str:
-    if move.does == "crash":
-        return f"n{move.node} crashes, and starts again"
-    if move.does == "propose":
-        return f"a client submits a job to n{move.node}"
-    if move.does == "late":
-        assert move.message is not None
-        heard = "; its answer returns" if move.answers else ""
-        return f"late, or once more: {message_text(move.message)}{heard}"
-    does = {"timeout": "stands for election", "heartbeat": "sends its heartbeat"}.get(
-        move.does, "sends an empty heartbeat, since the last one is not answered yet"
+def _describe_micro_step(step: MicroStep) -> str:
+    crash = (
+        ", and its process ends before its disk has what came of it" if step.crashes_before_persist else ""
     )
-    reaches = f"reaches {_names(move.reaches)}" if move.reaches else "reaches nobody"
-    if move.answers:
-        heard = ", answered" if move.answers == move.reaches else f", answered by {_names(move.answers)}"
+    if step.message is not None:
+        return f"n{step.node} receives: {format_message(step.message)}{crash}"
+    description = {"timer": "its timer runs out", "crash": "its process ends, and begins again"}
+    return f"n{step.node}: {description.get(step.kind, 'a client submits a job to it')}{crash}"
+
+
+def _describe_move(move: Move) -> str:
+    if move.kind == "crash":
+        return f"n{move.node} crashes, and starts again"
+    if move.kind == "propose":
+        return f"a client submits a job to n{move.node}"
+    if move.kind == "late":
+        assert move.message is not None
+        replies = "; its answer returns" if move.responders else ""
+        return f"late, or once more: {format_message(move.message)}{replies}"
+    description = {"timeout": "stands for election", "heartbeat": "sends its heartbeat"}.get(
+        move.kind, "sends an empty heartbeat, since the last one is not answered yet"
+    )
+    reaches = f"reaches {_format_node_names(move.recipients)}" if move.recipients else "reaches nobody"
+    if move.responders:
+        replies = (
+            ", answered"
+            if move.responders == move.recipients
+            else f", answered by {_format_node_names(move.responders)}"
+        )
     else:
-        heard = ", no answer returns" if move.reaches else ""
-    kept = f"; this comes late, or once more: {message_text(move.message)}" if move.message else ""
-    ends = f"; n{move.ends} ends before it has saved, and starts again" if move.ends else ""
-    return f"n{move.node} {does}: {reaches}{heard}{kept}{ends}"
+        replies = ", no answer returns" if move.recipients else ""
+    delayed = f"; this comes late, or once more: {format_message(move.message)}" if move.message else ""
+    crash = f"; n{move.crashed_node} ends before it has saved, and starts again" if move.crashed_node else ""
+    return f"n{move.node} {description}: {reaches}{replies}{delayed}{crash}"
 
 
-def _names(ids: tuple[int, ...]) -> str:
+def _format_node_names(ids: tuple[int, ...]) -> str:
     return " and ".join(f"n{id}" for id in ids) if len(ids) < 3 else ", ".join(f"n{id}" for id in ids)

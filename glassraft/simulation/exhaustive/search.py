@@ -9,76 +9,93 @@ from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any, Final
 
-from glassraft.simulation.exhaustive.cluster import Cluster
-from glassraft.simulation.exhaustive.shard import Level, Packed, Plan, Share, share_of
-from glassraft.simulation.exhaustive.shard_pool import Crew, crew
+from glassraft.simulation.exhaustive.cluster import ClusterModel
+from glassraft.simulation.exhaustive.shard import (
+    FrontierExpansion,
+    PackedState,
+    SearchPlan,
+    Shard,
+    shard_index,
+)
+from glassraft.simulation.exhaustive.shard_pool import ShardPool, open_shard_pool
 from glassraft.util.progress_bar import Progress
 
-MOST_STATES: Final = 5_000_000
+DEFAULT_MAX_STATES: Final = 5_000_000
 """Default limit on the number of states that the search keeps in memory."""
 
 
 @dataclass
-class Result:
+class SearchResult:
     """The statistics of a model-checking run, and its counterexample if there is one."""
 
-    plan: Plan
+    plan: SearchPlan
     states: int = 0
-    moves: int = 0
+    depth: int = 0
     """Number of moves up to which every reachable state has been checked."""
     is_complete: bool = False
     """Whether the search visited every state within the bounds."""
-    broken: str = ""
+    violation: str = ""
     """Name of the first property that was violated, or "" if there was no violation."""
-    run: list[Any] = field(default_factory=list)
+    counterexample: list[Any] = field(default_factory=list)
     """Actions that lead from the initial state to the violation."""
-    took_s: float = 0.0
+    duration_s: float = 0.0
 
 
-def search(plan: Plan, jobs: int = 1, most_states: int = MOST_STATES) -> Result:
+def search(plan: SearchPlan, jobs: int = 1, max_states: int = DEFAULT_MAX_STATES) -> SearchResult:
     """Explore all states within the bounds. Stop early on a violation, beyond `max_states` states, or on Ctrl-C."""
-    began = time.perf_counter()
-    result, cluster = Result(plan), plan.cluster()
-    pack = Share(cluster, plan.after, jobs)
-    first = pack.packed(cluster.first)
-    with suppress(KeyboardInterrupt), crew(plan, cluster, jobs) as shares:
-        reached = [[(first, b"")] if share == share_of(first, jobs) else [] for share in range(jobs)]
-        while new := shares.take_in(reached):
+    start = time.perf_counter()
+    result, cluster = SearchResult(plan), plan.create_model()
+    packer = Shard(cluster, plan.successors, jobs)
+    first = packer.pack(cluster.initial_state)
+    with suppress(KeyboardInterrupt), open_shard_pool(plan, cluster, jobs) as pool:
+        reached = [[(first, b"")] if shard == shard_index(first, jobs) else [] for shard in range(jobs)]
+        while new := pool.set_frontier(reached):
             result.states += new
-            if result.states > most_states:
+            if result.states > max_states:
                 break
-            levels = _look_at(new, shares, f"move {result.moves + 1}", f"states, {result.states:,} known")
-            found = next((level.found for level in levels if level.found), None)
+            levels = _expand_frontier(
+                new, pool, f"move {result.depth + 1}", f"states, {result.states:,} known"
+            )
+            found = next((level.violation for level in levels if level.violation), None)
             if found is not None:
-                result.broken = found.broken
-                result.run = _retold(plan, cluster, pack, _way_to(found.after, shares))
+                result.violation = found.property_name
+                result.counterexample = _reconstruct_actions(
+                    plan, cluster, packer, _path_to(found.last_state, pool)
+                )
                 break
-            result.moves += 1
-            reached = [[each for level in levels for each in level.reached[share]] for share in range(jobs)]
+            result.depth += 1
+            reached = [
+                [each for level in levels for each in level.successors_by_shard[shard]]
+                for shard in range(jobs)
+            ]
         else:
             result.is_complete = True
-    result.took_s = time.perf_counter() - began
+    result.duration_s = time.perf_counter() - start
     return result
 
 
-def _look_at(states: int, shares: Crew, title: str, note: str) -> list[Level]:
+def _expand_frontier(states: int, pool: ShardPool, title: str, note: str) -> list[FrontierExpansion]:
     """Compute the successors of all frontier states while showing a progress bar."""
-    with Progress(title, states, only_seen=True) as progress:
-        return shares.go_on(lambda more: progress.advance(more, note))
+    with Progress(title, states, tty_only=True) as progress:
+        return pool.expand_frontier(lambda more: progress.advance(more, note))
 
 
-def _way_to(state: Packed, shares: Crew) -> list[Packed]:
+def _path_to(state: PackedState, pool: ShardPool) -> list[PackedState]:
     """Return the states on the path from the initial state to `state`."""
-    way = [state]
-    while before := shares.before(way[-1]):
-        way.append(before)
-    return way[::-1]
+    path = [state]
+    while parent := pool.get_parent(path[-1]):
+        path.append(parent)
+    return path[::-1]
 
 
-def _retold(plan: Plan, cluster: Cluster, pack: Share, way: list[Packed]) -> list[Any]:
+def _reconstruct_actions(
+    plan: SearchPlan, cluster: ClusterModel, packer: Shard, path: list[PackedState]
+) -> list[Any]:
     """Recover the actions along a path of canonical states, and append the action that violates a property."""
-    state, run = cluster.first, []
-    for known in way[1:]:
-        what, state, _ = next(each for each in plan.after(cluster, state) if pack.packed(each.state) == known)
-        run.append(what)
-    return [*run, next(each.what for each in plan.after(cluster, state) if each.broken)]
+    state, actions = cluster.initial_state, []
+    for packed_state in path[1:]:
+        action, state, _ = next(
+            each for each in plan.successors(cluster, state) if packer.pack(each.state) == packed_state
+        )
+        actions.append(action)
+    return [*actions, next(each.action for each in plan.successors(cluster, state) if each.violation)]

@@ -14,14 +14,14 @@ from glassraft.raft.progress import Progress
 from glassraft.raft.ready import INITIAL_HARD_STATE, HardState
 from glassraft.raft.server import Server
 from glassraft.raft.settings import Settings
-from glassraft.simulation.scenario.commands.cluster import AS_PRINTED
-from glassraft.simulation.world.components import REAL, Components
+from glassraft.simulation.scenario.commands.cluster import BASIC_RAFT_SETTINGS
+from glassraft.simulation.world.components import REAL_COMPONENTS, Components
 
-ALL: Final = 1 << 30
+UNLIMITED: Final = 1 << 30
 """A limit that exceeds the size of any log in the model, in entries and in bytes."""
 
 
-class Follower(NamedTuple):
+class FollowerProgress(NamedTuple):
     """A leader's nextIndex and matchIndex for one follower."""
 
     id: int
@@ -29,13 +29,13 @@ class Follower(NamedTuple):
     match_index: int
 
 
-class Frozen(NamedTuple):
+class FrozenServer(NamedTuple):
     """The immutable state of a Raft server between two steps, when it has no pending disk writes."""
 
     id: int
     term: int = 0
     voted_for: int | None = None
-    saved: HardState = INITIAL_HARD_STATE
+    persisted: HardState = INITIAL_HARD_STATE
     """The term and vote on disk. They differ from the values in memory only in a mutant."""
     log: tuple[Entry, ...] = ()
     commit_index: int = 0
@@ -43,36 +43,39 @@ class Frozen(NamedTuple):
     role: Role = "follower"
     votes: tuple[int, ...] = ()
     """IDs of the servers that have granted this candidate their vote."""
-    followers: tuple[Follower, ...] = ()
+    followers: tuple[FollowerProgress, ...] = ()
 
 
-def freeze(server: Server, saved: HardState) -> Frozen:
+def freeze_server(server: Server, saved: HardState) -> FrozenServer:
     """Return the immutable state of a server whose persisted term and vote are `saved`."""
-    return Frozen(
+    return FrozenServer(
         server.id,
         server.current_term,
         server.voted_for,
         saved,
-        server.log.slice(1, max_entries=ALL, max_bytes=ALL),
+        server.log.slice(1, max_entries=UNLIMITED, max_bytes=UNLIMITED),
         server.commit_index,
         server.last_applied,
         server.role,
         tuple(sorted(voter for voter, granted in server.votes.items() if granted)),
-        tuple(Follower(id, of.next_index, of.match_index) for id, of in sorted(server.progress.items())),
+        tuple(
+            FollowerProgress(id, progress.next_index, progress.match_index)
+            for id, progress in sorted(server.progress.items())
+        ),
     )
 
 
-class Kind(NamedTuple):
+class ServerConfig(NamedTuple):
     """The members, implementation and Raft settings that all servers of a modelled cluster share."""
 
     members: tuple[int, ...]
-    parts: Components = REAL
-    settings: Settings = AS_PRINTED
+    components: Components = REAL_COMPONENTS
+    settings: Settings = BASIC_RAFT_SETTINGS
 
 
-def thaw(frozen: Frozen, kind: Kind) -> Server:
+def thaw_server(frozen: FrozenServer, config: ServerConfig) -> Server:
     """Rebuild a real `Server` from its immutable state."""
-    server = start(frozen.id, kind, frozen.saved, log_of(frozen.log), frozen.applied)
+    server = start_server(frozen.id, config, frozen.persisted, build_log(frozen.log), frozen.applied)
     server.current_term, server.voted_for = frozen.term, frozen.voted_for
     server.commit_index = frozen.commit_index
     server.role = frozen.role
@@ -86,22 +89,24 @@ def thaw(frozen: Frozen, kind: Kind) -> Server:
     return server
 
 
-def start(id: int, kind: Kind, hard_state: HardState, log: Log, applied: int) -> Server:
+def start_server(id: int, config: ServerConfig, hard_state: HardState, log: Log, applied: int) -> Server:
     """Create a `Server` from persistent state, as a starting process does."""
-    return kind.parts.server(
+    return config.components.server(
         id,
-        kind.members,
+        config.members,
         random=Random(0),
         hard_state=hard_state,
         log=log,
         applied=applied,
-        settings=kind.settings,
-        rules=kind.parts.rules,
-        assertions=kind.parts.assertions,
+        settings=config.settings,
+        rules=config.components.rules,
+        assertions=config.components.assertions,
     )
 
 
-def log_of(entries: tuple[Entry, ...]) -> Log:
+def build_log(entries: tuple[Entry, ...]) -> Log:
     """Build a `Log` that contains the given entries."""
-    begins = [entry for entry in entries if entry.index == 1 or entries[entry.index - 2].term != entry.term]
-    return Log(terms=[(entry.term, entry.index) for entry in begins], tail=entries)
+    term_starts = [
+        entry for entry in entries if entry.index == 1 or entries[entry.index - 2].term != entry.term
+    ]
+    return Log(terms=[(entry.term, entry.index) for entry in term_starts], tail=entries)

@@ -11,126 +11,135 @@ from contextlib import contextmanager
 from multiprocessing.connection import Connection, wait
 from typing import Any, Protocol
 
-from glassraft.simulation.exhaustive.cluster import Cluster
-from glassraft.simulation.exhaustive.shard import Level, Packed, Plan, Share
+from glassraft.simulation.exhaustive.cluster import ClusterModel
+from glassraft.simulation.exhaustive.shard import FrontierExpansion, PackedState, SearchPlan, Shard
 
-Reached = list[tuple[Packed, Packed]]
-Tell = Callable[[int], None]
+StateParentPairs = list[tuple[PackedState, PackedState]]
+ProgressCallback = Callable[[int], None]
 
 
-class Crew(Protocol):
+class ShardPool(Protocol):
     """The interface through which the search controls all of its shards."""
 
-    def take_in(self, reached: Sequence[Reached]) -> int:
+    def set_frontier(self, reached: Sequence[StateParentPairs]) -> int:
         """Pass each shard its (state, parent) pairs, and return the total number of unvisited states."""
 
-    def go_on(self, tell: Tell) -> list[Level]:
+    def expand_frontier(self, on_progress: ProgressCallback) -> list[FrontierExpansion]:
         """Expand the frontier of every shard, and return one result per shard."""
 
-    def before(self, state: Packed) -> Packed | None:
+    def get_parent(self, state: PackedState) -> PackedState | None:
         """Return the state from which `state` was first reached."""
 
 
-class Alone:
+class InProcessShardPool:
     """A pool with a single shard that runs in the calling process."""
 
-    def __init__(self, share: Share) -> None:
-        self._share = share
+    def __init__(self, shard: Shard) -> None:
+        self._shard = shard
 
-    def take_in(self, reached: Sequence[Reached]) -> int:
-        return self._share.take_in(reached[0])
+    def set_frontier(self, reached: Sequence[StateParentPairs]) -> int:
+        return self._shard.set_frontier(reached[0])
 
-    def go_on(self, tell: Tell) -> list[Level]:
-        return [self._share.go_on(tell)]
+    def expand_frontier(self, on_progress: ProgressCallback) -> list[FrontierExpansion]:
+        return [self._shard.expand_frontier(on_progress)]
 
-    def before(self, state: Packed) -> Packed | None:
-        return self._share.before(state)
+    def get_parent(self, state: PackedState) -> PackedState | None:
+        return self._shard.get_parent(state)
 
 
-class Processes:
+class MultiprocessShardPool:
     """A pool with one child process per shard, each controlled through a pipe."""
 
-    def __init__(self, cluster: Cluster, connections: list[Connection]) -> None:
-        self._tables = cluster.tables
+    def __init__(self, cluster: ClusterModel, connections: list[Connection]) -> None:
+        self._tables = cluster.intern_tables
         self._connections = connections
 
-    def take_in(self, reached: Sequence[Reached]) -> int:
-        return sum(self._ask_all("take_in", reached))
+    def set_frontier(self, reached: Sequence[StateParentPairs]) -> int:
+        return sum(self._call_all_shards("take_in", reached))
 
-    def go_on(self, tell: Tell) -> list[Level]:
-        return self._ask_all("go_on", [None] * len(self._connections), tell)
+    def expand_frontier(self, on_progress: ProgressCallback) -> list[FrontierExpansion]:
+        return self._call_all_shards("go_on", [None] * len(self._connections), on_progress)
 
-    def before(self, state: Packed) -> Packed | None:
-        return next(filter(None, self._ask_all("before", [state] * len(self._connections))), None)
+    def get_parent(self, state: PackedState) -> PackedState | None:
+        return next(filter(None, self._call_all_shards("before", [state] * len(self._connections))), None)
 
-    def _ask_all(self, what: str, of_each: Sequence[Any], tell: Tell = lambda states: None) -> list[Any]:
+    def _call_all_shards(
+        self, method: str, arguments: Sequence[Any], on_progress: ProgressCallback = lambda states: None
+    ) -> list[Any]:
         """Call a method on every shard, and serve intern table requests until all results have arrived."""
-        for connection, given in zip(self._connections, of_each, strict=True):
-            connection.send((what, given))
-        answers: dict[Connection, Any] = {}
-        while len(answers) < len(self._connections):
-            heard = wait([connection for connection in self._connections if connection not in answers])
-            for connection in [each for each in self._connections if each in heard]:
-                kind, table, given = connection.recv()
+        for connection, payload in zip(self._connections, arguments, strict=True):
+            connection.send((method, payload))
+        results: dict[Connection, Any] = {}
+        while len(results) < len(self._connections):
+            readable = wait([connection for connection in self._connections if connection not in results])
+            for connection in [each for each in self._connections if each in readable]:
+                kind, table, payload = connection.recv()
                 if kind == "number":
-                    connection.send(self._tables[table].of(given))
+                    connection.send(self._tables[table].intern(payload))
                 elif kind == "thing":
-                    connection.send(self._tables[table][given])
+                    connection.send(self._tables[table][payload])
                 elif kind == "told":
-                    tell(given)
+                    on_progress(payload)
                 else:
-                    answers[connection] = given
-        return [answers[connection] for connection in self._connections]
+                    results[connection] = payload
+        return [results[connection] for connection in self._connections]
 
 
-class _AskBeginner:
+class _InternTableProxy:
     """A shard's proxy for one of the intern tables in the coordinator process."""
 
     def __init__(self, connection: Connection, table: int) -> None:
         self._connection = connection
         self._table = table
 
-    def number(self, thing: Any) -> int:
-        self._connection.send(("number", self._table, thing))
+    def intern(self, value: Any) -> int:
+        self._connection.send(("number", self._table, value))
         return int(self._connection.recv())
 
-    def thing(self, number: int) -> Any:
-        self._connection.send(("thing", self._table, number))
+    def lookup(self, value_id: int) -> Any:
+        self._connection.send(("thing", self._table, value_id))
         return self._connection.recv()
 
 
-def _work(connection: Connection, plan: Plan, shares: int) -> None:
+def _run_shard_process(connection: Connection, plan: SearchPlan, shard_count: int) -> None:
     """Serve the coordinator's requests in a shard process until the connection is closed."""
-    share = Share(plan.cluster([_AskBeginner(connection, table) for table in range(4)]), plan.after, shares)
-    does: dict[str, Callable[[Any], Any]] = {
-        "take_in": share.take_in,
-        "go_on": lambda _: share.go_on(lambda states: connection.send(("told", 0, states))),
-        "before": share.before,
+    shard = Shard(
+        plan.create_model([_InternTableProxy(connection, table) for table in range(4)]),
+        plan.successors,
+        shard_count,
+    )
+    handlers: dict[str, Callable[[Any], Any]] = {
+        "take_in": shard.set_frontier,
+        "go_on": lambda _: shard.expand_frontier(lambda states: connection.send(("told", 0, states))),
+        "before": shard.get_parent,
     }
     try:
         while True:
-            what, given = connection.recv()
-            connection.send(("done", 0, does[what](given)))
+            method, payload = connection.recv()
+            connection.send(("done", 0, handlers[method](payload)))
     except (EOFError, KeyboardInterrupt, BrokenPipeError):
         return
 
 
 @contextmanager
-def crew(plan: Plan, cluster: Cluster, jobs: int) -> Iterator[Crew]:
+def open_shard_pool(plan: SearchPlan, cluster: ClusterModel, jobs: int) -> Iterator[ShardPool]:
     """Yield a pool of `jobs` shards. A single shard runs in the calling process."""
     if jobs == 1:
-        yield Alone(Share(cluster, plan.after, 1))
+        yield InProcessShardPool(Shard(cluster, plan.successors, 1))
         return
     context = multiprocessing.get_context("spawn")
     pipes = [context.Pipe() for _ in range(jobs)]
-    processes = [context.Process(target=_work, args=(end, plan, jobs), daemon=True) for _, end in pipes]
-    for process, (_, end) in zip(processes, pipes, strict=True):
+    processes = [
+        context.Process(target=_run_shard_process, args=(child_end, plan, jobs), daemon=True)
+        for _, child_end in pipes
+    ]
+    for process, (_, child_end) in zip(processes, pipes, strict=True):
         process.start()
-        end.close()
+        child_end.close()
     try:
-        yield Processes(cluster, [ours for ours, _ in pipes])
+        yield MultiprocessShardPool(cluster, [parent_end for parent_end, _ in pipes])
     finally:
-        for ours, _ in pipes:
-            ours.close()
+        for parent_end, _ in pipes:
+            parent_end.close()
         for process in processes:
             process.join()

@@ -6,75 +6,81 @@ This is always sound, because no Raft rule depends on the value of a server's ID
 from itertools import chain, groupby, permutations, product
 
 from glassraft.raft.messages import Message
-from glassraft.simulation.exhaustive.history import Past, State
-from glassraft.simulation.exhaustive.interning import Numbers
-from glassraft.simulation.exhaustive.message_set import numbers_in
-from glassraft.simulation.exhaustive.server_state import Follower, Frozen
+from glassraft.simulation.exhaustive.history import ModelState, RunHistory
+from glassraft.simulation.exhaustive.interning import InternTable
+from glassraft.simulation.exhaustive.message_set import iter_message_ids
+from glassraft.simulation.exhaustive.server_state import FollowerProgress, FrozenServer
 
-Order = tuple[int, ...]
+Permutation = tuple[int, ...]
 """A renaming of servers, as old positions in their new order: (2, 0, 1) maps n3 to n1, n1 to n2 and n2 to n3."""
 
-Look = tuple[object, ...]
+ServerSignature = tuple[object, ...]
 """The parts of a server's state that do not depend on any server ID."""
 
 
-class Names:
+class SymmetryReducer:
     """Maps each cluster state to a canonical representative by renaming its servers."""
 
     def __init__(
-        self, servers: Numbers[Frozen], said: Numbers[Message], pasts: Numbers[Past], looks: Numbers[Look]
+        self,
+        servers: InternTable[FrozenServer],
+        messages: InternTable[Message],
+        histories: InternTable[RunHistory],
+        signatures: InternTable[ServerSignature],
     ) -> None:
         self._servers = servers
-        self._said = said
-        self._pasts = pasts
-        self._looks = looks
-        self._look_of: dict[int, int] = {}
+        self._messages = messages
+        self._histories = histories
+        self._signatures = signatures
+        self._signature_cache: dict[int, int] = {}
         """Signature ID of each server state. Only servers with equal signatures can be interchangeable."""
-        self._orders: dict[tuple[int, ...], list[Order]] = {}
-        self._renamed: list[dict[tuple[int, Order], int]] = [{}, {}, {}]
+        self._permutation_cache: dict[tuple[int, ...], list[Permutation]] = {}
+        self._rename_caches: list[dict[tuple[int, Permutation], int]] = [{}, {}, {}]
         """Caches of renamed servers, histories and message bits, each keyed by interned ID and permutation."""
 
-    def usual(self, state: State) -> State:
+    def canonicalise(self, state: ModelState) -> ModelState:
         """Return the representative of all states that equal `state` up to a permutation of server IDs."""
-        looks = tuple([self._look(server) for server in state[:-2]])
-        orders = self._orders.get(looks)
-        if orders is None:
-            orders = self._orders[looks] = _orders(looks)
-        if len(orders) == 1:
-            return self._in_order(state, orders[0])
-        return min([self._in_order(state, order) for order in orders])
+        signatures = tuple([self._signature_id(server) for server in state[:-2]])
+        candidates = self._permutation_cache.get(signatures)
+        if candidates is None:
+            candidates = self._permutation_cache[signatures] = _sorting_permutations(signatures)
+        if len(candidates) == 1:
+            return self._permute_state(state, candidates[0])
+        return min([self._permute_state(state, permutation) for permutation in candidates])
 
-    def _in_order(self, state: State, order: Order) -> State:
-        servers, pasts, _ = self._renamed
-        found = []
-        for place in order:
-            number = servers.get((state[place], order))
+    def _permute_state(self, state: ModelState, permutation: Permutation) -> ModelState:
+        servers, histories, _ = self._rename_caches
+        renamed = []
+        for position in permutation:
+            number = servers.get((state[position], permutation))
             if number is None:
-                server = _server(self._servers[state[place]], _new_ids(order))
-                number = servers[state[place], order] = self._servers.of(server)
-            found.append(number)
-        past = pasts.get((state[-2], order))
-        if past is None:
-            past = pasts[state[-2], order] = self._pasts.of(_past(self._pasts[state[-2]], _new_ids(order)))
-        return (*found, past, self._mail(state[-1], order))
+                server = _rename_server(self._servers[state[position]], _id_mapping(permutation))
+                number = servers[state[position], permutation] = self._servers.intern(server)
+            renamed.append(number)
+        history = histories.get((state[-2], permutation))
+        if history is None:
+            history = histories[state[-2], permutation] = self._histories.intern(
+                _rename_history(self._histories[state[-2]], _id_mapping(permutation))
+            )
+        return (*renamed, history, self._permute_messages(state[-1], permutation))
 
-    def _mail(self, mail: int, order: Order) -> int:
-        found, bits = 0, self._renamed[2]
-        for number in numbers_in(mail):
-            bit = bits.get((number, order))
+    def _permute_messages(self, in_flight: int, permutation: Permutation) -> int:
+        renamed, bits = 0, self._rename_caches[2]
+        for number in iter_message_ids(in_flight):
+            bit = bits.get((number, permutation))
             if bit is None:
-                message = _message(self._said[number], _new_ids(order))
-                bit = bits[number, order] = 1 << self._said.of(message)
-            found |= bit
-        return found
+                message = _rename_message(self._messages[number], _id_mapping(permutation))
+                bit = bits[number, permutation] = 1 << self._messages.intern(message)
+            renamed |= bit
+        return renamed
 
-    def _look(self, number: int) -> int:
-        look = self._look_of.get(number)
-        if look is None:
+    def _signature_id(self, number: int) -> int:
+        signature_id = self._signature_cache.get(number)
+        if signature_id is None:
             server = self._servers[number]
             votes = server.voted_for is None, server.voted_for == server.id, len(server.votes)
             followers = sorted(follower[1:] for follower in server.followers)
-            kind = (
+            signature = (
                 server.role,
                 server.term,
                 server.log,
@@ -83,38 +89,41 @@ class Names:
                 *votes,
                 *followers,
             )
-            look = self._look_of[number] = self._looks.of(kind)
-        return look
+            signature_id = self._signature_cache[number] = self._signatures.intern(signature)
+        return signature_id
 
 
-def _new_ids(order: Order) -> dict[int, int]:
-    return {place + 1: name for name, place in enumerate(order, 1)}
+def _id_mapping(permutation: Permutation) -> dict[int, int]:
+    return {position + 1: name for name, position in enumerate(permutation, 1)}
 
 
-def _server(server: Frozen, ids: dict[int, int]) -> Frozen:
+def _rename_server(server: FrozenServer, ids: dict[int, int]) -> FrozenServer:
     """Return a server state with every server ID in it replaced according to `ids`."""
-    voted_for, saved = server.voted_for, server.saved
+    voted_for, saved = server.voted_for, server.persisted
     return server._replace(
         id=ids[server.id],
         voted_for=voted_for and ids[voted_for],
-        saved=saved._replace(voted_for=saved.voted_for and ids[saved.voted_for]),
+        persisted=saved._replace(voted_for=saved.voted_for and ids[saved.voted_for]),
         votes=tuple(sorted(ids[voter] for voter in server.votes)),
         followers=tuple(
-            sorted(Follower(ids[of.id], of.next_index, of.match_index) for of in server.followers)
+            sorted(
+                FollowerProgress(ids[follower.id], follower.next_index, follower.match_index)
+                for follower in server.followers
+            )
         ),
     )
 
 
-def _past(past: Past, ids: dict[int, int]) -> Past:
-    return past._replace(leaders=tuple((term, ids[leader]) for term, leader in past.leaders))
+def _rename_history(history: RunHistory, ids: dict[int, int]) -> RunHistory:
+    return history._replace(leaders=tuple((term, ids[leader]) for term, leader in history.leaders))
 
 
-def _message(message: Message, ids: dict[int, int]) -> Message:
+def _rename_message(message: Message, ids: dict[int, int]) -> Message:
     return message._replace(sender=ids[message.sender], receiver=ids[message.receiver])
 
 
-def _orders(looks: tuple[int, ...]) -> list[Order]:
+def _sorting_permutations(signatures: tuple[int, ...]) -> list[Permutation]:
     """Return every permutation that sorts the servers by signature, with ties broken in all possible ways."""
-    places = sorted(range(len(looks)), key=looks.__getitem__)
-    alike = [[*permutations(group)] for _, group in groupby(places, key=looks.__getitem__)]
-    return [tuple(chain.from_iterable(chosen)) for chosen in product(*alike)]
+    positions = sorted(range(len(signatures)), key=signatures.__getitem__)
+    tie_orders = [[*permutations(group)] for _, group in groupby(positions, key=signatures.__getitem__)]
+    return [tuple(chain.from_iterable(chosen)) for chosen in product(*tie_orders)]

@@ -12,97 +12,120 @@ from glassraft.raft.inputs import Persisted, Propose, RaftInput, TimerTick
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Message, RequestVoteReply
 from glassraft.raft.ready import HardState
 from glassraft.raft.server import Server
-from glassraft.simulation.exhaustive.interning import Numbers
-from glassraft.simulation.exhaustive.server_state import Frozen, Kind, freeze, start, thaw
-from glassraft.simulation.world.components import REAL
+from glassraft.simulation.exhaustive.interning import InternTable
+from glassraft.simulation.exhaustive.server_state import (
+    FrozenServer,
+    ServerConfig,
+    freeze_server,
+    start_server,
+    thaw_server,
+)
+from glassraft.simulation.world.components import REAL_COMPONENTS
 
-TIMER: Final = -1
+TIMER_EVENT: Final = -1
 """Event code: the election timer of a follower or candidate fires, or the heartbeat timer of a leader."""
-CRASH: Final = -2
+CRASH_EVENT: Final = -2
 """Event code: the server crashes and restarts from its persistent state."""
-EMPTY: Final = -3
+EMPTY_HEARTBEAT_EVENT: Final = -3
 """Event code: the leader sends a heartbeat without entries, because earlier entries are still in flight."""
-PROPOSE: Final = -4
+PROPOSE_EVENT: Final = -4
 """Event code: a client proposes the first command. The code of each further command is one lower."""
 
-CUT_SHORT: Final = 1 << 40
+CRASH_BEFORE_PERSIST: Final = 1 << 40
 """Offset added to an event code to make the server crash and restart before it persists the event's effects."""
 
 
-def apart(event: int) -> tuple[int, bool]:
+def split_crash_flag(event: int) -> tuple[int, bool]:
     """Split an event code into the base event and whether it includes `CRASH_BEFORE_PERSIST`."""
-    is_cut_short = event >= CUT_SHORT // 2  # Base events can be negative.
-    return event - CUT_SHORT * is_cut_short, is_cut_short
+    crashes = event >= CRASH_BEFORE_PERSIST // 2  # Base events can be negative.
+    return event - CRASH_BEFORE_PERSIST * crashes, crashes
 
 
-class Step(NamedTuple):
+class Transition(NamedTuple):
     """The result of applying one event to one server."""
 
     server: int
     """Interned ID of the server's state after the event."""
     sent: tuple[int, ...]
     """Interned IDs of the messages that the server sent."""
-    broken: str = ""
+    violation: str = ""
     """Name of the property that the transition itself violates, or ""."""
-    was: int | None = None
+    server_before_crash: int | None = None
     """Interned ID of the server's state just before a crash that preceded persisting, otherwise None."""
 
 
-class Steps:
+class TransitionCache:
     """Computes and caches the transitions of the servers in one modelled cluster."""
 
     def __init__(
-        self, kind: Kind, servers: Numbers[Frozen], said: Numbers[Message], watched: Collection[str]
+        self,
+        config: ServerConfig,
+        servers: InternTable[FrozenServer],
+        messages: InternTable[Message],
+        checked_properties: Collection[str],
     ) -> None:
         self.servers = servers
-        self.said = said
-        self._kind = kind
-        self._watched = watched
-        self._known: dict[tuple[int, int], Step] = {}
+        self.messages = messages
+        self._config = config
+        self._checked_properties = checked_properties
+        self._cache: dict[tuple[int, int], Transition] = {}
 
-    def take(self, server: int, event: int) -> Step:
+    def apply(self, server: int, event: int) -> Transition:
         """Return the transition for an interned server state and an event code."""
-        step = self._known.get((server, event))
-        if step is None:
-            step = self._known[server, event] = self._take(self.servers[server], event)
-        return step
+        transition = self._cache.get((server, event))
+        if transition is None:
+            transition = self._cache[server, event] = self._compute_transition(self.servers[server], event)
+        return transition
 
-    def _take(self, before: Frozen, event: int) -> Step:
+    def _compute_transition(self, before: FrozenServer, event: int) -> Transition:
         sent: list[Message] = []
-        was = None
-        if event == CRASH:
-            after = self._started_again(before)
+        before_crash = None
+        if event == CRASH_EVENT:
+            after = self._crash_and_restart(before)
         else:
-            server = thaw(before, self._kind)
-            event, is_cut_short = apart(event)
-            if event == EMPTY:
+            server = thaw_server(before, self._config)
+            event, crashes = split_crash_flag(event)
+            if event == EMPTY_HEARTBEAT_EVENT:
                 for progress in server.progress.values():
                     progress.round_in_flight = server.round
-            happens = self._event(event)
-            server.step(happens, server.next_deadline if isinstance(happens, TimerTick) else server.now)
-            if is_cut_short:
+            raft_input = self._to_raft_input(event)
+            server.step(raft_input, server.next_deadline if isinstance(raft_input, TimerTick) else server.now)
+            if crashes:
                 sent += server.ready().messages_now
-                was = self.servers.of(freeze(server, before.saved)._replace(applied=before.applied))
-                after = self._started_again(before)
+                before_crash = self.servers.intern(
+                    freeze_server(server, before.persisted)._replace(applied=before.applied)
+                )
+                after = self._crash_and_restart(before)
             else:
-                after = freeze(server, _do_what_comes_of_it(server, before.saved, sent))
-        numbers = tuple(self.said.of(self._shown(message)) for message in sent)
-        broken = _broken_by(before, after)
-        return Step(self.servers.of(after), numbers, broken if broken in self._watched else "", was)
+                after = freeze_server(server, _process_ready(server, before.persisted, sent))
+        message_ids = tuple(self.messages.intern(self._normalise_message(message)) for message in sent)
+        violation = _find_transition_violation(before, after)
+        return Transition(
+            self.servers.intern(after),
+            message_ids,
+            violation if violation in self._checked_properties else "",
+            before_crash,
+        )
 
-    def _event(self, event: int) -> RaftInput:
+    def _to_raft_input(self, event: int) -> RaftInput:
         if event >= 0:
-            return self.said[event]
-        return TimerTick() if event in (TIMER, EMPTY) else Propose(None, f"x{PROPOSE - event + 1}")
+            return self.messages[event]
+        return (
+            TimerTick()
+            if event in (TIMER_EVENT, EMPTY_HEARTBEAT_EVENT)
+            else Propose(None, f"x{PROPOSE_EVENT - event + 1}")
+        )
 
-    def _shown(self, message: Message) -> Message:
+    def _normalise_message(self, message: Message) -> Message:
         """Clear the fields that do not affect the model, so that equivalent messages compare equal."""
         match message:
             case AppendEntries():
                 # A correct follower never commits beyond the last entry of the message (Figure 2).
                 last = message.prev_log.index + len(message.entries)
                 commit = (
-                    min(message.leader_commit, last) if self._kind.parts is REAL else message.leader_commit
+                    min(message.leader_commit, last)
+                    if self._config.components is REAL_COMPONENTS
+                    else message.leader_commit
                 )
                 return message._replace(round=0, leader_commit=commit)
             case AppendEntriesReply():
@@ -111,32 +134,32 @@ class Steps:
                 return message._replace(why="")
         return message
 
-    def _started_again(self, before: Frozen) -> Frozen:
+    def _crash_and_restart(self, before: FrozenServer) -> FrozenServer:
         """Return a server's state after a crash and restart. The simulator's disk determines what survives."""
-        disk = self._kind.parts.make_disk(lambda effect: None)
-        disk.save(before.saved, None, before.log)
+        disk = self._config.components.make_disk(lambda effect: None)
+        disk.save(before.persisted, None, before.log)
         disk.stop(Random(0), power=False)
         log = disk.open()
         applied = min(before.applied, log.last_index)
-        server = start(before.id, self._kind, disk.hard_state, log, applied)
-        return freeze(server, disk.hard_state)
+        server = start_server(before.id, self._config, disk.hard_state, log, applied)
+        return freeze_server(server, disk.hard_state)
 
 
-def _do_what_comes_of_it(server: Server, saved: HardState, sent: list[Message]) -> HardState:
+def _process_ready(server: Server, saved: HardState, sent: list[Message]) -> HardState:
     """Run the Ready loop until the server is idle, appending to `sent`. Return the persisted term and vote."""
-    leads_on = True
-    while leads_on:
+    has_more = True
+    while has_more:
         ready = server.ready()
         sent += ready.messages_now
         if ready.must_persist:
             saved = ready.hard_state or saved
             server.step(Persisted(saved, server.log.last), server.now)
         sent += ready.messages_after
-        leads_on = ready.may_trigger_more
+        has_more = ready.may_trigger_more
     return saved
 
 
-def _broken_by(before: Frozen, after: Frozen) -> str:
+def _find_transition_violation(before: FrozenServer, after: FrozenServer) -> str:
     """Return the name of the property that a change of one server's state violates, or ""."""
     if after.term < before.term:
         return "Terms"
@@ -144,7 +167,7 @@ def _broken_by(before: Frozen, after: Frozen) -> str:
         return "Votes are durable" if after.voted_for is None else "One vote a term"
     if after.commit_index < before.commit_index:
         return "Commit never goes back"
-    leads_on = before.role == after.role == "leader" and before.term == after.term
-    if leads_on and after.log[: len(before.log)] != before.log:
+    remains_leader = before.role == after.role == "leader" and before.term == after.term
+    if remains_leader and after.log[: len(before.log)] != before.log:
         return "Leader Append-Only"
     return ""

@@ -9,35 +9,37 @@ from collections.abc import Mapping
 from typing import TYPE_CHECKING, Final, Literal
 
 from glassraft.replica.inputs import Applied, NotServed, Result
-from glassraft.simulation.actors.membership_admin import Ticket
+from glassraft.simulation.actors.membership_admin import CallbackCompletion
 
 if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
     from glassraft.simulation.world.world import World
 
-AGAIN_S: Final = 0.5
+RETRY_INTERVAL_S: Final = 0.5
 """Seconds between attempts at a step of the recovery from a disk wipe."""
 
-SEED: Final = "of its start as new"
+WIPED_NODE_BOOTSTRAP_SEED: Final = "of its start as new"
 
-Step = Literal["start it as new", "remove", "add", "done"]
+RecoveryStep = Literal["start it as new", "remove", "add", "done"]
 
 
-def answer(node: "Node", founders: tuple[int, ...]) -> tuple[tuple[str, ...], Mapping[str, str]]:
+def bootstrap_reply(
+    node: "Node", initial_members: tuple[int, ...]
+) -> tuple[tuple[str, ...], Mapping[str, str]]:
     """Return the initial members and the bootstrap seeds that a node knows, or nothing after a restart."""
-    if node.life > 1:
+    if node.incarnation > 1:
         return (), {}
-    members = tuple(map(str, founders))
+    members = tuple(map(str, initial_members))
     return members, {member: f"of the first start of n{member}" for member in members}
 
 
-class Emptied:
+class DiskWipeRecovery:
     """A simulated operator that brings a node with a wiped disk back into the cluster, step by step."""
 
     def __init__(self, world: "World", id: int) -> None:
         self._world = world
         self.id = id
-        self._step: Step = "start it as new"
+        self._step: RecoveryStep = "start it as new"
         self.stopped = False
 
     @property
@@ -49,21 +51,23 @@ class Emptied:
     def is_done(self) -> bool:
         return self._step == "done"
 
-    def go_on(self) -> None:
+    def attempt_step(self) -> None:
         """Attempt the current recovery step, and schedule the next attempt."""
         world = self._world
         if world.finished or self._step == "done":
             return
         if self._step == "start it as new":
-            self._start_as_new()
+            self._attempt_bootstrap()
         else:
-            world.operator.ask(self._step, self.id, Ticket(self._answered))
-        world.after(AGAIN_S, self.go_on)
+            world.membership_admin.request_change(
+                self._step, self.id, CallbackCompletion(self._on_membership_result)
+            )
+        world.call_later(RETRY_INTERVAL_S, self.attempt_step)
 
-    def _start_as_new(self) -> None:
+    def _attempt_bootstrap(self) -> None:
         """Ask the other initial members to accept the node as new. It starts only if all of them agree."""
-        world, rules = self._world, self._world.parts.rules
-        others = [world.nodes[id] for id in world.founders if id != self.id]
+        world, rules = self._world, self._world.components.rules
+        others = [world.nodes[id] for id in world.initial_members if id != self.id]
         reached = [
             other
             for other in others
@@ -71,21 +75,24 @@ class Emptied:
             and not other.paused
             and not world.network.cut_links.keys() & {(self.id, other.id), (other.id, self.id)}
         ]
-        answers = [answer(other, world.founders) for other in reached]
-        if any(rules.newcomer_is_refused(members, met, str(self.id), SEED) for members, met in answers):
-            world.coverage.saw("emptied_nodes_refused")
-            world.tell(f"n{self.id} is refused as a new node")
+        replies = [bootstrap_reply(other, world.initial_members) for other in reached]
+        if any(
+            rules.newcomer_is_refused(members, met, str(self.id), WIPED_NODE_BOOTSTRAP_SEED)
+            for members, met in replies
+        ):
+            world.coverage.record_hit("emptied_nodes_refused")
+            world.log(f"n{self.id} is refused as a new node")
             self._step = "remove"
         elif len(reached) == len(others):
-            world.replace_machine(self.id)
+            world.replace_host(self.id)
             self._step = "done"
 
-    def _answered(self, result: Result) -> None:
+    def _on_membership_result(self, result: Result) -> None:
         """Advance to the next step if the membership change succeeded. Otherwise the step is retried."""
-        why = result.why if isinstance(result, NotServed) else ""
-        if self._step == "remove" and (isinstance(result, Applied) or why == "not_member"):
-            self._world.join_anew(self.id)
+        reason = result.reason if isinstance(result, NotServed) else ""
+        if self._step == "remove" and (isinstance(result, Applied) or reason == "not_member"):
+            self._world.rejoin_as_new_server(self.id)
             self._step = "add"
-        elif self._step == "add" and (isinstance(result, Applied) or why == "already_member"):
-            self._world.coverage.saw("emptied_nodes_back")
+        elif self._step == "add" and (isinstance(result, Applied) or reason == "already_member"):
+            self._world.coverage.record_hit("emptied_nodes_back")
             self._step = "done"

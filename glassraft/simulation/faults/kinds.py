@@ -12,58 +12,58 @@ from functools import partial
 from random import Random
 from typing import TYPE_CHECKING, ClassVar, Final
 
-from glassraft.simulation.faults.targeted import STORIES, snapshots
+from glassraft.simulation.faults.targeted import FAULT_SCRIPTS, snapshots
 from glassraft.simulation.faults.targeted.base import FaultScript, TargetedFault
-from glassraft.simulation.world.network import Weather
-from glassraft.simulation.world.node import ArmedCut
+from glassraft.simulation.world.network import NetworkConditions
+from glassraft.simulation.world.node import CrashPoint
 
 if TYPE_CHECKING:
     from glassraft.simulation.world.network import Link
     from glassraft.simulation.world.node import Node
     from glassraft.simulation.world.world import World
 
-EFFECTS: Final = (
+CRASH_POINTS: Final = (
     "save", "sync", "saved", "send", "apply", "commit", "answer", "elected", "first_commit",
     "chunk", "place", "install", "installed", "compact",
 )  # fmt: skip
 """The effects before which a crash can be injected. "saved" is the point just after persisting."""
 
-ROLES: Final = ("leader", "candidate", "ahead", "behind")
+TARGET_ROLES: Final = ("leader", "candidate", "ahead", "behind")
 
-FEWEST_MEMBERS = 2
+MIN_CLUSTER_SIZE = 2
 """Cluster size at or below which no server is removed and no disk is wiped."""
 
-LEASED_DRIFT = 0.4
+LEASE_DRIFT_FACTOR = 0.4
 """Factor that scales clock drift when lease reads are enabled, to keep it within the assumed bound."""
 
-UNHEARD = 0.6
+NEW_LEADER_MUTE_PROBABILITY = 0.6
 """Probability that a leader hit by `StillbornLeader` also loses its outgoing links."""
 
 
-def _some_node(random: Random) -> str:
+def _random_target(random: Random) -> str:
     """Return a random target for a fault: a role or a node name, with equal probability."""
-    return random.choice(ROLES) if random.random() < 0.5 else f"n{random.randrange(1, 8)}"
+    return random.choice(TARGET_ROLES) if random.random() < 0.5 else f"n{random.randrange(1, 8)}"
 
 
-def _short(random: Random, most_s: float) -> float:
-    return round(random.uniform(0.05, most_s), 3)
+def _random_duration(random: Random, max_s: float) -> float:
+    return round(random.uniform(0.05, max_s), 3)
 
 
-def node_meant(world: "World", who: str) -> "Node | None":
+def resolve_target(world: "World", target: str) -> "Node | None":
     """Return the running node with a role ("leader") or name ("n3", modulo the node count), or None."""
-    running = world.running
+    running = world.running_nodes
     if not running:
         return None
-    if who == "leader":
+    if target == "leader":
         return max(world.leaders, key=lambda node: node.server.current_term, default=None)
-    if who == "candidate":
+    if target == "candidate":
         return next(
             (node for node in running if node.server.role != "leader" and node.server.leader_id is None), None
         )
-    if who in ("ahead", "behind"):
-        best = max if who == "ahead" else min
+    if target in ("ahead", "behind"):
+        best = max if target == "ahead" else min
         return best(running, key=lambda node: (node.server.log.last.term, node.server.log.last.index))
-    node = world.nodes[world.members[int(who[1:]) % len(world.members)]]
+    node = world.nodes[world.host_ids[int(target[1:]) % len(world.host_ids)]]
     return node if node.replica is not None else None
 
 
@@ -79,12 +79,12 @@ class Fault(ABC):
         """Return a fault of this kind with random parameters, scheduled for time `at`."""
 
     @abstractmethod
-    def happen(self, world: "World") -> None:
+    def inject(self, world: "World") -> None:
         """Apply the fault to the simulated world."""
 
 
 @dataclass(frozen=True)
-class NumberedFault(Fault):
+class IndexedTargetFault(Fault):
     """A fault that selects its target by `number` modulo the number of choices, to fit any cluster size."""
 
     number: int = 0
@@ -100,34 +100,34 @@ class NodeFault(Fault):
 
     who: str
 
-    def happen(self, world: "World") -> None:
-        node = node_meant(world, self.who)
+    def inject(self, world: "World") -> None:
+        node = resolve_target(world, self.who)
         if node is not None:
-            self.strike(world, node)
+            self.inject_at_node(world, node)
 
     @abstractmethod
-    def strike(self, world: "World", node: "Node") -> None:
+    def inject_at_node(self, world: "World", node: "Node") -> None:
         """Apply the fault to the node that `who` selects."""
 
 
 @dataclass(frozen=True)
-class LastingFault(NodeFault):
+class TemporaryNodeFault(NodeFault):
     """A fault that affects one node for `lasts_s` seconds."""
 
     lasts_s: float
 
-    longest_s: ClassVar[float] = 1.5
+    max_duration_s: ClassVar[float] = 1.5
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
-        return cls(at, _some_node(random), _short(random, cls.longest_s))
+        return cls(at, _random_target(random), _random_duration(random, cls.max_duration_s))
 
 
 # Crashes and pauses
 
 
 @dataclass(frozen=True)
-class Crash(LastingFault):
+class Crash(TemporaryNodeFault):
     """A fault that kills a node's process and restarts it after `lasts_s` seconds."""
 
     power: bool = False
@@ -135,9 +135,9 @@ class Crash(LastingFault):
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
-        return cls(at, _some_node(random), _short(random, 1.5), random.random() < 0.4)
+        return cls(at, _random_target(random), _random_duration(random, 1.5), random.random() < 0.4)
 
-    def strike(self, world: "World", node: "Node") -> None:
+    def inject_at_node(self, world: "World", node: "Node") -> None:
         world.crash(node, self.lasts_s, power=self.power)
 
 
@@ -145,53 +145,53 @@ class Crash(LastingFault):
 class CutTurn(NodeFault):
     """A fault that crashes a node between two effects of a Ready loop iteration."""
 
-    cut: ArmedCut
+    cut: CrashPoint
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
-        effect = random.choice((*EFFECTS, "saved", "saved", "compact", "commit", "any"))
-        who = "leader" if random.random() < 0.5 and effect != "elected" else _some_node(random)
-        down_s, left = _short(random, 1.2), random.choice((0, 0, 1, 3, 9))
-        return cls(at, who, ArmedCut(effect, left, down_s, random.random() < 0.5))
+        effect = random.choice((*CRASH_POINTS, "saved", "saved", "compact", "commit", "any"))
+        target = "leader" if random.random() < 0.5 and effect != "elected" else _random_target(random)
+        down_s, effects_left = _random_duration(random, 1.2), random.choice((0, 0, 1, 3, 9))
+        return cls(at, target, CrashPoint(effect, effects_left, down_s, random.random() < 0.5))
 
-    def strike(self, world: "World", node: "Node") -> None:
-        node.armed.append(replace(self.cut))
+    def inject_at_node(self, world: "World", node: "Node") -> None:
+        node.crash_points.append(replace(self.cut))
 
 
 @dataclass(frozen=True)
 class StillbornLeader(Fault):
     """A fault that crashes the next leader soon after its election, which produces Figure 8's logs."""
 
-    cut: ArmedCut
+    cut: CrashPoint
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
-        left = 0 if random.random() < 0.1 else random.randrange(3, 25)
-        return cls(at, ArmedCut("any", left, _short(random, 1.0), random.random() < 0.3))
+        effects_left = 0 if random.random() < 0.1 else random.randrange(3, 25)
+        return cls(at, CrashPoint("any", effects_left, _random_duration(random, 1.0), random.random() < 0.3))
 
-    def happen(self, world: "World") -> None:
+    def inject(self, world: "World") -> None:
         """Register the fault with the world, which triggers it at the next election."""
-        world.stillborn.append(self)
+        world.new_leader_crashes.append(self)
 
-    def is_elected(self, world: "World", node: "Node") -> None:
-        if world.chance(UNHEARD):
-            _cut_links(world, _from(world, node), self.cut.down_s)
-        node.armed.append(replace(self.cut))
+    def on_elected(self, world: "World", node: "Node") -> None:
+        if world.chance(NEW_LEADER_MUTE_PROBABILITY):
+            _cut_links(world, _outgoing_links(world, node), self.cut.downtime_s)
+        node.crash_points.append(replace(self.cut))
 
 
 @dataclass(frozen=True)
 class CutReceiver(Fault):
     """A fault that crashes the next node to receive a snapshot, during or just after the transfer."""
 
-    cut: ArmedCut
+    cut: CrashPoint
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
-        return cls(at, snapshots.receiver_cut(random))
+        return cls(at, snapshots.draw_receiver_crash(random))
 
-    def happen(self, world: "World") -> None:
+    def inject(self, world: "World") -> None:
         """Register the crash point with the world, which arms it when the next snapshot chunk arrives."""
-        world.receiver_cuts.append(replace(self.cut))
+        world.snapshot_receiver_crashes.append(replace(self.cut))
 
 
 @dataclass(frozen=True)
@@ -202,10 +202,10 @@ class MajorityDown(Fault):
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
-        return cls(at, _short(random, 1.0))
+        return cls(at, _random_duration(random, 1.0))
 
-    def happen(self, world: "World") -> None:
-        for node in world.running[: len(world.members) // 2 + 1]:
+    def inject(self, world: "World") -> None:
+        for node in world.running_nodes[: len(world.host_ids) // 2 + 1]:
             world.crash(node, self.down_s, power=True)
 
 
@@ -220,95 +220,99 @@ class Blackout(Fault):
     def draw(cls, random: Random, at: float) -> Fault:
         return cls(at, random.randrange(700_000, 1_200_000))
 
-    def happen(self, world: "World") -> None:
-        for node in world.running:
+    def inject(self, world: "World") -> None:
+        for node in world.running_nodes:
             world.crash(node, self.down_s, power=True)
-        world.after(self.down_s / 2, partial(self._time_passes, world))
+        world.call_later(self.down_s / 2, partial(self._advance_wall_clocks, world))
 
-    def _time_passes(self, world: "World") -> None:
-        if world.running:
+    def _advance_wall_clocks(self, world: "World") -> None:
+        if world.running_nodes:
             return  # a node is still running, so this is not a blackout
-        world.coverage.saw("blackouts")
+        world.coverage.record_hit("blackouts")
         for node in world.nodes.values():
-            node.clock.jump_wall(self.passes_ms)
+            node.clock.step_wall_clock(self.passes_ms)
         if not world.coverage["clock_jumps"]:
-            world.queue_checks.all_is_dark(world.time.now, world.settings.clocks_apart_s)
+            world.queue_checks.on_blackout(world.time.now, world.settings.clock_skew_s)
 
 
-class EmptyDisk(LastingFault):
+class EmptyDisk(TemporaryNodeFault):
     """A power failure that wipes a node's disk. An operator then tries to start the node as a new one."""
 
-    def strike(self, world: "World", node: "Node") -> None:
+    def inject_at_node(self, world: "World", node: "Node") -> None:
         """Wipe the disk of an initial member, at most once per run and only if a majority remains."""
-        is_possible = node.id in world.founders and node.id in world.cluster and world.emptied is None
-        if not is_possible or len(world.cluster) <= FEWEST_MEMBERS:
+        is_possible = (
+            node.id in world.initial_members and node.id in world.current_members and world.disk_wipe is None
+        )
+        if not is_possible or len(world.current_members) <= MIN_CLUSTER_SIZE:
             return
         if node.clock.busy_until <= world.time.now:
-            world.coverage.saw("disks_emptied")
-            world.empty_disk(node, self.lasts_s)
+            world.coverage.record_hit("disks_emptied")
+            world.wipe_disk(node, self.lasts_s)
 
 
-class Pause(LastingFault):
+class Pause(TemporaryNodeFault):
     """A fault that suspends a node's process while its connections stay open."""
 
-    def strike(self, world: "World", node: "Node") -> None:
+    def inject_at_node(self, world: "World", node: "Node") -> None:
         """Pause the node, and resume it later unless it has restarted in the meantime."""
         if not node.paused:
-            world.coverage.saw("pauses")
+            world.coverage.record_hit("pauses")
             node.paused = True
-            world.after(self.lasts_s, partial(self._resume, node, node.life))
+            world.call_later(self.lasts_s, partial(self._resume, node, node.incarnation))
 
-    def _resume(self, node: "Node", life: int) -> None:
-        if node.life == life:
+    def _resume(self, node: "Node", incarnation: int) -> None:
+        if node.incarnation == incarnation:
             node.resume()
 
 
 # Network faults
 
 
-def _from(world: "World", node: "Node") -> "list[Link]":
-    return [(node.id, other) for other in world.members if other != node.id]
+def _outgoing_links(world: "World", node: "Node") -> "list[Link]":
+    return [(node.id, other) for other in world.host_ids if other != node.id]
 
 
-def _to(world: "World", node: "Node") -> "list[Link]":
-    return [(other, node.id) for other in world.members if other != node.id]
+def _incoming_links(world: "World", node: "Node") -> "list[Link]":
+    return [(other, node.id) for other in world.host_ids if other != node.id]
 
 
-def _cut_links(world: "World", links: "list[Link]", lasts_s: float) -> None:
+def _cut_links(world: "World", links: "list[Link]", duration_s: float) -> None:
     world.network.cut(links)
-    world.until_calm(lasts_s, partial(world.network.join, links))
+    world.schedule_undo(duration_s, partial(world.network.restore, links))
 
 
-class Isolate(LastingFault):
+class Isolate(TemporaryNodeFault):
     """A fault that disconnects a node from all other nodes in both directions."""
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
         """Draw an isolation fault, usually for the leader or the node with the most up-to-date log."""
-        return cls(at, random.choice(("leader", "ahead", _some_node(random))), _short(random, 2.5))
+        return cls(
+            at, random.choice(("leader", "ahead", _random_target(random))), _random_duration(random, 2.5)
+        )
 
-    def strike(self, world: "World", node: "Node") -> None:
+    def inject_at_node(self, world: "World", node: "Node") -> None:
         if node.server.role == "leader":
-            world.coverage.saw("leader_isolated")
+            world.coverage.record_hit("leader_isolated")
         elif self.who == "ahead":
-            world.coverage.saw("ahead_isolated")
-        _cut_links(world, _from(world, node) + _to(world, node), self.lasts_s)
+            world.coverage.record_hit("ahead_isolated")
+        _cut_links(world, _outgoing_links(world, node) + _incoming_links(world, node), self.lasts_s)
 
 
-class Deafen(LastingFault):
+class Deafen(TemporaryNodeFault):
     """A one-way network partition in which a node can send messages but not receive them."""
 
-    def strike(self, world: "World", node: "Node") -> None:
-        world.coverage.saw("one_way_cuts")
-        _cut_links(world, _to(world, node), self.lasts_s)
+    def inject_at_node(self, world: "World", node: "Node") -> None:
+        world.coverage.record_hit("one_way_cuts")
+        _cut_links(world, _incoming_links(world, node), self.lasts_s)
 
 
-class Silence(LastingFault):
+class Silence(TemporaryNodeFault):
     """A one-way network partition in which a node can receive messages but not send them."""
 
-    def strike(self, world: "World", node: "Node") -> None:
-        world.coverage.saw("one_way_cuts")
-        _cut_links(world, _from(world, node), self.lasts_s)
+    def inject_at_node(self, world: "World", node: "Node") -> None:
+        world.coverage.record_hit("one_way_cuts")
+        _cut_links(world, _outgoing_links(world, node), self.lasts_s)
 
 
 @dataclass(frozen=True)
@@ -321,28 +325,28 @@ class Split(Fault):
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
-        return cls(at, random.choice((True, False)), _short(random, 2.5), random.randrange(1 << 16))
+        return cls(at, random.choice((True, False)), _random_duration(random, 2.5), random.randrange(1 << 16))
 
-    def happen(self, world: "World") -> None:
-        members = list(world.members)
+    def inject(self, world: "World") -> None:
+        members = list(world.host_ids)
         Random(self.number).shuffle(members)
-        leader = node_meant(world, "leader") if self.with_leader else None
+        leader = resolve_target(world, "leader") if self.with_leader else None
         if leader is not None:
             members.remove(leader.id)
             members.insert(0, leader.id)
         middle = 1 + self.number % max(1, len(members) - 1)
         one, other = members[:middle], members[middle:]
-        world.coverage.saw("partitions")
+        world.coverage.record_hit("partitions")
         _cut_links(world, [link for a in one for b in other for link in ((a, b), (b, a))], self.lasts_s)
 
 
-class Lag(LastingFault):
+class Lag(TemporaryNodeFault):
     """A fault that delays all messages to one node."""
 
-    longest_s = 1.2
+    max_duration_s = 1.2
 
-    def strike(self, world: "World", node: "Node") -> None:
-        world.network.lagging[node.id] = world.time.now + self.lasts_s
+    def inject_at_node(self, world: "World", node: "Node") -> None:
+        world.network.lagging_until[node.id] = world.time.now + self.lasts_s
 
 
 @dataclass(frozen=True)
@@ -350,27 +354,27 @@ class BadWeather(Fault):
     """A fault that temporarily loses, duplicates and delays messages throughout the network."""
 
     lasts_s: float
-    weather: Weather
+    weather: NetworkConditions
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
         """Draw a fault profile. Each rate is sometimes zero, so that one effect does not mask another."""
 
-        def up_to(most: float) -> float:
-            return round(random.choice((0.0, most / 4, most)), 3)
+        def random_rate(maximum: float) -> float:
+            return round(random.choice((0.0, maximum / 4, maximum)), 3)
 
-        weather = Weather(
-            loss=up_to(0.2),
-            doubled=up_to(0.2),
-            slow=up_to(0.15),
-            slow_s=random.choice((1.0, 4.0)),
-            reported=random.choice((0.0, 0.5, 1.0)),
+        profile = NetworkConditions(
+            loss_rate=random_rate(0.2),
+            duplicate_rate=random_rate(0.2),
+            slow_rate=random_rate(0.15),
+            max_slow_delay_s=random.choice((1.0, 4.0)),
+            loss_report_rate=random.choice((0.0, 0.5, 1.0)),
         )
-        return cls(at, _short(random, 3.0), weather)
+        return cls(at, _random_duration(random, 3.0), profile)
 
-    def happen(self, world: "World") -> None:
-        before, world.network.weather = world.network.weather, self.weather
-        world.until_calm(self.lasts_s, partial(setattr, world.network, "weather", before))
+    def inject(self, world: "World") -> None:
+        before, world.network.conditions = world.network.conditions, self.weather
+        world.schedule_undo(self.lasts_s, partial(setattr, world.network, "conditions", before))
 
 
 @dataclass(frozen=True)
@@ -381,10 +385,10 @@ class UnheardRefusals(Fault):
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
-        return cls(at, _short(random, 3.0))
+        return cls(at, _random_duration(random, 3.0))
 
-    def happen(self, world: "World") -> None:
-        world.refusals_unheard_until = world.time.now + self.lasts_s
+    def inject(self, world: "World") -> None:
+        world.rejections_lost_until = world.time.now + self.lasts_s
 
 
 # Clocks and disks
@@ -399,11 +403,11 @@ class Jump(NodeFault):
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
         by_ms = random.choice((-1, 1)) * random.choice((200, 3_000, 60_000))
-        return cls(at, _some_node(random), by_ms)
+        return cls(at, _random_target(random), by_ms)
 
-    def strike(self, world: "World", node: "Node") -> None:
-        world.coverage.saw("clock_jumps")
-        node.clock.jump_wall(self.by_ms)
+    def inject_at_node(self, world: "World", node: "Node") -> None:
+        world.coverage.record_hit("clock_jumps")
+        node.clock.step_wall_clock(self.by_ms)
 
 
 @dataclass(frozen=True)
@@ -415,69 +419,69 @@ class Drift(NodeFault):
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
         """Draw a clock drift whose rate is between the slowest and fastest rates in world/clock.py."""
-        return cls(at, _some_node(random), round(random.uniform(0.9, 1.1), 3))
+        return cls(at, _random_target(random), round(random.uniform(0.9, 1.1), 3))
 
-    def strike(self, world: "World", node: "Node") -> None:
+    def inject_at_node(self, world: "World", node: "Node") -> None:
         """Set the node's clock rate. With lease reads, keep it within the drift that leases tolerate."""
-        share = LEASED_DRIFT if world.settings.raft.lease_reads else 1.0
-        node.clock.set_rate(1.0 + (self.rate - 1.0) * share)
-        node.changed_clock()
+        factor = LEASE_DRIFT_FACTOR if world.settings.raft.lease_reads else 1.0
+        node.clock.set_rate(1.0 + (self.rate - 1.0) * factor)
+        node.on_clock_changed()
 
 
 @dataclass(frozen=True)
-class SlowDisk(LastingFault):
+class SlowDisk(TemporaryNodeFault):
     """A fault that makes each save to a node's Raft disk take `save_s` seconds."""
 
     save_s: float
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
-        return cls(at, _some_node(random), _short(random, 2.0), random.choice((0.02, 0.1, 0.4)))
+        return cls(at, _random_target(random), _random_duration(random, 2.0), random.choice((0.02, 0.1, 0.4)))
 
-    def strike(self, world: "World", node: "Node") -> None:
-        world.coverage.saw("slow_disks")
-        node.save_s = self.save_s
-        world.after(self.lasts_s, partial(setattr, node, "save_s", 0.0))
+    def inject_at_node(self, world: "World", node: "Node") -> None:
+        world.coverage.record_hit("slow_disks")
+        node.save_latency_s = self.save_s
+        world.call_later(self.lasts_s, partial(setattr, node, "save_latency_s", 0.0))
 
 
-class DiskFills(LastingFault):
+class DiskFills(TemporaryNodeFault):
     """A fault that temporarily takes a node's free disk space below the required minimum."""
 
-    longest_s = 5.0
+    max_duration_s = 5.0
 
-    def strike(self, world: "World", node: "Node") -> None:
-        world.coverage.saw("disks_filled")
+    def inject_at_node(self, world: "World", node: "Node") -> None:
+        world.coverage.record_hit("disks_filled")
         node.is_full = True
-        world.until_calm(self.lasts_s, partial(setattr, node, "is_full", False))
+        world.schedule_undo(self.lasts_s, partial(setattr, node, "is_full", False))
 
 
-class QueueStands(LastingFault):
+class QueueStands(TemporaryNodeFault):
     """A fault that stalls I/O on a node's queue database: syncs and snapshot creation and verification."""
 
-    longest_s = 2.5
+    max_duration_s = 2.5
 
-    def strike(self, world: "World", node: "Node") -> None:
-        node.queue_stands = True
-        world.until_calm(self.lasts_s, partial(setattr, node, "queue_stands", False))
+    def inject_at_node(self, world: "World", node: "Node") -> None:
+        node.is_queue_disk_stalled = True
+        world.schedule_undo(self.lasts_s, partial(setattr, node, "is_queue_disk_stalled", False))
 
 
 # Workers and operators
 
 
-class WorkerDies(NumberedFault):
+class WorkerDies(IndexedTargetFault):
     """A fault that kills a worker without releasing its jobs, and starts a replacement."""
 
-    def happen(self, world: "World") -> None:
+    def inject(self, world: "World") -> None:
         world.replace_worker(self.number)
 
 
-class AddServer(NumberedFault):
+class AddServer(IndexedTargetFault):
     """An operator's request to add a server, issued among the faults to test bad timing."""
 
-    def happen(self, world: "World") -> None:
-        outside = [id for id in world.members if id not in world.cluster]
+    def inject(self, world: "World") -> None:
+        outside = [id for id in world.host_ids if id not in world.current_members]
         if outside:
-            world.operator.change("add", outside[self.number % len(outside)])
+            world.membership_admin.change_membership("add", outside[self.number % len(outside)])
 
 
 class RemoveServer(NodeFault):
@@ -485,21 +489,21 @@ class RemoveServer(NodeFault):
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
-        return cls(at, "leader" if random.random() < 0.5 else _some_node(random))
+        return cls(at, "leader" if random.random() < 0.5 else _random_target(random))
 
-    def strike(self, world: "World", node: "Node") -> None:
+    def inject_at_node(self, world: "World", node: "Node") -> None:
         """Remove the server, unless it could then disrupt the cluster indefinitely (diss. §4.2.3)."""
         raft = world.settings.raft
-        if (raft.pre_vote or raft.check_quorum) and len(world.cluster) > FEWEST_MEMBERS:
-            world.operator.change("remove", node.id)
+        if (raft.pre_vote or raft.check_quorum) and len(world.current_members) > MIN_CLUSTER_SIZE:
+            world.membership_admin.change_membership("remove", node.id)
 
 
-class Transfer(NumberedFault):
+class Transfer(IndexedTargetFault):
     """An operator's request for a leadership transfer (diss. §3.10)."""
 
-    def happen(self, world: "World") -> None:
-        members = [0, *world.cluster]
-        world.operator.transfer(members[self.number % len(members)])
+    def inject(self, world: "World") -> None:
+        members = [0, *world.current_members]
+        world.membership_admin.transfer_leadership(members[self.number % len(members)])
 
 
 # Targeted faults
@@ -514,20 +518,20 @@ class BeginCoup(Fault):
 
     @classmethod
     def draw(cls, random: Random, at: float) -> Fault:
-        return cls(at, random.choice(tuple(STORIES)), random.randrange(1 << 16))
+        return cls(at, random.choice(tuple(FAULT_SCRIPTS)), random.randrange(1 << 16))
 
-    def happen(self, world: "World") -> None:
+    def inject(self, world: "World") -> None:
         """Start the script at the current leader, unless one is already running. `number` assigns the roles."""
-        node = node_meant(world, "leader")
-        if node is not None and world.fault is None and TargetedFault.has_its_cast(world, node):
-            world.fault = TargetedFault(world, node, self.number, STORIES[self.story])
-            world.fault.begin()
+        node = resolve_target(world, "leader")
+        if node is not None and world.targeted_fault is None and TargetedFault.can_start(world, node):
+            world.targeted_fault = TargetedFault(world, node, self.number, FAULT_SCRIPTS[self.story])
+            world.targeted_fault.start()
 
 
-DrawFault = Callable[[Random, float], Fault]
+FaultFactory = Callable[[Random, float], Fault]
 """A function that draws a fault with random parameters for a given time in a fault phase."""
 
 
-def aimed(story: Callable[[TargetedFault], FaultScript]) -> DrawFault:
+def targeted_fault(script: Callable[[TargetedFault], FaultScript]) -> FaultFactory:
     """Return a function that draws faults that run the given fault script."""
-    return lambda random, at: BeginCoup(at, story.__name__, random.randrange(1 << 16))
+    return lambda random, at: BeginCoup(at, script.__name__, random.randrange(1 << 16))

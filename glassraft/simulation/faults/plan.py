@@ -20,10 +20,10 @@ from glassraft.simulation.faults.kinds import (
     CutTurn,
     Deafen,
     DiskFills,
-    DrawFault,
     Drift,
     EmptyDisk,
     Fault,
+    FaultFactory,
     Isolate,
     Jump,
     Lag,
@@ -38,22 +38,22 @@ from glassraft.simulation.faults.kinds import (
     Transfer,
     UnheardRefusals,
     WorkerDies,
-    aimed,
+    targeted_fault,
 )
 from glassraft.simulation.faults.targeted import snapshots
 
 
 @dataclass(frozen=True, slots=True)
-class Storm:
+class FaultPhase:
     """A period in which faults are injected. Afterwards all faults heal and the cluster must recover."""
 
-    lasts_s: float
+    duration_s: float
     faults: tuple[Fault, ...] = ()
 
 
-Schedule = tuple[Storm, ...]
+FaultSchedule = tuple[FaultPhase, ...]
 
-KINDS: Final[tuple[DrawFault, ...]] = (
+FAULT_KINDS: Final[tuple[FaultFactory, ...]] = (
     Crash.draw,
     CutTurn.draw,
     CutTurn.draw,
@@ -81,98 +81,107 @@ KINDS: Final[tuple[DrawFault, ...]] = (
     Transfer.draw,
     BeginCoup.draw,
     BeginCoup.draw,
-    aimed(snapshots.overtaken_snapshot),
+    targeted_fault(snapshots.overtaken_snapshot),
     BadWeather.draw,
     BadWeather.draw,
     UnheardRefusals.draw,
 )
 """The kinds of faults that a seed draws from. A kind that is listed twice is twice as likely."""
 
-FAVOURITES: Final = 5
+PREFERRED_KIND_COUNT: Final = 5
 """Number of fault kinds from which a seed draws half of its faults, so that kinds mask each other less."""
 
-COUPS_ALONE: Final = 0.1
+TARGETED_ONLY_PROBABILITY: Final = 0.1
 """Fraction of schedules with only targeted faults, most of which other faults would disrupt."""
 
-BETWEEN_FAULTS_S: Final = (0.15, 0.3, 0.6)
+MEAN_FAULT_INTERVALS_S: Final = (0.15, 0.3, 0.6)
 """Possible values for the mean number of seconds between faults. Each seed picks one."""
 
 
-ORDINARY: Final = 2 * (3.5,)
+NORMAL_RUN_PHASES_S: Final = 2 * (3.5,)
 """Duration in seconds of each fault phase of a normal run."""
 
-LONG: Final = 20 * (3.5,)
+LONG_RUN_PHASES_S: Final = 20 * (3.5,)
 """Duration in seconds of each fault phase of a long run, which has ten times as many phases."""
 
 
-def draw(
+def draw_schedule(
     random: Random,
-    storms_s: Sequence[float] = ORDINARY,
-    favourites: Sequence[DrawFault] = (),
+    phases_s: Sequence[float] = NORMAL_RUN_PHASES_S,
+    preferred: Sequence[FaultFactory] = (),
     *,
-    only: bool = False,
-) -> Schedule:
+    exclusive: bool = False,
+) -> FaultSchedule:
     """Draw a fault schedule with phases of the given durations.
 
     Half of the faults, or all of them if `exclusive` is true, are of the `preferred` kinds. These kinds are
     chosen at random if none are given.
     """
-    if not favourites and random.random() < COUPS_ALONE:
-        storms_s, favourites, only = _in_one(storms_s), (BeginCoup.draw,), True
-    favourites = favourites or random.sample(KINDS, FAVOURITES)
-    gap_s = random.choice(BETWEEN_FAULTS_S)
-    others = favourites if only else KINDS
-    return tuple(_draw_storm(random, lasts_s, gap_s, favourites, others) for lasts_s in storms_s)
+    if not preferred and random.random() < TARGETED_ONLY_PROBABILITY:
+        phases_s, preferred, exclusive = _merge_first_two_phases(phases_s), (BeginCoup.draw,), True
+    preferred = preferred or random.sample(FAULT_KINDS, PREFERRED_KIND_COUNT)
+    mean_interval_s = random.choice(MEAN_FAULT_INTERVALS_S)
+    others = preferred if exclusive else FAULT_KINDS
+    return tuple(
+        _draw_phase(random, duration_s, mean_interval_s, preferred, others) for duration_s in phases_s
+    )
 
 
-def with_blackout(schedule: Schedule, random: Random) -> Schedule:
+def with_blackout(schedule: FaultSchedule, random: Random) -> FaultSchedule:
     """Return the schedule with a blackout added to its first fault phase."""
     first, *others = schedule
-    fault = Blackout.draw(random, round(random.uniform(1.0, first.lasts_s - 1.0), 3))
-    return (_with(first, fault), *others)
+    fault = Blackout.draw(random, round(random.uniform(1.0, first.duration_s - 1.0), 3))
+    return (_with_faults(first, fault), *others)
 
 
-MEMBERSHIP: Final = (AddServer, RemoveServer, BeginCoup)
+MEMBERSHIP_FAULTS: Final = (AddServer, RemoveServer, BeginCoup)
 """The faults that can change the membership. They are left out of runs with a disk wipe."""
 
 
-def with_emptied_disk(schedule: Schedule, random: Random) -> Schedule:
+def with_disk_wipe(schedule: FaultSchedule, random: Random) -> FaultSchedule:
     """Return the schedule without membership changes and with a disk wipe in its first fault phase."""
     first, *others = (
-        Storm(storm.lasts_s, tuple(fault for fault in storm.faults if not isinstance(fault, MEMBERSHIP)))
-        for storm in schedule
+        FaultPhase(
+            phase.duration_s,
+            tuple(fault for fault in phase.faults if not isinstance(fault, MEMBERSHIP_FAULTS)),
+        )
+        for phase in schedule
     )
-    fault = EmptyDisk.draw(random, round(random.uniform(1.0, first.lasts_s), 3))
-    return (_with(first, fault), *others)
+    fault = EmptyDisk.draw(random, round(random.uniform(1.0, first.duration_s), 3))
+    return (_with_faults(first, fault), *others)
 
 
-def with_full_disks(schedule: Schedule, random: Random) -> Schedule:
+def with_full_disks(schedule: FaultSchedule, random: Random) -> FaultSchedule:
     """Return the schedule with one to three low-disk-space faults added to each fault phase."""
-    return tuple(_with_full_disks(storm, random) for storm in schedule)
+    return tuple(_phase_with_full_disks(phase, random) for phase in schedule)
 
 
-def _with_full_disks(storm: Storm, random: Random) -> Storm:
-    times = (round(random.uniform(0.0, storm.lasts_s), 3) for _ in range(random.randint(1, 3)))
-    return _with(storm, *(DiskFills.draw(random, at) for at in times))
+def _phase_with_full_disks(phase: FaultPhase, random: Random) -> FaultPhase:
+    times = (round(random.uniform(0.0, phase.duration_s), 3) for _ in range(random.randint(1, 3)))
+    return _with_faults(phase, *(DiskFills.draw(random, at) for at in times))
 
 
-def _with(storm: Storm, *more: Fault) -> Storm:
-    return Storm(storm.lasts_s, tuple(sorted((*storm.faults, *more), key=lambda fault: fault.at)))
+def _with_faults(phase: FaultPhase, *faults: Fault) -> FaultPhase:
+    return FaultPhase(phase.duration_s, tuple(sorted((*phase.faults, *faults), key=lambda fault: fault.at)))
 
 
-def _in_one(storms_s: Sequence[float]) -> Sequence[float]:
+def _merge_first_two_phases(phases_s: Sequence[float]) -> Sequence[float]:
     """Merge the durations of the first two fault phases and the recovery between them into one."""
-    first_s, second_s, *others_s = storms_s
+    first_s, second_s, *others_s = phases_s
     return (first_s + 2.0 + second_s, *others_s)
 
 
-def _draw_storm(
-    random: Random, lasts_s: float, gap_s: float, favourites: Sequence[DrawFault], others: Sequence[DrawFault]
-) -> Storm:
+def _draw_phase(
+    random: Random,
+    duration_s: float,
+    mean_interval_s: float,
+    preferred: Sequence[FaultFactory],
+    others: Sequence[FaultFactory],
+) -> FaultPhase:
     faults = []
-    at = random.uniform(0.0, gap_s)
-    while at < lasts_s:
-        kinds = favourites if random.random() < 0.5 else others
+    at = random.uniform(0.0, mean_interval_s)
+    while at < duration_s:
+        kinds = preferred if random.random() < 0.5 else others
         faults.append(random.choice(kinds)(random, round(at, 3)))
-        at += random.expovariate(1 / gap_s)
-    return Storm(lasts_s, tuple(faults))
+        at += random.expovariate(1 / mean_interval_s)
+    return FaultPhase(duration_s, tuple(faults))

@@ -11,30 +11,30 @@ from dataclasses import replace
 from typing import Any, Final
 
 from glassraft.jobqueue.machine.dispatch.limits import QueueSettings
-from glassraft.jobqueue.machine.dispatch.partition_cache import PartitionMarks
+from glassraft.jobqueue.machine.dispatch.partition_cache import PartitionCache
 from glassraft.jobqueue.machine.dispatch.partitions import Partition
 from glassraft.jobqueue.machine.jobs.counts import Counts
 from glassraft.jobqueue.machine.rules import QueueRules
 from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.states import RUNNING
 from glassraft.simulation.faults.kinds import UnheardRefusals
-from glassraft.simulation.mutants.base import Where, mutant
+from glassraft.simulation.mutants.base import MutantConditions, mutant
 
 Rows = Sequence[tuple[Any, ...]]
 """The rows of one store write, with columns in the order of the statement in `schema.WRITES`."""
 
-PAGE: Final = "guarantees.md"
-MIXED: Final = Where(mixed=True)
-DARK: Final = Where(mixed=True, blackout=True)
+GUARANTEES_PAGE: Final = "guarantees.md"
+RICH_WORKLOAD: Final = MutantConditions(rich_workload=True)
+WITH_BLACKOUT: Final = MutantConditions(rich_workload=True, blackout=True)
 
 
 # Sessions
 
 
 @mutant(
-    PAGE,
+    GUARANTEES_PAGE,
     "A repeated call gets the first answer",
-    Where(mixed=True, faults=(UnheardRefusals.draw,), only=True),
+    MutantConditions(rich_workload=True, faults=(UnheardRefusals.draw,), exclusive=True),
 )
 class RefusalsAreNotKept(Store):
     """Mutant whose sessions do not store rejections, so a retry of a rejected command runs again."""
@@ -45,49 +45,49 @@ class RefusalsAreNotKept(Store):
         super().write(name, rows)
 
 
-@mutant(PAGE, "Numbers below the lowest never run", MIXED)
+@mutant(GUARANTEES_PAGE, "Numbers below the lowest never run", RICH_WORKLOAD)
 class OldNumbersRun(QueueRules):
     """Mutant that runs a command whose sequence number is below the lowest one its client awaits."""
 
-    def number_is_over(self, number: int, low: int) -> bool:
+    def sequence_number_is_stale(self, number: int, low: int) -> bool:
         return False
 
 
 # Attempts
 
 
-@mutant(PAGE, "A lease lasts", DARK)
+@mutant(GUARANTEES_PAGE, "A lease lasts", WITH_BLACKOUT)
 class LeasesAgeWithoutALeader(Store):
     """Mutant in which job leases age during leaderless periods, so a long outage expires all of them."""
 
     def add_lease_gap(self, gap_ms: int) -> None: ...
 
 
-@mutant(PAGE, "Cancelled means cancelled", MIXED)
+@mutant(GUARANTEES_PAGE, "Cancelled means cancelled", RICH_WORKLOAD)
 class CancelForgottenWhenTheLeaseEnds(QueueRules):
     """Mutant that ignores a cancellation request and retries the job when its lease expires."""
 
-    def is_to_stop(self, cancel_requested_ms: int | None, event: str) -> bool:
+    def attempt_ends_cancelled(self, cancel_requested_ms: int | None, event: str) -> bool:
         return cancel_requested_ms is not None and event != "lease_expired"
 
 
-@mutant(PAGE, "Cancelled means cancelled", MIXED)
+@mutant(GUARANTEES_PAGE, "Cancelled means cancelled", RICH_WORKLOAD)
 class FailedAfterCancelIsTriedAgain(QueueRules):
     """Mutant that ignores a cancellation request and retries the job when its worker reports failure."""
 
-    def is_to_stop(self, cancel_requested_ms: int | None, event: str) -> bool:
+    def attempt_ends_cancelled(self, cancel_requested_ms: int | None, event: str) -> bool:
         return cancel_requested_ms is not None and event != "failed"
 
 
-@mutant(PAGE, "Cancelled means cancelled", MIXED)
+@mutant(GUARANTEES_PAGE, "Cancelled means cancelled", RICH_WORKLOAD)
 class ReleasedAfterCancelIsReady(QueueRules):
     """Mutant that ignores a cancellation request and requeues the job when its worker releases it."""
 
-    def is_to_stop(self, cancel_requested_ms: int | None, event: str) -> bool:
+    def attempt_ends_cancelled(self, cancel_requested_ms: int | None, event: str) -> bool:
         return cancel_requested_ms is not None and event != "released"
 
 
-@mutant(PAGE, "A lease ends in time", MIXED)
+@mutant(GUARANTEES_PAGE, "A lease ends in time", RICH_WORKLOAD)
 class GraceWithoutEnd(Store):
     """Mutant without a grace period limit: a worker can extend a cancelled job's lease indefinitely."""
 
@@ -99,7 +99,7 @@ class GraceWithoutEnd(Store):
         super().write(name, rows)
 
 
-@mutant(PAGE, "No start after the deadline", MIXED)
+@mutant(GUARANTEES_PAGE, "No start after the deadline", RICH_WORKLOAD)
 class DeadlineLookedAtBySubmittersAlone(QueueRules):
     """Mutant that does not enforce a job's start deadline once the job has been submitted."""
 
@@ -110,46 +110,46 @@ class DeadlineLookedAtBySubmittersAlone(QueueRules):
 # Keys
 
 
-@mutant(PAGE, "One unfinished job a key", MIXED)
+@mutant(GUARANTEES_PAGE, "One unfinished job a key", RICH_WORKLOAD)
 class KeyFreedAtTheStart(Store):
     """Mutant that frees a job's uniqueness key when the job starts instead of when it finishes."""
 
-    def move(self, jobs: Sequence[Job], event: str, after: str, **attempt: Any) -> list[int]:
+    def record_transition(self, jobs: Sequence[Job], event: str, after: str, **attempt: Any) -> list[int]:
         if event == "taken":
             self.write("key gone", [(job.queue, job.key, job.id) for job in jobs if job.key is not None])
-        return super().move(jobs, event, after, **attempt)
+        return super().record_transition(jobs, event, after, **attempt)
 
 
-@mutant(PAGE, "One unfinished job a key", MIXED)
+@mutant(GUARANTEES_PAGE, "One unfinished job a key", RICH_WORKLOAD)
 class RetryForgetsTheKey(Store):
     """Mutant in which a manually retried job loses its uniqueness key, so a duplicate can be submitted."""
 
-    def move(self, jobs: Sequence[Job], event: str, after: str, **attempt: Any) -> list[int]:
+    def record_transition(self, jobs: Sequence[Job], event: str, after: str, **attempt: Any) -> list[int]:
         if event == "retried":
             self.write("key gone", [(job.queue, job.key, job.id) for job in jobs if job.key is not None])
-        return super().move(jobs, event, after, **attempt)
+        return super().record_transition(jobs, event, after, **attempt)
 
 
 # Dependencies and retention
 
 
-@mutant(PAGE, "A job waits for those before it", MIXED)
+@mutant(GUARANTEES_PAGE, "A job waits for those before it", RICH_WORKLOAD)
 class FirstEndIsEnough(QueueRules):
     """Mutant that starts a job as soon as the first of its dependencies has finished."""
 
-    def waits_on(self, waits_for: int) -> bool:
+    def has_more_dependencies(self, waits_for: int) -> bool:
         return False
 
 
-@mutant(PAGE, "A job waits for those before it", MIXED)
+@mutant(GUARANTEES_PAGE, "A job waits for those before it", RICH_WORKLOAD)
 class AnyEndWillDo(QueueRules):
     """Mutant that starts a job even though one of its dependencies is dead or was cancelled."""
 
-    def bad_end_cancels(self, is_bad: bool, runs_anyway: bool) -> bool:
+    def failure_cancels_dependent(self, has_failed: bool, runs_anyway: bool) -> bool:
         return False
 
 
-@mutant(PAGE, "What others come after is kept", MIXED)
+@mutant(GUARANTEES_PAGE, "What others come after is kept", RICH_WORKLOAD)
 class RemovesWhatOthersNeed(QueueRules):
     """Mutant that purges a finished job even though unfinished jobs still depend on it."""
 
@@ -157,12 +157,12 @@ class RemovesWhatOthersNeed(QueueRules):
         return True
 
 
-@mutant(PAGE, "A job is kept for its retention", MIXED)
+@mutant(GUARANTEES_PAGE, "A job is kept for its retention", RICH_WORKLOAD)
 class PrunedAtOnce(Store):
     """Mutant that ignores the retention period and prunes finished jobs immediately."""
 
-    def expect_pruning(self, prune_ms: int) -> None:
-        super().expect_pruning(self.now_ms)
+    def record_prune_time(self, prune_ms: int) -> None:
+        super().record_prune_time(self.now_ms)
 
     def write(self, name: str, rows: Rows) -> None:
         if name in ("job ended", "job will not run"):
@@ -173,61 +173,63 @@ class PrunedAtOnce(Store):
 # Queues
 
 
-@mutant(PAGE, "All nodes hold the same queue", MIXED)
+@mutant(GUARANTEES_PAGE, "All nodes hold the same queue", RICH_WORKLOAD)
 class SettingsKeptInMemory(Store):
     """Mutant that loses queue pauses and limits when a node restarts or installs a snapshot."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         super().__init__(connection)
         self.settings.clear()
-        self.partitions = PartitionMarks(connection, self.settings)
-        self.expect_less()
+        self.partitions = PartitionCache(connection, self.settings)
+        self.invalidate_next_due_time()
 
 
-@mutant(PAGE, "Limits hold", MIXED)
+@mutant(GUARANTEES_PAGE, "Limits hold", RICH_WORKLOAD)
 class LimitOfEachTake(Store):
     """Mutant that applies a queue's `max_running` to each Take request, ignoring jobs already running."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         super().__init__(connection)
-        self.counts = NothingRuns(connection)
+        self.counts = CountsWithoutRunningJobs(connection)
 
 
-class NothingRuns(Counts):
+class CountsWithoutRunningJobs(Counts):
     """Job counts that omit running jobs, for the mutant `LimitOfEachTake`."""
 
-    def of(self, queue: str, state: str) -> int:
-        return 0 if state == RUNNING else super().of(queue, state)
+    def count_jobs(self, queue: str, state: str) -> int:
+        return 0 if state == RUNNING else super().count_jobs(queue, state)
 
 
-@mutant(PAGE, "Limits hold", MIXED)
+@mutant(GUARANTEES_PAGE, "Limits hold", RICH_WORKLOAD)
 class RateOfTakes(Store):
     """Mutant that charges one rate-limit token per Take request instead of one per job."""
 
-    def set_settings(self, queue: str, settings: QueueSettings) -> None:
-        was = self.settings.get(queue)
-        if was is not None and settings == replace(was, tokens=settings.tokens, tokens_ms=self.now_ms):
-            settings = was.started(1, self.now_ms)
-        super().set_settings(queue, settings)
+    def set_queue_settings(self, queue: str, settings: QueueSettings) -> None:
+        previous = self.settings.get(queue)
+        if previous is not None and settings == replace(
+            previous, tokens=settings.tokens, tokens_ms=self.now_ms
+        ):
+            settings = previous.after_starts(1, self.now_ms)
+        super().set_queue_settings(queue, settings)
 
 
-@mutant(PAGE, "Limits of partitions hold", MIXED)
+@mutant(GUARANTEES_PAGE, "Limits of partitions hold", RICH_WORKLOAD)
 class LimitOfAPartitionsTake(Store):
     """Mutant that applies a partition's `max_running` to each Take request, ignoring running jobs."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         super().__init__(connection)
-        self.partitions = NothingRunsThere(connection, self.settings)
+        self.partitions = PartitionsWithoutRunningJobs(connection, self.settings)
 
 
-class NothingRunsThere(PartitionMarks):
+class PartitionsWithoutRunningJobs(PartitionCache):
     """A cache of queue partitions that omits running jobs, for the mutant `LimitOfAPartitionsTake`."""
 
-    def moved(self, queue: str, partition: str | None, before: str, after: str) -> None:
-        super().moved(queue, partition, before.replace(RUNNING, ""), after.replace(RUNNING, ""))
+    def record_transition(self, queue: str, partition: str | None, before: str, after: str) -> None:
+        super().record_transition(queue, partition, before.replace(RUNNING, ""), after.replace(RUNNING, ""))
 
 
-@mutant(PAGE, "Partitions take turns", MIXED)
+@mutant(GUARANTEES_PAGE, "Partitions take turns", RICH_WORKLOAD)
 class TurnsForgotten(Store):
     """Mutant that restarts the round-robin order of queue partitions with every Take request."""
 

@@ -34,33 +34,33 @@ from glassraft.simulation.faults.kinds import (
     RemoveServer,
     Silence,
     Split,
-    aimed,
+    targeted_fault,
 )
 from glassraft.simulation.faults.targeted import elections, leases, membership, reads, replication, snapshots
 from glassraft.simulation.mutants import queue
-from glassraft.simulation.mutants.base import ALL, BrokenRule, Where, mutant
+from glassraft.simulation.mutants.base import MUTANT_REGISTRY, BrokenRule, MutantConditions, mutant
 from glassraft.simulation.mutants.queue import Rows
 from glassraft.simulation.world.raft_disk import RaftDisk
 
-DISTURBED: Final = {"pre_vote": False, "check_quorum": False, "lease_reads": False}
+BASIC_ELECTIONS: Final = {"pre_vote": False, "check_quorum": False, "lease_reads": False}
 """Raft settings for elections as in the paper, without extensions. Leaders are deposed more often."""
 
-QUICK: Final = {"election_shortest_s": 0.15, "election_longest_s": 0.3, "heartbeat_s": 0.06}
+FAST_ELECTIONS: Final = {"election_shortest_s": 0.15, "election_longest_s": 0.3, "heartbeat_s": 0.06}
 """Raft settings with short timeouts, so that several elections fit into one fault phase."""
 
-MANNERLY: Final = {"pre_vote": True}
+WITH_PRE_VOTE: Final = {"pre_vote": True}
 """Raft settings with pre-vote, which keeps removed servers from disrupting the cluster."""
 
 SHORT_LOG: Final = {"kept_entries": 4, "kept_for_snapshot": 30, "compact_entries": 3}
 """Raft settings that keep so few entries that a node needs a snapshot after a second of downtime."""
 
-LEASED: Final = {"check_quorum": True, "lease_reads": True}
+WITH_LEASE_READS: Final = {"check_quorum": True, "lease_reads": True}
 """Raft settings that enable lease reads, which need no confirmation from followers."""
 
-ONE_BY_ONE: Final = {"raft.core.APPLY_BATCH_ENTRIES": 1}
+APPLY_ONE_AT_A_TIME: Final = {"raft.core.APPLY_BATCH_ENTRIES": 1}
 """Tunable overrides that make a node apply committed entries one at a time."""
 
-CHANGES: Final = (AddServer.draw, RemoveServer.draw, Split.draw, Isolate.draw)
+MEMBERSHIP_AND_PARTITION_FAULTS: Final = (AddServer.draw, RemoveServer.draw, Split.draw, Isolate.draw)
 """Faults that combine membership changes with network partitions."""
 
 
@@ -132,7 +132,9 @@ class VoteClearedInTheSameTerm(Server):
 
 
 @mutant(
-    "§5.2", "Elected by a majority", Where(raft=DISTURBED, faults=(aimed(elections.late_votes),), only=True)
+    "§5.2",
+    "Elected by a majority",
+    MutantConditions(raft=BASIC_ELECTIONS, faults=(targeted_fault(elections.late_votes),), exclusive=True),
 )
 class OldVotesCount(Rules):
     """Mutant whose candidates count votes that were granted in an older term."""
@@ -141,14 +143,18 @@ class OldVotesCount(Rules):
         return True
 
 
-@mutant("§5.2", "Elected by a majority", Where(5, DISTURBED, (aimed(elections.doubled_votes),), only=True))
+@mutant(
+    "§5.2",
+    "Elected by a majority",
+    MutantConditions(5, BASIC_ELECTIONS, (targeted_fault(elections.doubled_votes),), exclusive=True),
+)
 class VotesCountedTwice(Server):
     """Mutant that counts vote replies instead of voters, so a duplicated reply counts twice."""
 
     def step(self, event: RaftInput, now: float) -> None:
         if isinstance(event, RequestVoteReply) and event.sender in self.votes:
-            silent = (peer for peer in self.peers if peer not in self.votes)
-            event = event._replace(sender=next(silent, event.sender))
+            non_voters = (peer for peer in self.peers if peer not in self.votes)
+            event = event._replace(sender=next(non_voters, event.sender))
         super().step(event, now)
 
 
@@ -160,7 +166,7 @@ class CampaignsInTheSameTerm(Rules):
         return max(1, current_term)
 
 
-@mutant("§5.2", "Election Safety", Where(nodes=4))
+@mutant("§5.2", "Election Safety", MutantConditions(nodes=4))
 class HalfIsAMajority(Rules):
     """Mutant that treats exactly half of the members, such as two of four, as a majority."""
 
@@ -179,7 +185,11 @@ class NoLogCheckOnVotes(Rules):
 @mutant(
     "§5.4.1",
     "Leader Completeness",
-    Where(raft={**DISTURBED, **QUICK}, faults=(aimed(elections.longer_log),), only=True),
+    MutantConditions(
+        raft={**BASIC_ELECTIONS, **FAST_ELECTIONS},
+        faults=(targeted_fault(elections.longer_log),),
+        exclusive=True,
+    ),
 )
 class LongerLogWins(Rules):
     """Mutant whose voters compare logs by length alone and ignore the term of the last entry."""
@@ -191,7 +201,7 @@ class LongerLogWins(Rules):
 # Preventing disruptive elections (diss. §4.2.3, §9.6)
 
 
-@mutant("diss. §9.6", "Somebody stands in each term", Where(raft={"pre_vote": True}))
+@mutant("diss. §9.6", "Somebody stands in each term", MutantConditions(raft={"pre_vote": True}))
 class PreVoteTakesOverTheTerm(Rules):
     """Mutant that adopts the term of a pre-vote, which makes it as disruptive as a real election."""
 
@@ -199,7 +209,7 @@ class PreVoteTakesOverTheTerm(Rules):
         return True
 
 
-@mutant("diss. §4.2.3", "Voters stand by their leader", Where(raft={"check_quorum": True}))
+@mutant("diss. §4.2.3", "Voters stand by their leader", MutantConditions(raft={"check_quorum": True}))
 class VotesAgainstALeaderThatItHears(Rules):
     """Mutant that considers vote requests even though it has recently heard from a leader."""
 
@@ -226,7 +236,11 @@ class ConflictsKept(Rules):
         return False
 
 
-@mutant("§5.3", "Committed entries stay", Where(faults=(aimed(replication.late_append),), only=True))
+@mutant(
+    "§5.3",
+    "Committed entries stay",
+    MutantConditions(faults=(targeted_fault(replication.late_append),), exclusive=True),
+)
 class EveryAppendTruncates(Rules):
     """Mutant whose followers truncate their log on every append, even if the entries match."""
 
@@ -249,7 +263,12 @@ class LeaderGivesWay(Server):
 @mutant(
     "§5.3",
     "Acknowledged entries are durable",
-    Where(5, {**DISTURBED, **QUICK}, (aimed(replication.late_acknowledgements),), only=True),
+    MutantConditions(
+        5,
+        {**BASIC_ELECTIONS, **FAST_ELECTIONS},
+        (targeted_fault(replication.late_acknowledgements),),
+        exclusive=True,
+    ),
 )
 class OldAcknowledgementsCount(Rules):
     """Mutant whose leader counts AppendEntries acknowledgements from an older term."""
@@ -272,7 +291,12 @@ class CommittedByOneMore(Rules):
 @mutant(
     "§5.4.2",
     "Leader Completeness",
-    Where(5, {**DISTURBED, **QUICK, "batch_entries": 1}, (aimed(replication.figure_8),), only=True),
+    MutantConditions(
+        5,
+        {**BASIC_ELECTIONS, **FAST_ELECTIONS, "batch_entries": 1},
+        (targeted_fault(replication.figure_8),),
+        exclusive=True,
+    ),
 )
 class OlderTermsCommittedByCounting(Rules):
     """Mutant that commits an entry from an older term by counting its replicas (Figure 8)."""
@@ -314,7 +338,7 @@ class AnswersBeforeSaving(Server):
         return ready
 
 
-@mutant("diss. §10.2.1", "Committed entries are on a majority of disks", Where(nodes=1))
+@mutant("diss. §10.2.1", "Committed entries are on a majority of disks", MutantConditions(nodes=1))
 class CountsItselfBeforeSaving(Server):
     """Mutant that counts its own vote and entries before saving them. It mainly shows with one node."""
 
@@ -340,7 +364,9 @@ class TailLostAtACrash(RaftDisk):
 @mutant(
     "diss. §4.1",
     "Leader Completeness",
-    Where(raft=MANNERLY, faults=(aimed(membership.several_removed_at_once),), only=True),
+    MutantConditions(
+        raft=WITH_PRE_VOTE, faults=(targeted_fault(membership.several_removed_at_once),), exclusive=True
+    ),
 )
 class TwoChangesAtOnce(Rules):
     """Mutant that starts a membership change while the previous one is still uncommitted."""
@@ -352,7 +378,12 @@ class TwoChangesAtOnce(Rules):
 @mutant(
     "diss. §4.1, 2015",
     "Leader Completeness",
-    Where(4, {**QUICK, **MANNERLY}, (aimed(membership.change_before_the_first_commit),), only=True),
+    MutantConditions(
+        4,
+        {**FAST_ELECTIONS, **WITH_PRE_VOTE},
+        (targeted_fault(membership.change_before_the_first_commit),),
+        exclusive=True,
+    ),
 )
 class ChangesBeforeItsFirstCommit(Rules):
     """Mutant whose leader changes the membership before its term's first commit (the 2015 Raft bug)."""
@@ -364,7 +395,7 @@ class ChangesBeforeItsFirstCommit(Rules):
 @mutant(
     "diss. §4.1",
     "The newest configuration counts",
-    Where(raft=MANNERLY, faults=(aimed(membership.lost_change),), only=True),
+    MutantConditions(raft=WITH_PRE_VOTE, faults=(targeted_fault(membership.lost_change),), exclusive=True),
 )
 class OverwrittenConfigurationKept(Server):
     """Mutant that keeps using a configuration after its log entry has been truncated."""
@@ -375,7 +406,7 @@ class OverwrittenConfigurationKept(Server):
         self.configurations = kept
 
 
-@mutant("diss. §4.2.1", "Elected by a majority", Where(faults=CHANGES))
+@mutant("diss. §4.2.1", "Elected by a majority", MutantConditions(faults=MEMBERSHIP_AND_PARTITION_FAULTS))
 class LearnersVote(Rules):
     """Mutant that counts learners, which are still catching up, towards majorities."""
 
@@ -386,7 +417,7 @@ class LearnersVote(Rules):
 @mutant(
     "§7",
     "Acknowledged entries are durable",
-    Where(3, SHORT_LOG, (aimed(snapshots.overtaken_snapshot),), only=True),
+    MutantConditions(3, SHORT_LOG, (targeted_fault(snapshots.overtaken_snapshot),), exclusive=True),
 )
 class SnapshotThrowsTheLogAway(Rules):
     """Mutant that discards its whole log when it installs a snapshot, including valid later entries."""
@@ -395,7 +426,7 @@ class SnapshotThrowsTheLogAway(Rules):
         return False
 
 
-@mutant("§7", "Only what is durable is compacted", Where(raft=SHORT_LOG))
+@mutant("§7", "Only what is durable is compacted", MutantConditions(raft=SHORT_LOG))
 class CompactsWhatCouldBeLost(Server):
     """Mutant that compacts applied entries before their effects are synced to the queue's database."""
 
@@ -405,7 +436,9 @@ class CompactsWhatCouldBeLost(Server):
 
 
 @mutant(
-    "§7", "Applied never goes back", Where(3, SHORT_LOG, (aimed(snapshots.overtaken_snapshot),), only=True)
+    "§7",
+    "Applied never goes back",
+    MutantConditions(3, SHORT_LOG, (targeted_fault(snapshots.overtaken_snapshot),), exclusive=True),
 )
 class OldSnapshotInstalled(Rules):
     """Mutant that installs a snapshot that is older than its last applied entry."""
@@ -417,7 +450,9 @@ class OldSnapshotInstalled(Rules):
 @mutant(
     "§7",
     "Votes are durable",
-    Where(3, {**DISTURBED, **SHORT_LOG}, (aimed(snapshots.cut_at_a_snapshot),), only=True),
+    MutantConditions(
+        3, {**BASIC_ELECTIONS, **SHORT_LOG}, (targeted_fault(snapshots.cut_at_a_snapshot),), exclusive=True
+    ),
 )
 class SnapshotForgetsTheVote(Server):
     """Mutant that clears its vote when it installs a snapshot."""
@@ -427,7 +462,7 @@ class SnapshotForgetsTheVote(Server):
         self.voted_for = None
 
 
-@mutant("decisions.md", "Terms", Where(3, faults=(EmptyDisk.draw,), only=True))
+@mutant("decisions.md", "Terms", MutantConditions(3, faults=(EmptyDisk.draw,), exclusive=True))
 class EmptiedNodeVotes(Rules):
     """Mutant that lets a node with a wiped disk rejoin a running cluster as an initial member."""
 
@@ -451,7 +486,7 @@ class ReadsWithoutAQuorum(Rules):
 @mutant(
     "diss. §6.4",
     "Reads are not stale",
-    Where(3, DISTURBED, (aimed(reads.earlier_rounds_answered),), only=True),
+    MutantConditions(3, BASIC_ELECTIONS, (targeted_fault(reads.earlier_rounds_answered),), exclusive=True),
 )
 class ReadsConfirmedByEarlierRounds(Rules):
     """Mutant that confirms a read with replies to heartbeats that were sent before the read arrived."""
@@ -460,7 +495,11 @@ class ReadsConfirmedByEarlierRounds(Rules):
         return True
 
 
-@mutant("§8", "Reads are not stale", Where(faults=(aimed(reads.read_before_the_first_commit),), only=True))
+@mutant(
+    "§8",
+    "Reads are not stale",
+    MutantConditions(faults=(targeted_fault(reads.read_before_the_first_commit),), exclusive=True),
+)
 class ReadsBeforeTheFirstCommit(Rules):
     """Mutant whose leader serves reads before it has committed an entry from its own term."""
 
@@ -468,7 +507,9 @@ class ReadsBeforeTheFirstCommit(Rules):
         return True
 
 
-@mutant("diss. §6.4", "Reads are not stale", Where(3, LEASED, bounds=ONE_BY_ONE))
+@mutant(
+    "diss. §6.4", "Reads are not stale", MutantConditions(3, WITH_LEASE_READS, tunables=APPLY_ONE_AT_A_TIME)
+)
 class ReadsBeforeTheirIndexIsApplied(Rules):
     """Mutant that serves a confirmed read without waiting for the read index to be applied."""
 
@@ -496,18 +537,22 @@ class LeaseHonouredAfterItRanOut(QueueRules):
         return state == "running" and token <= current_token
 
 
-@mutant("guarantees.md", "Each due time fires once", Where(periodic=3))
+@mutant("guarantees.md", "Each due time fires once", MutantConditions(schedule_count=3))
 class FiresWhatIsNotDueAnyMore(QueueRules):
     """Mutant that fires a schedule for a due time that the previous leader has already handled."""
 
-    def firing_is_due(self, kept: tuple[int, int | None], meant: tuple[int, int]) -> bool:
-        return kept[0] == meant[0]
+    def firing_is_due(self, current: tuple[int, int | None], expected: tuple[int, int]) -> bool:
+        return current[0] == expected[0]
 
 
 # Read leases (diss. §6.4.1)
 
 
-@mutant("diss. §6.4.1", "Reads are not stale", Where(3, LEASED, (aimed(leases.late_answers),), only=True))
+@mutant(
+    "diss. §6.4.1",
+    "Reads are not stale",
+    MutantConditions(3, WITH_LEASE_READS, (targeted_fault(leases.late_answers),), exclusive=True),
+)
 class LeaseCountsFromTheAnswer(Server):
     """Mutant that starts its read lease when a reply arrives instead of when the request was sent."""
 
@@ -521,7 +566,9 @@ class LeaseCountsFromTheAnswer(Server):
 
 
 @mutant(
-    "diss. §6.4.1", "Reads are not stale", Where(3, LEASED, (aimed(leases.hand_over_unheard),), only=True)
+    "diss. §6.4.1",
+    "Reads are not stale",
+    MutantConditions(3, WITH_LEASE_READS, (targeted_fault(leases.hand_over_unheard),), exclusive=True),
 )
 class LeaseKeptInATransfer(Server):
     """Mutant whose leader keeps using its read lease after it has started a leadership transfer."""
@@ -532,7 +579,11 @@ class LeaseKeptInATransfer(Server):
         return ready
 
 
-@mutant("diss. §6.4.1", "Reads are not stale", Where(3, LEASED, (aimed(leases.forgetful_voters),), only=True))
+@mutant(
+    "diss. §6.4.1",
+    "Reads are not stale",
+    MutantConditions(3, WITH_LEASE_READS, (targeted_fault(leases.forgetful_voters),), exclusive=True),
+)
 class ForgetsWhomItHeard(Server):
     """Mutant that votes immediately after a restart, although a leader's read lease may still be valid."""
 
@@ -541,7 +592,11 @@ class ForgetsWhomItHeard(Server):
         self.check_quorum.leader_contact_at = float("-inf")
 
 
-@mutant("diss. §6.4.1", "Reads are not stale", Where(3, LEASED, (Silence.draw, Isolate.draw, Split.draw)))
+@mutant(
+    "diss. §6.4.1",
+    "Reads are not stale",
+    MutantConditions(3, WITH_LEASE_READS, (Silence.draw, Isolate.draw, Split.draw)),
+)
 class LeaseLastsTooLong(Rules):
     """Mutant whose read lease outlasts the period in which followers deny votes to other candidates."""
 
@@ -549,8 +604,8 @@ class LeaseLastsTooLong(Rules):
         return 4 * shortest_s
 
 
-ZOO: Final[Mapping[str, BrokenRule]] = {
-    **{name: rule for name, rule in ALL.items() if rule.section != queue.PAGE},
-    **ALL,
+MUTANTS: Final[Mapping[str, BrokenRule]] = {
+    **{name: rule for name, rule in MUTANT_REGISTRY.items() if rule.section != queue.GUARANTEES_PAGE},
+    **MUTANT_REGISTRY,
 }
 """All mutants by name: this module's in the order of the paper, followed by those of queue.py."""

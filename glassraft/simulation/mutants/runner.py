@@ -13,123 +13,141 @@ from typing import Final
 
 from glassraft.simulation import settings as all_settings
 from glassraft.simulation.faults import plan as schedules
-from glassraft.simulation.faults.plan import Schedule
+from glassraft.simulation.faults.plan import FaultSchedule
 from glassraft.simulation.mutants.base import BrokenRule
-from glassraft.simulation.mutants.raft import ZOO
+from glassraft.simulation.mutants.raft import MUTANTS
 from glassraft.simulation.run import Failure, simulate
-from glassraft.simulation.seed_runner import processes
+from glassraft.simulation.seed_runner import process_pool
 from glassraft.simulation.settings import Settings
 
-WITHIN: Final = 2_000
+MAX_SEEDS_PER_TRIAL: Final = 2_000
 """Maximum number of seeds that a trial runs before the mutant counts as having survived."""
 
-TRIES: Final = 5
+TRIALS_PER_MUTANT: Final = 5
 """Number of trials per mutant. Each uses different seeds, because one lucky seed proves little."""
 
-APART: Final = 100_000
+TRIAL_SEED_STRIDE: Final = 100_000
 """Difference between the first seeds of consecutive trials."""
 
 
 @dataclass(frozen=True, slots=True)
-class Catch:
+class Detection:
     """The seed that exposed a mutant, the number of seeds run to find it, and the reported failure."""
 
     seed: int
-    seeds: int
+    seeds_run: int
     failure: Failure
 
 
 def settings_for(rule: BrokenRule, seed: int) -> Settings:
     """Return the settings that the seed draws, adjusted to the conditions that the mutant needs."""
-    drawn = all_settings.draw(Random(f"{seed} settings"), rule.where.nodes)
-    raft = replace(drawn.raft, **rule.where.raft)
-    where = rule.where
-    loss = drawn.client_loss if where.client_loss is None else where.client_loss
+    drawn = all_settings.draw_settings(Random(f"{seed} settings"), rule.conditions.nodes)
+    raft = replace(drawn.raft, **rule.conditions.raft)
+    conditions = rule.conditions
+    loss = drawn.client_loss_rate if conditions.client_loss is None else conditions.client_loss
     return replace(
-        drawn, raft=raft, periodic=where.periodic, mixed=where.mixed, client_loss=loss, bounds=where.bounds
+        drawn,
+        raft=raft,
+        max_schedules=conditions.schedule_count,
+        mixed_workload=conditions.rich_workload,
+        client_loss_rate=loss,
+        bounds=conditions.tunables,
     )
 
 
-def schedule_for(rule: BrokenRule, seed: int) -> Schedule:
+def schedule_for(rule: BrokenRule, seed: int) -> FaultSchedule:
     """Return the fault schedule that the seed draws, biased towards faults that expose the mutant."""
     random = Random(f"{seed} schedule")
-    schedule = schedules.draw(random, favourites=rule.where.faults, only=rule.where.only)
-    return schedules.with_blackout(schedule, random) if rule.where.blackout else schedule
+    schedule = schedules.draw_schedule(
+        random, preferred=rule.conditions.faults, exclusive=rule.conditions.exclusive
+    )
+    return schedules.with_blackout(schedule, random) if rule.conditions.blackout else schedule
 
 
-def play(rule: BrokenRule, seed: int) -> Failure | None:
+def run_seed(rule: BrokenRule, seed: int) -> Failure | None:
     """Run one seed with the mutant and return the failure that an external check reports, or None.
 
     A failure does not count if the seed also fails without the mutant. For example, without pre-vote a removed
     server can disrupt the cluster indefinitely (diss. §4.2.3).
     """
     settings, schedule = settings_for(rule, seed), schedule_for(rule, seed)
-    failure = simulate(seed, settings, schedule=schedule, parts=rule.parts).failure
+    failure = simulate(seed, settings, schedule=schedule, parts=rule.components).failure
     if failure is None or not failure.from_outside:
         return None
     return failure if simulate(seed, settings, schedule=schedule).failure is None else None
 
 
-def hunt(name: str, first: int, within: int) -> Catch | None:
+def run_trial(name: str, first_seed: int, max_seeds: int) -> Detection | None:
     """Run consecutive seeds until the mutant is caught. Return None if it survives `max_seeds` seeds."""
-    rule = ZOO[name]
-    for seed in range(first, first + within):
-        failure = play(rule, seed)
+    rule = MUTANTS[name]
+    for seed in range(first_seed, first_seed + max_seeds):
+        failure = run_seed(rule, seed)
         if failure is not None:
-            return Catch(seed, seed - first + 1, failure)
+            return Detection(seed, seed - first_seed + 1, failure)
     return None
 
 
 @dataclass(frozen=True)
-class Row:
+class MutantResult:
     """The results of all trials of one mutant."""
 
     rule: BrokenRule
-    catches: Sequence[Catch | None]
-    within: int
+    detections: Sequence[Detection | None]
+    max_seeds: int
 
     @property
-    def seeds(self) -> float:
+    def median_seeds(self) -> float:
         """Median number of seeds needed to catch the mutant. A failed trial counts as `max_seeds + 1`."""
-        return median(catch.seeds if catch else self.within + 1 for catch in self.catches)
+        return median(catch.seeds_run if catch else self.max_seeds + 1 for catch in self.detections)
 
     @property
     def is_caught(self) -> bool:
         """Whether the median trial caught the mutant within the seed limit."""
-        return self.seeds <= self.within
+        return self.median_seeds <= self.max_seeds
 
     @property
-    def seen_by(self) -> str:
+    def violated_properties(self) -> str:
         """Comma-separated names of the properties that caught the mutant, most frequent first."""
-        seen = [catch.failure.property for catch in self.catches if catch]
+        seen = [catch.failure.property for catch in self.detections if catch]
         return ", ".join(sorted(set(seen), key=seen.count, reverse=True)) or "nothing"
 
 
-def hunt_all(
-    names: Sequence[str], tries: int, within: int, jobs: int, advance: Callable[[int], None]
-) -> list[Row]:
+def run_trials(
+    names: Sequence[str], trials: int, max_seeds: int, jobs: int, report_progress: Callable[[int], None]
+) -> list[MutantResult]:
     """Run `trials` trials for each of the named mutants, in `jobs` processes."""
-    found: dict[str, list[Catch | None]] = {name: [] for name in names}
-    for name, catch in _hunts([(name, number) for name in names for number in range(tries)], within, jobs):
-        found[name].append(catch)
-        advance(1)
-    return [Row(ZOO[name], found[name], within) for name in names]
+    found: dict[str, list[Detection | None]] = {name: [] for name in names}
+    for name, detection in _iterate_trials(
+        [(name, number) for name in names for number in range(trials)], max_seeds, jobs
+    ):
+        found[name].append(detection)
+        report_progress(1)
+    return [MutantResult(MUTANTS[name], found[name], max_seeds) for name in names]
 
 
-def _hunts(todo: Sequence[tuple[str, int]], within: int, jobs: int) -> Iterator[tuple[str, Catch | None]]:
-    with processes(jobs) as pool:
+def _iterate_trials(
+    trials: Sequence[tuple[str, int]], max_seeds: int, jobs: int
+) -> Iterator[tuple[str, Detection | None]]:
+    with process_pool(jobs) as pool:
         if pool.executor is None:
-            yield from ((name, hunt(name, number * APART, within)) for name, number in todo)
+            yield from (
+                (name, run_trial(name, number * TRIAL_SEED_STRIDE, max_seeds)) for name, number in trials
+            )
             return
-        names = {pool.executor.submit(hunt, name, number * APART, within): name for name, number in todo}
+        names = {
+            pool.executor.submit(run_trial, name, number * TRIAL_SEED_STRIDE, max_seeds): name
+            for name, number in trials
+        }
         for future in as_completed(names):
             yield names[future], future.result()
 
 
-def table(rows: Sequence[Row]) -> str:
+def format_results(results: Sequence[MutantResult]) -> str:
     """Format a table with each mutant's section, median seed count and violated properties."""
     lines = [f"{'rule':38} {'section':15} {'seeds':>7}  seen by"]
-    for row in rows:
-        seeds = f"{row.seeds:g}" if row.is_caught else f">{row.within}"
-        lines.append(f"{row.rule.name:38} {row.rule.section:15} {seeds:>7}  {row.seen_by}")
+    for result in results:
+        seeds = f"{result.median_seeds:g}" if result.is_caught else f">{result.max_seeds}"
+        lines.append(
+            f"{result.rule.name:38} {result.rule.section:15} {seeds:>7}  {result.violated_properties}"
+        )
     return "\n".join(lines)

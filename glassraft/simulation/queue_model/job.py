@@ -7,7 +7,7 @@ from typing import Any
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.jobs import history
-from glassraft.jobqueue.states import FINISHED, NOWHERE, RUNNING
+from glassraft.jobqueue.states import FINISHED, NONEXISTENT, RUNNING
 
 
 @dataclass(slots=True, eq=False)
@@ -23,29 +23,29 @@ class Job:
     kwargs: str
     deadline_ms: int | None
     batch: int | None = None
-    state: str = NOWHERE
-    """The job's state, which returns to `NOWHERE` when the job is purged or pruned."""
-    at_ms: int = 0
+    state: str = NONEXISTENT
+    """The job's state, which returns to `NONEXISTENT` when the job is purged or pruned."""
+    ready_at_ms: int = 0
     """Cluster time at which the job became ready or will become ready."""
     delay_ms: int | None = None
     """Delay between the end of the job's last dependency and the time at which the job becomes ready."""
-    after: dict[int, int] = field(default_factory=dict)
+    dependencies: dict[int, int] = field(default_factory=dict)
     """The status of each dependency by job or batch ID, as a `DEPENDENCY_*` constant of submit.py."""
-    allowed: int = 0
+    max_failures: int = 0
     """Number of failures, since the submission or the last manual retry, at which the job is dead."""
     attempt: int = 0
     token: int = 0
     failures: int = 0
-    never_started: int = 0
+    unextended_leases: int = 0
     releases: int = 0
     lease_until_ms: int = 0
     lease_cap_ms: int | None = None
     extended: bool = False
-    told_to_stop: bool = False
-    unknown_since_ms: int | None = None
-    brings_back: bool = False
+    cancel_requested: bool = False
+    unknown_task_since_ms: int | None = None
+    revives_dependents: bool = False
     """Whether the job's last manual retry also revives the dependents that were cancelled because of it."""
-    is_late: bool = False
+    deadline_handled: bool = False
     """Whether the job's deadline timer has already fired."""
     submitted_ms: int = 0
     finished_ms: int = 0
@@ -75,17 +75,17 @@ class Job:
         return len(self.args) + len(self.kwargs)
 
     @property
-    def is_gone(self) -> bool:
-        return self.state == NOWHERE
+    def is_removed(self) -> bool:
+        return self.state == NONEXISTENT
 
     @property
     def is_finished(self) -> bool:
         return self.state in FINISHED
 
     @property
-    def watched_ms(self) -> int | None:
+    def pending_deadline_ms(self) -> int | None:
         """The job's deadline, or None if it has none, the timer has fired or the job is finished."""
-        return None if self.is_late or self.is_finished else self.deadline_ms
+        return None if self.deadline_handled or self.is_finished else self.deadline_ms
 
     @property
     def task(self) -> str:
@@ -119,7 +119,7 @@ class Job:
         """Maximum duration of one attempt, or None if unlimited."""
         return self.options.get("timeout_ms")
 
-    def goes_to(self, state: str, event: str = "") -> None:
+    def set_state(self, state: str, event: str = "") -> None:
         """Change the job's state and append the transition to its bounded history."""
         self.state = state
-        self.history = [*self.history, (event, self.token, state)][-history.HISTORY_KEPT :]
+        self.history = [*self.history, (event, self.token, state)][-history.MAX_JOB_HISTORY :]

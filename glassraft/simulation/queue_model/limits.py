@@ -9,18 +9,18 @@ from glassraft.jobqueue.machine import store
 from glassraft.jobqueue.machine.dispatch import partition_cache, partition_settings, partitions
 from glassraft.simulation.queue_model.job import Job
 
-TOKEN: Final = 1_000
+UNITS_PER_TOKEN: Final = 1_000
 UNLIMITED: Final = 10**9
 
-Where: TypeAlias = tuple[str, str]
+PartitionKey: TypeAlias = tuple[str, str]
 """A queue partition, as (queue name, partition name)."""
 
-Turn: TypeAlias = tuple[int, int]
+RoundRobinPosition: TypeAlias = tuple[int, int]
 """When a partition was last served, as (log index, position in the Take request), or (0, 0) if never."""
 
 
 @dataclass
-class Bucket:
+class TokenBucket:
     """A token bucket that allows `starts` job starts per `per_ms` milliseconds."""
 
     starts: int
@@ -28,48 +28,48 @@ class Bucket:
     tokens: int
     at_ms: int
 
-    def holds(self, now_ms: int) -> int:
+    def level_at(self, now_ms: int) -> int:
         """Return the bucket's level at the given time, in thousandths of a token."""
-        came = (now_ms - self.at_ms) * self.starts * TOKEN // self.per_ms
-        return min(self.starts * TOKEN, self.tokens + came)
+        refill = (now_ms - self.at_ms) * self.starts * UNITS_PER_TOKEN // self.per_ms
+        return min(self.starts * UNITS_PER_TOKEN, self.tokens + refill)
 
 
 @dataclass
 class Limits:
     """The limits and fairness state of all queues. Unlike the state machine, this evicts nothing."""
 
-    known: set[str] = field(default_factory=set)
+    known_queues: set[str] = field(default_factory=set)
     """The queues that have ever been used or that have settings."""
-    queues: set[str] = field(default_factory=set)
+    configured_queues: set[str] = field(default_factory=set)
     """The queues whose settings have ever been changed."""
     paused: set[str] = field(default_factory=set)
     max_running: dict[str, int] = field(default_factory=dict)
-    rates: dict[str, Bucket] = field(default_factory=dict)
+    rates: dict[str, TokenBucket] = field(default_factory=dict)
     fair: set[str] = field(default_factory=set)
-    defaults: dict[str, dict[str, Any]] = field(default_factory=dict)
+    partition_defaults: dict[str, dict[str, Any]] = field(default_factory=dict)
     """Each queue's default `max_running` and `rate` for its partitions."""
-    exceptions: dict[Where, dict[str, Any]] = field(default_factory=dict)
+    partition_overrides: dict[PartitionKey, dict[str, Any]] = field(default_factory=dict)
     """Limits of individual partitions. None means unlimited, and a missing key means the default."""
-    since: dict[Any, int] = field(default_factory=dict)
+    rate_set_at_index: dict[Any, int] = field(default_factory=dict)
     """Log index at which a partition rate was last set, by queue (the default) or by partition."""
-    served: dict[Where, Turn] = field(default_factory=dict)
-    unsure: set[Where] = field(default_factory=set)
+    last_served: dict[PartitionKey, RoundRobinPosition] = field(default_factory=dict)
+    unordered_partitions: set[PartitionKey] = field(default_factory=set)
     """Partitions that predate their queue's fairness, so their round-robin position is unspecified."""
-    buckets: dict[Where, tuple[int, int, int]] = field(default_factory=dict)
+    partition_buckets: dict[PartitionKey, tuple[int, int, int]] = field(default_factory=dict)
     """Each partition's token bucket, as (level, time of that level, log index of the last start)."""
-    saw: Counter[str] = field(default_factory=Counter)
+    probe_counts: Counter[str] = field(default_factory=Counter)
 
-    def change(
+    def update_settings(
         self, queue: str, settings: Mapping[str, Any], jobs: Iterable[Job], index: int, now_ms: int
     ) -> str:
         """Change the given settings of a queue. Return a rejection code, or "" on success."""
-        named: Mapping[str, Any] = settings.get("partitions", {})
-        own = {name for where, name in self.exceptions if where == queue} | named.keys()
-        dropped = {name for name, limits in named.items() if limits is None}
-        if len(own - dropped) > partition_settings.MAX_EXCEPTIONS:
+        overrides: Mapping[str, Any] = settings.get("partitions", {})
+        overridden = {name for key, name in self.partition_overrides if key == queue} | overrides.keys()
+        dropped = {name for name, limits in overrides.items() if limits is None}
+        if len(overridden - dropped) > partition_settings.MAX_PARTITION_OVERRIDES:
             return "full"
-        self.known.add(queue)
-        self.queues.add(queue)
+        self.known_queues.add(queue)
+        self.configured_queues.add(queue)
         if "paused" in settings:
             (self.paused.add if settings["paused"] else self.paused.discard)(queue)
         if "max_running" in settings:
@@ -78,55 +78,65 @@ class Limits:
             before = self.rates.pop(queue, None)
             if settings["rate"]:
                 starts, per_ms = settings["rate"]
-                tokens = starts * TOKEN if before is None else min(starts * TOKEN, before.holds(now_ms))
-                self.rates[queue] = Bucket(starts, per_ms, tokens, now_ms)
-        self._set_partitions(queue, settings, named, index)
+                tokens = (
+                    starts * UNITS_PER_TOKEN
+                    if before is None
+                    else min(starts * UNITS_PER_TOKEN, before.level_at(now_ms))
+                )
+                self.rates[queue] = TokenBucket(starts, per_ms, tokens, now_ms)
+        self._update_partition_limits(queue, settings, overrides, index)
         if settings.get("fair") and queue not in self.fair:
-            there = {(queue, job.partition) for job in jobs if job.queue == queue}
-            self.unsure |= there | {where for where in self.served if where[0] == queue}
+            existing = {(queue, job.partition) for job in jobs if job.queue == queue}
+            self.unordered_partitions |= existing | {key for key in self.last_served if key[0] == queue}
             self.fair.add(queue)
         elif not settings.get("fair", True):
             self.fair.discard(queue)
         return ""
 
-    def _set_partitions(
-        self, queue: str, settings: Mapping[str, Any], named: Mapping[str, Any], index: int
+    def _update_partition_limits(
+        self, queue: str, settings: Mapping[str, Any], overrides: Mapping[str, Any], index: int
     ) -> None:
-        default = self.defaults.setdefault(queue, {})
+        default = self.partition_defaults.setdefault(queue, {})
         if "partition_max_running" in settings:
             default["max_running"] = settings["partition_max_running"]
         if "partition_rate" in settings and settings["partition_rate"] != default.get("rate"):
             default["rate"] = settings["partition_rate"]
-            self.since[queue] = index
-        for partition, limits in named.items():
-            where = (queue, partition)
+            self.rate_set_at_index[queue] = index
+        for partition, limits in overrides.items():
+            key = (queue, partition)
             if limits is None:
-                self.exceptions.pop(where, None)
+                self.partition_overrides.pop(key, None)
                 continue
-            known = self.exceptions.setdefault(where, {})
-            if "rate" in limits and ("rate" not in known or known["rate"] != limits["rate"]):
-                self.since[where] = index
-            known.update(limits)
+            current = self.partition_overrides.setdefault(key, {})
+            if "rate" in limits and ("rate" not in current or current["rate"] != limits["rate"]):
+                self.rate_set_at_index[key] = index
+            current.update(limits)
 
-    def drop(self, queue: str) -> None:
-        for names in (self.known, self.paused, self.fair):
+    def drop_queue(self, queue: str) -> None:
+        for names in (self.known_queues, self.paused, self.fair):
             names.discard(queue)
         self.max_running.pop(queue, None)
         self.rates.pop(queue, None)
-        self.defaults.pop(queue, None)
-        of_partitions: tuple[dict[Where, Any], ...] = (self.exceptions, self.served, self.buckets)
-        for kept in of_partitions:
-            for where in [where for where in kept if where[0] == queue]:
-                del kept[where]
+        self.partition_defaults.pop(queue, None)
+        tables: tuple[dict[PartitionKey, Any], ...] = (
+            self.partition_overrides,
+            self.last_served,
+            self.partition_buckets,
+        )
+        for table in tables:
+            for key in [key for key in table if key[0] == queue]:
+                del table[key]
 
-    def may_start(self, queue: str, running: int, now_ms: int) -> int:
+    def queue_capacity(self, queue: str, running: int, now_ms: int) -> int:
         """Return the number of additional jobs that a queue may start while `running` jobs are running."""
         if queue in self.paused:
             return 0
         free = max(0, self.max_running.get(queue, UNLIMITED) - running)
-        return min(free, self.rates[queue].holds(now_ms) // TOKEN) if queue in self.rates else free
+        return (
+            min(free, self.rates[queue].level_at(now_ms) // UNITS_PER_TOKEN) if queue in self.rates else free
+        )
 
-    def held_by(self, queue: str, running: int) -> str:
+    def blocking_limit_probe(self, queue: str, running: int) -> str:
         """Return the name of the coverage probe for the limit that stops a queue from starting jobs."""
         if queue in self.paused:
             return "held_by_a_pause"
@@ -135,110 +145,130 @@ class Limits:
 
     # Partitions
 
-    def tells_apart(self, queue: str) -> bool:
+    def has_partition_rules(self, queue: str) -> bool:
         """Return True if the queue is fair or limits any of its partitions."""
-        has_exceptions = any(name == queue for name, _ in self.exceptions)
-        limits = self.defaults.get(queue, {}).values()
-        return queue in self.fair or has_exceptions or any(limit is not None for limit in limits)
+        has_overrides = any(name == queue for name, _ in self.partition_overrides)
+        limits = self.partition_defaults.get(queue, {}).values()
+        return queue in self.fair or has_overrides or any(limit is not None for limit in limits)
 
-    def limit(self, where: Where, name: str) -> Any:
+    def partition_limit(self, key: PartitionKey, name: str) -> Any:
         """Return a partition's value of the named limit: its own, or else the queue's default."""
-        exception = self.exceptions.get(where, {})
-        return exception[name] if name in exception else self.defaults.get(where[0], {}).get(name)
+        override = self.partition_overrides.get(key, {})
+        return override[name] if name in override else self.partition_defaults.get(key[0], {}).get(name)
 
-    def is_full(self, where: Where, running: int) -> bool:
-        most = self.limit(where, "max_running")
-        return most is not None and running >= most
+    def is_partition_full(self, key: PartitionKey, running: int) -> bool:
+        max_running = self.partition_limit(key, "max_running")
+        return max_running is not None and running >= max_running
 
-    def bucket(self, where: Where, now_ms: int) -> Bucket | None:
+    def partition_bucket(self, key: PartitionKey, now_ms: int) -> TokenBucket | None:
         """Return a partition's token bucket, or None. It is full if no job has started since the rate was set."""
-        rate = self.limit(where, "rate")
+        rate = self.partition_limit(key, "rate")
         if rate is None:
             return None
-        since = self.since[where] if "rate" in self.exceptions.get(where, {}) else self.since[where[0]]
-        tokens, at_ms, last = self.buckets.get(where, (0, 0, -1))
+        since = (
+            self.rate_set_at_index[key]
+            if "rate" in self.partition_overrides.get(key, {})
+            else self.rate_set_at_index[key[0]]
+        )
+        tokens, at_ms, last = self.partition_buckets.get(key, (0, 0, -1))
         starts, per_ms = rate
         is_full = last < since
-        return Bucket(starts, per_ms, starts * TOKEN if is_full else tokens, now_ms if is_full else at_ms)
+        return TokenBucket(
+            starts, per_ms, starts * UNITS_PER_TOKEN if is_full else tokens, now_ms if is_full else at_ms
+        )
 
-    def room(self, where: Where, running: int, now_ms: int) -> int:
+    def partition_capacity(self, key: PartitionKey, running: int, now_ms: int) -> int:
         """Return the number of additional jobs that a partition may start while `running` jobs are running."""
-        most, bucket = self.limit(where, "max_running"), self.bucket(where, now_ms)
-        free = UNLIMITED if most is None else max(0, most - running)
-        return free if bucket is None else min(free, bucket.holds(now_ms) // TOKEN)
+        max_running, bucket = self.partition_limit(key, "max_running"), self.partition_bucket(key, now_ms)
+        free = UNLIMITED if max_running is None else max(0, max_running - running)
+        return free if bucket is None else min(free, bucket.level_at(now_ms) // UNITS_PER_TOKEN)
 
-    def next_jobs(
+    def select_jobs(
         self,
         queue: str,
-        line: Sequence[Job],
+        candidates: Sequence[Job],
         running: Counter[str],
-        most: int,
+        limit: int,
         now_ms: int,
-        told: Sequence[Job],
+        actual_jobs: Sequence[Job],
     ) -> list[Job]:
         """Select the jobs that a Take request claims from a queue with partition rules.
 
         `candidates` are sorted by priority and then by ID. `actual_jobs` are the jobs that the real state machine
         claimed. The model accepts that choice wherever the order is unspecified.
         """
-        names = {job.partition for job in line}
-        room = {name: self.room((queue, name), running[name], now_ms) for name in names}
-        served = dict(self.served)
-        given = iter(told)
+        names = {job.partition for job in candidates}
+        capacity = {name: self.partition_capacity((queue, name), running[name], now_ms) for name in names}
+        served = dict(self.last_served)
+        remaining_actual = iter(actual_jobs)
         taken: list[Job] = []
-        while len(taken) < most:
-            may_start = [job for job in line if room[job.partition] > 0 and job not in taken]
+        while len(taken) < limit:
+            eligible = [job for job in candidates if capacity[job.partition] > 0 and job not in taken]
             first: dict[str, Job] = {}
-            for job in may_start:
+            for job in eligible:
                 first.setdefault(job.partition, job)
-            next_told = next(given, None)
-            if not first or (next_told is None and _lags()):
+            next_actual = next(remaining_actual, None)
+            if not first or (next_actual is None and _dispatch_may_lag()):
                 break
-            sure = [job for job in first.values() if self._is_sure(job)]
-            best = min(sure or first.values(), key=lambda job: self._place(job, served))
-            self.saw["turns"] += queue in self.fair and len(sure) > 1
-            is_open = (
-                next_told in may_start if _lags() else next_told in first.values() and next_told not in sure
+            ordered = [job for job in first.values() if self._has_known_position(job)]
+            best = min(ordered or first.values(), key=lambda job: self._dispatch_sort_key(job, served))
+            self.probe_counts["turns"] += queue in self.fair and len(ordered) > 1
+            is_acceptable = (
+                next_actual in eligible
+                if _dispatch_may_lag()
+                else next_actual in first.values() and next_actual not in ordered
             )
-            if next_told is not None and is_open:
-                best = next_told
+            if next_actual is not None and is_acceptable:
+                best = next_actual
             taken.append(best)
-            room[best.partition] -= 1
+            capacity[best.partition] -= 1
             served[queue, best.partition] = (UNLIMITED, len(taken))
         return taken
 
-    def _is_sure(self, job: Job) -> bool:
+    def _has_known_position(self, job: Job) -> bool:
         """Return True if the state machine must still remember the partition's round-robin position."""
-        remembered = sum(queue == job.queue for queue, _ in self.served) <= partitions.IDLE_REMEMBERED
-        return job.queue not in self.fair or (remembered and (job.queue, job.partition) not in self.unsure)
+        remembered = (
+            sum(queue == job.queue for queue, _ in self.last_served) <= partitions.MAX_IDLE_FAIR_PARTITIONS
+        )
+        return job.queue not in self.fair or (
+            remembered and (job.queue, job.partition) not in self.unordered_partitions
+        )
 
-    def _place(self, job: Job, served: Mapping[Where, Turn]) -> tuple[Any, int]:
+    def _dispatch_sort_key(
+        self, job: Job, served: Mapping[PartitionKey, RoundRobinPosition]
+    ) -> tuple[Any, int]:
         turn = served.get((job.queue, job.partition), (0, 0))
         return (turn if job.queue in self.fair else -job.priority, job.number)
 
-    def started(self, jobs: Sequence[Job], index: int, now_ms: int) -> None:
+    def record_starts(self, jobs: Sequence[Job], index: int, now_ms: int) -> None:
         """Charge the rate limits and update the round-robin order for the jobs that a Take request claimed."""
         for queue, count in Counter(job.queue for job in jobs).items():
             if queue in self.rates:
                 bucket = self.rates[queue]
-                bucket.tokens, bucket.at_ms = bucket.holds(now_ms) - TOKEN * count, now_ms
+                bucket.tokens, bucket.at_ms = bucket.level_at(now_ms) - UNITS_PER_TOKEN * count, now_ms
         for position, job in enumerate(jobs):
-            where = (job.queue, job.partition)
-            self.served[where] = (index, position)
-            self.unsure.discard(where)
-            bucket_of = self.bucket(where, now_ms) if self.tells_apart(job.queue) else None
-            if bucket_of is not None:
-                self.buckets[where] = (bucket_of.holds(now_ms) - TOKEN, now_ms, index)
-            elif where in self.buckets:
-                self.buckets[where] = (*self.buckets[where][:2], index)
+            key = (job.queue, job.partition)
+            self.last_served[key] = (index, position)
+            self.unordered_partitions.discard(key)
+            partition_bucket = (
+                self.partition_bucket(key, now_ms) if self.has_partition_rules(job.queue) else None
+            )
+            if partition_bucket is not None:
+                self.partition_buckets[key] = (
+                    partition_bucket.level_at(now_ms) - UNITS_PER_TOKEN,
+                    now_ms,
+                    index,
+                )
+            elif key in self.partition_buckets:
+                self.partition_buckets[key] = (*self.partition_buckets[key][:2], index)
 
 
-def _lags() -> bool:
+def _dispatch_may_lag() -> bool:
     """Return True if tunables are so small that the state machine may notice an eligible job only later."""
-    at_once = (
-        partitions.OPENED_AT_ONCE,
-        partitions.SWEPT_AT_ONCE,
-        partition_cache.MAX_BUCKETS,
-        store.SKIPPED,
+    batch_sizes = (
+        partitions.PARTITION_OPEN_BATCH_SIZE,
+        partitions.PARTITION_SWEEP_BATCH_SIZE,
+        partition_cache.MAX_IDLE_BUCKETS,
+        store.MAX_SKIPPED_JOBS,
     )
-    return min(at_once) < 100
+    return min(batch_sizes) < 100

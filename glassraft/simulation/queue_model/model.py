@@ -19,10 +19,10 @@ from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.jobqueue.states import READY, RUNNING, STATES
 from glassraft.simulation.queue_model.job import Job
 from glassraft.simulation.queue_model.sessions import Sessions
-from glassraft.simulation.queue_model.submit import Answer, Batch, Item
-from glassraft.simulation.queue_model.timers import Bulk, Sweeping
+from glassraft.simulation.queue_model.submit import Batch, ExpectedResponse, JobOptions
+from glassraft.simulation.queue_model.timers import BulkOperation, TimerLayer
 
-Arguments = Mapping[str, Any]
+CommandArguments = Mapping[str, Any]
 
 
 @dataclass
@@ -31,237 +31,258 @@ class Schedule:
 
     version: int
     due_ms: int
-    options: Arguments
-    last: int | None = None
+    options: CommandArguments
+    last_job_id: int | None = None
     history: list[tuple[int, int | None, str]] = field(default_factory=list)
     """The schedule's recent firings, each as (cluster time, due time, event)."""
 
-    def is_due(self, firing: Arguments) -> bool:
+    def matches_firing(self, firing: CommandArguments) -> bool:
         """Return True if a FireSchedule command matches the schedule's current version and due time."""
         return (self.version, self.due_ms) == (firing["version"], firing["due_ms"])
 
     @property
-    def times(self) -> list[Any]:
+    def timing_options(self) -> list[Any]:
         """The options that determine the schedule's due times: interval, cron expression and time zone."""
         return [self.options.get(part) for part in ("every_ms", "cron", "zone")]
 
 
-class QueueModel(Sweeping):
+class QueueModel(TimerLayer):
     """The complete reference model of the queue's state machine."""
 
     def __init__(self) -> None:
         super().__init__()
-        self.sessions = Sessions(self.saw)
+        self.sessions = Sessions(self.probe_counts)
         self.schedules: dict[str, Schedule] = {}
         self.version = VERSION
 
-    def apply(self, index: int, term: int, kind: str, text: str, told: Sequence[Job] = ()) -> Answer | None:
+    def apply(
+        self, index: int, term: int, kind: str, command_json: str, actual_jobs: Sequence[Job] = ()
+    ) -> ExpectedResponse | None:
         """Apply the next log entry and return the expected response, or None if it is not a command.
 
         For a Take command, `actual_jobs` are the jobs that the real state machine claimed. They settle the
         choices that the model leaves open.
         """
         self.index, self.term = index, term
-        self.behind, self.relinked = ids.POSITIONS, 0
-        passed_ms = max(0, commands.stamp_of(text) - self.now_ms)
+        self.extra_id_position, self.links_changed = ids.IDS_PER_ENTRY, 0
+        elapsed_ms = max(0, commands.parse_timestamp_ms(command_json) - self.now_ms)
         if kind == "noop":  # job leases do not age between leaders
-            self.gap_ms += passed_ms if self.now_ms else 0
-        self.now_ms += passed_ms
+            self.lease_gap_ms += elapsed_ms if self.now_ms else 0
+        self.now_ms += elapsed_ms
         if kind != "command":
             return None
-        command = json.loads(text)
+        command = json.loads(command_json)
         op, arguments = command["op"], command["a"]
-        self.gap_ms += min(arguments.get("slept_ms", 0), passed_ms)
-        self.advance()
+        self.lease_gap_ms += min(arguments.get("slept_ms", 0), elapsed_ms)
+        self.process_due_timers()
         self.sessions.expire(self.now_ms)
         self.prune(len(arguments["jobs"]) if op == "Submit" else 0, is_tick=op == "Tick")
-        answer = self.sessions.recall(command, self.now_ms)
-        if answer is None:
-            answer = self._taken(arguments, told) if op == "Take" else OPERATIONS[op](self, arguments)
-            self.sessions.remember(command, answer)
-        elif op == "Take" and not isinstance(answer, str):
+        response = self.sessions.find_response(command, self.now_ms)
+        if response is None:
+            response = (
+                self._apply_take(arguments, actual_jobs)
+                if op == "Take"
+                else COMMAND_HANDLERS[op](self, arguments)
+            )
+            self.sessions.store_response(command, response)
+        elif op == "Take" and not isinstance(response, str):
             running = {job.name: job.token for job in self.jobs.values() if job.state == RUNNING}
-            kept = [[text, token] for text, token in answer["jobs"] if running.get(text) == token]
-            answer = {"jobs": kept} if kept else "stale_number"
-        self.resolve()
-        for queue in self.limits.queues:
-            self._notice(queue)
-        return answer
+            still_held = [
+                [command_json, token]
+                for command_json, token in response["jobs"]
+                if running.get(command_json) == token
+            ]
+            response = {"jobs": still_held} if still_held else "stale_number"
+        self.update_batches()
+        for queue in self.limits.configured_queues:
+            self._count_blocking_limits(queue)
+        return response
 
-    def _notice(self, queue: str) -> None:
+    def _count_blocking_limits(self, queue: str) -> None:
         """Update the coverage probes for the limits that hold back a queue's ready jobs."""
         ready = {job.partition for job in self.jobs.values() if (job.queue, job.state) == (queue, READY)}
-        runs = self.running(queue)
-        if ready and not self.limits.may_start(queue, runs.total(), self.now_ms):
-            self.saw[self.limits.held_by(queue, runs.total())] += 1
-        full = [name for name in ready if self.limits.is_full((queue, name), runs[name])]
-        self.saw["held_by_a_partition"] += bool(full)
+        running_counts = self.count_running(queue)
+        if ready and not self.limits.queue_capacity(queue, running_counts.total(), self.now_ms):
+            self.probe_counts[self.limits.blocking_limit_probe(queue, running_counts.total())] += 1
+        full = [name for name in ready if self.limits.is_partition_full((queue, name), running_counts[name])]
+        self.probe_counts["held_by_a_partition"] += bool(full)
 
-    def _taken(self, arguments: Arguments, told: Sequence[Job]) -> Answer:
-        return {"jobs": [[job.name, job.token] for job in self.take(arguments, told)]}
+    def _apply_take(self, arguments: CommandArguments, actual_jobs: Sequence[Job]) -> ExpectedResponse:
+        return {"jobs": [[job.name, job.token] for job in self.claim_jobs(arguments, actual_jobs)]}
 
     # Commands on jobs
 
-    def extend_all(self, arguments: Arguments) -> Answer:
+    def apply_extend(self, arguments: CommandArguments) -> ExpectedResponse:
         lease_ms = arguments["lease_ms"]
-        return {"jobs": [_item(self.extend(text, token, lease_ms)) for text, token, *_ in arguments["items"]]}
+        return {
+            "jobs": [
+                _response_item(self.extend_lease(job_id, token, lease_ms))
+                for job_id, token, *_ in arguments["items"]
+            ]
+        }
 
-    def complete_all(self, arguments: Arguments) -> Answer:
+    def apply_complete(self, arguments: CommandArguments) -> ExpectedResponse:
         position = 0
-        answers = []
-        for text, token, _, *submit in arguments["items"]:
-            items: Sequence[Item] = submit[0] if submit else ()
-            is_valid = self.holds(self.jobs.get(ids.from_text(text)), token)
-            answers.append(_item(self.complete(text, token, items, position)))
+        responses = []
+        for job_id, token, _, *submit in arguments["items"]:
+            items: Sequence[JobOptions] = submit[0] if submit else ()
+            is_valid = self.is_token_valid(self.jobs.get(ids.from_text(job_id)), token)
+            responses.append(_response_item(self.complete(job_id, token, items, position)))
             position += len(items) if is_valid else 0
-        return {"jobs": answers}
+        return {"jobs": responses}
 
-    def fail_all(self, arguments: Arguments) -> Answer:
+    def apply_fail(self, arguments: CommandArguments) -> ExpectedResponse:
         items = arguments["items"]
-        return {"jobs": [_item(self.fail(text, token, retry)) for text, token, _, _, retry in items]}
+        return {
+            "jobs": [_response_item(self.fail(job_id, token, retry)) for job_id, token, _, _, retry in items]
+        }
 
-    def release_all(self, arguments: Arguments) -> Answer:
+    def apply_release(self, arguments: CommandArguments) -> ExpectedResponse:
         items = arguments["items"]
-        return {"jobs": [_item(self.release(job, token, ms, *more[1:])) for job, token, ms, *more in items]}
+        return {
+            "jobs": [
+                _response_item(self.release(job, token, ms, *more[1:])) for job, token, ms, *more in items
+            ]
+        }
 
-    def update_all(self, arguments: Arguments) -> Answer:
+    def apply_update(self, arguments: CommandArguments) -> ExpectedResponse:
         items = arguments["items"]
-        return {"jobs": [self._each(item["job"], partial(self.update, item)) for item in items]}
+        return {"jobs": [self._apply_to_job(item["job"], partial(self.update, item)) for item in items]}
 
-    def _each(self, text: str, act: Callable[[Job], str]) -> dict[str, Any]:
-        job = self.jobs.get(ids.from_text(text))
-        return _item("not_found" if job is None else act(job))
+    def _apply_to_job(self, job_id: str, action: Callable[[Job], str]) -> dict[str, Any]:
+        job = self.jobs.get(ids.from_text(job_id))
+        return _response_item("not_found" if job is None else action(job))
 
-    def do_by_hand(self, op: str, arguments: Arguments) -> Answer:
+    def apply_admin_command(self, op: str, arguments: CommandArguments) -> ExpectedResponse:
         """Apply a Cancel, Retry or Purge command to the listed jobs, or start a bulk operation for a filter."""
         if "filter" not in arguments:
-            act = partial(self.by_hand, op, arguments)
-            return {"jobs": [self._each(text, act) for text in arguments["jobs"]]}
-        if len(self.bulk) >= bulk.MAX_BULK:
+            action = partial(self.apply_admin_action, op, arguments)
+            return {"jobs": [self._apply_to_job(job_id, action) for job_id in arguments["jobs"]]}
+        if len(self.bulk_operations) >= bulk.MAX_BULK_OPERATIONS:
             return "full"
-        self.saw["filters"] += 1
-        number = ids.number(self.index, 0)
-        self.bulk[number] = Bulk(op, arguments)
-        self.cascades.add((self.now_ms, number))
+        self.probe_counts["filters"] += 1
+        number = ids.make_id(self.index, 0)
+        self.bulk_operations[number] = BulkOperation(op, arguments)
+        self.cascade_timers.add((self.now_ms, number))
         return {"bulk": ids.to_text(number)}
 
     # Batches, queues and the cluster
 
-    def open_batch(self, arguments: Arguments) -> Answer:
-        number = ids.number(self.index, 0)
+    def open_batch(self, arguments: CommandArguments) -> ExpectedResponse:
+        number = ids.make_id(self.index, 0)
         name = arguments.get("name") or ids.to_text(number)
-        batch = self.named_batch(name) or self.batches.setdefault(number, Batch(number, name))
+        batch = self.find_batch(name) or self.batches.setdefault(number, Batch(number, name))
         return {"batch": ids.to_text(batch.number), "name": name} if batch.is_open else "batch_closed"
 
-    def close_batch(self, arguments: Arguments) -> Answer:
-        self.resolve()
-        batch = self.named_batch(arguments["name"])
+    def close_batch(self, arguments: CommandArguments) -> ExpectedResponse:
+        self.update_batches()
+        batch = self.find_batch(arguments["name"])
         if batch is None:
             return "not_found"
         batch.is_open = False
-        self.resolve()
-        states = self.states(batch.number)
+        self.update_batches()
+        states = self.all_batch_states(batch.number)
         counts = {state: states.count(state) for state in STATES}
         return {"batch": ids.to_text(batch.number), "counts": counts}
 
-    def set_queue(self, arguments: Arguments) -> Answer:
+    def set_queue_settings(self, arguments: CommandArguments) -> ExpectedResponse:
         queue, jobs = arguments["queue"], self.jobs.values()
-        return self.limits.change(queue, arguments["set"], jobs, self.index, self.now_ms) or {}
+        return self.limits.update_settings(queue, arguments["set"], jobs, self.index, self.now_ms) or {}
 
-    def drop_queue(self, arguments: Arguments) -> Answer:
+    def drop_queue(self, arguments: CommandArguments) -> ExpectedResponse:
         queue = arguments["queue"]
         if any(job.queue == queue for job in self.jobs.values()):
             return "not_empty"
-        if queue not in self.limits.known:
+        if queue not in self.limits.known_queues:
             return "not_found"
-        self.limits.drop(queue)
+        self.limits.drop_queue(queue)
         return {}
 
-    def set_cluster(self, arguments: Arguments) -> Answer:
+    def set_cluster_settings(self, arguments: CommandArguments) -> ExpectedResponse:
         defaults, changes = asdict(cluster_settings.DEFAULTS), arguments["set"]
-        now = {name: defaults[name] if value is None else value for name, value in changes.items()}
-        self.cluster = replace(self.cluster, **now)
-        return {"settings": asdict(self.cluster)}
+        new_values = {name: defaults[name] if value is None else value for name, value in changes.items()}
+        self.cluster_settings = replace(self.cluster_settings, **new_values)
+        return {"settings": asdict(self.cluster_settings)}
 
-    def set_machine_version(self, arguments: Arguments) -> Answer:
+    def set_machine_version(self, arguments: CommandArguments) -> ExpectedResponse:
         """Apply a SetMachineVersion command. The version never decreases."""
         self.version = max(self.version, arguments["version"])
         return {"version": self.version}
 
     # Schedules
 
-    def set_schedule(self, arguments: Arguments) -> Answer:
+    def set_schedule(self, arguments: CommandArguments) -> ExpectedResponse:
         """Apply a SetSchedule command. If the timing options are unchanged, so is the next due time."""
         name = arguments["name"]
-        known = self.schedules.get(name)
-        if known is None and len(self.schedules) >= schedules.MAX_SCHEDULES:
+        existing = self.schedules.get(name)
+        if existing is None and len(self.schedules) >= schedules.MAX_SCHEDULES:
             return "full"
         new = Schedule(self.index, arguments["due_ms"], arguments)
-        if known is not None:
-            new.last, new.history = known.last, known.history
-            new.due_ms = known.due_ms if known.times == new.times else new.due_ms
+        if existing is not None:
+            new.last_job_id, new.history = existing.last_job_id, existing.history
+            new.due_ms = existing.due_ms if existing.timing_options == new.timing_options else new.due_ms
         self.schedules[name] = new
         return {"version": new.version, "due_ms": new.due_ms}
 
-    def drop_schedule(self, arguments: Arguments) -> Answer:
+    def drop_schedule(self, arguments: CommandArguments) -> ExpectedResponse:
         return "not_found" if self.schedules.pop(arguments["name"], None) is None else {}
 
-    def run_schedule(self, arguments: Arguments) -> Answer:
+    def run_schedule(self, arguments: CommandArguments) -> ExpectedResponse:
         """Apply a RunSchedule command, which fires the schedule now without changing its next due time."""
         schedule = self.schedules.get(arguments["name"])
-        return "not_found" if schedule is None else self._fire(schedule, None)
+        return "not_found" if schedule is None else self._submit_scheduled_job(schedule, None)
 
-    def fire_schedule(self, arguments: Arguments) -> Answer:
+    def fire_schedule(self, arguments: CommandArguments) -> ExpectedResponse:
         """Apply a FireSchedule command, unless the schedule has changed or fired since it was proposed."""
         schedule = self.schedules.get(arguments["name"])
         due_ms = arguments["due_ms"]
-        if schedule is None or not schedule.is_due(arguments):
-            self.saw["firings_too_late"] += 1
+        if schedule is None or not schedule.matches_firing(arguments):
+            self.probe_counts["firings_too_late"] += 1
             return {"event": ""}
         schedule.due_ms = arguments["next_ms"]
         if arguments["for_ms"] is None:
-            return self._note(schedule, due_ms, schedules.SKIPPED)
+            return self._record_firing(schedule, due_ms, schedules.EVENT_SKIPPED)
         if "refused" in arguments:
-            return self._note(schedule, due_ms, schedules.REFUSED)
-        return self._fire(schedule, arguments["for_ms"])
+            return self._record_firing(schedule, due_ms, schedules.EVENT_REFUSED)
+        return self._submit_scheduled_job(schedule, arguments["for_ms"])
 
-    def _fire(self, schedule: Schedule, due_ms: int | None) -> Answer:
-        last = self.jobs.get(schedule.last or 0)
+    def _submit_scheduled_job(self, schedule: Schedule, due_ms: int | None) -> ExpectedResponse:
+        last = self.jobs.get(schedule.last_job_id or 0)
         if last is not None and not last.is_finished:
             if schedule.options["overlap"] == "skip":
-                return self._note(schedule, due_ms, schedules.SKIPPED)
+                return self._record_firing(schedule, due_ms, schedules.EVENT_SKIPPED)
             if schedule.options["overlap"] == "cancel":
-                self.saw["schedules_cancelled_the_last"] += 1
+                self.probe_counts["schedules_cancelled_the_last"] += 1
                 self.cancel(last)
-        answer = self.submit([schedule.options["job"]])
-        if isinstance(answer, str):
-            return self._note(schedule, due_ms, schedules.REFUSED)
-        if answer["how"] == ["existing"]:
-            return self._note(schedule, due_ms, schedules.SKIPPED)
-        schedule.last = ids.from_text(answer["jobs"][0])
-        return self._note(schedule, due_ms, schedules.FIRED)
+        response = self.submit([schedule.options["job"]])
+        if isinstance(response, str):
+            return self._record_firing(schedule, due_ms, schedules.EVENT_REFUSED)
+        if response["how"] == ["existing"]:
+            return self._record_firing(schedule, due_ms, schedules.EVENT_SKIPPED)
+        schedule.last_job_id = ids.from_text(response["jobs"][0])
+        return self._record_firing(schedule, due_ms, schedules.EVENT_FIRED)
 
-    def _note(self, schedule: Schedule, due_ms: int | None, event: str) -> Answer:
-        self.saw[f"schedules_{event}"] += 1
-        schedule.history = [*schedule.history, (self.now_ms, due_ms, event)][-schedules.HISTORY_KEPT :]
+    def _record_firing(self, schedule: Schedule, due_ms: int | None, event: str) -> ExpectedResponse:
+        self.probe_counts[f"schedules_{event}"] += 1
+        schedule.history = [*schedule.history, (self.now_ms, due_ms, event)][-schedules.MAX_FIRING_HISTORY :]
         return {"event": event}
 
 
-OPERATIONS: Final[Mapping[str, Callable[[QueueModel, Arguments], Answer]]] = {
+COMMAND_HANDLERS: Final[Mapping[str, Callable[[QueueModel, CommandArguments], ExpectedResponse]]] = {
     "Submit": lambda model, arguments: model.submit(arguments["jobs"]),
-    "Extend": QueueModel.extend_all,
-    "Complete": QueueModel.complete_all,
-    "Fail": QueueModel.fail_all,
-    "Release": QueueModel.release_all,
-    "Cancel": lambda model, arguments: model.do_by_hand("Cancel", arguments),
-    "Retry": lambda model, arguments: model.do_by_hand("Retry", arguments),
-    "Purge": lambda model, arguments: model.do_by_hand("Purge", arguments),
-    "Update": QueueModel.update_all,
+    "Extend": QueueModel.apply_extend,
+    "Complete": QueueModel.apply_complete,
+    "Fail": QueueModel.apply_fail,
+    "Release": QueueModel.apply_release,
+    "Cancel": lambda model, arguments: model.apply_admin_command("Cancel", arguments),
+    "Retry": lambda model, arguments: model.apply_admin_command("Retry", arguments),
+    "Purge": lambda model, arguments: model.apply_admin_command("Purge", arguments),
+    "Update": QueueModel.apply_update,
     "OpenBatch": QueueModel.open_batch,
     "CloseBatch": QueueModel.close_batch,
-    "SetQueue": QueueModel.set_queue,
+    "SetQueue": QueueModel.set_queue_settings,
     "DropQueue": QueueModel.drop_queue,
-    "SetCluster": QueueModel.set_cluster,
+    "SetCluster": QueueModel.set_cluster_settings,
     "SetMachineVersion": QueueModel.set_machine_version,
     "SetSchedule": QueueModel.set_schedule,
     "DropSchedule": QueueModel.drop_schedule,
@@ -272,25 +293,25 @@ OPERATIONS: Final[Mapping[str, Callable[[QueueModel, Arguments], Answer]]] = {
 """The handler of each command, except for Take, which also needs the state machine's actual choice."""
 
 
-def _item(result: dict[str, Any] | str) -> dict[str, Any]:
+def _response_item(result: dict[str, Any] | str) -> dict[str, Any]:
     """Convert the result for one job into an item of a response."""
     if isinstance(result, str):
-        is_done = not result or result in STATES
-        return {"ok": is_done, "state" if is_done else "why": result}
+        is_ok = not result or result in STATES
+        return {"ok": is_ok, "state" if is_ok else "why": result}
     return {"ok": True, **result}
 
 
-def says(answer: Any, expected: Any) -> bool:
+def contains_expected(response: Any, expected: Any) -> bool:
     """Return True if a response contains all expected values, recursively. Extra fields are ignored."""
-    if isinstance(answer, Mapping) and isinstance(expected, Mapping):
-        return all(says(answer.get(name), value) for name, value in expected.items())
-    if isinstance(answer, list) and isinstance(expected, list) and len(answer) == len(expected):
-        return all(map(says, answer, expected))
-    return bool(answer == expected)
+    if isinstance(response, Mapping) and isinstance(expected, Mapping):
+        return all(contains_expected(response.get(name), value) for name, value in expected.items())
+    if isinstance(response, list) and isinstance(expected, list) and len(response) == len(expected):
+        return all(map(contains_expected, response, expected))
+    return bool(response == expected)
 
 
-def is_answered(outcome: Outcome, expected: Answer | None) -> bool:
+def outcome_matches(outcome: Outcome, expected: ExpectedResponse | None) -> bool:
     """Return True if the state machine's outcome matches the response or rejection that the model expects."""
     if isinstance(expected, str):
-        return outcome.refusal is not None and outcome.refusal.code_name == expected
-    return outcome.refusal is None and says(outcome.answer, expected)
+        return outcome.rejection is not None and outcome.rejection.code_name == expected
+    return outcome.rejection is None and contains_expected(outcome.response, expected)

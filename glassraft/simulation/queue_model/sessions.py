@@ -7,66 +7,70 @@ from typing import Any
 
 from glassraft.jobqueue.fields import HOUR_MS
 from glassraft.jobqueue.machine import sessions
-from glassraft.simulation.queue_model.submit import Answer
+from glassraft.simulation.queue_model.submit import ExpectedResponse
 
 
 @dataclass
 class Session:
     """One client's session in the reference model."""
 
-    used_ms: int
-    check_ms: int
+    last_used_ms: int
+    expiry_check_ms: int
     """Cluster time at which the session is next checked for expiry."""
-    low: int
-    answers: dict[int, tuple[str, Any, Answer]] = field(default_factory=dict)
+    lowest_awaited: int
+    responses: dict[int, tuple[str, Any, ExpectedResponse]] = field(default_factory=dict)
     """The operation, arguments and response of each executed command, by sequence number."""
 
 
 class Sessions:
     """The reference model's table of client sessions."""
 
-    def __init__(self, saw: Counter[str]) -> None:
-        self._saw = saw
-        self._known: dict[str, Session] = {}
+    def __init__(self, probe_counts: Counter[str]) -> None:
+        self._probe_counts = probe_counts
+        self._by_name: dict[str, Session] = {}
 
     def expire(self, now_ms: int) -> None:
         """Remove sessions that have been idle for their time to live, checking a bounded number per call."""
-        known = self._known
-        to_check = sorted((each.check_ms, name) for name, each in known.items() if each.check_ms <= now_ms)
-        for _, name in to_check[: sessions.EXPIRY_BUDGET]:
-            known[name].check_ms = known[name].used_ms + _ttl_ms(name)
-            if known[name].check_ms <= now_ms:
-                del known[name]
+        by_name = self._by_name
+        to_check = sorted(
+            (each.expiry_check_ms, name) for name, each in by_name.items() if each.expiry_check_ms <= now_ms
+        )
+        for _, name in to_check[: sessions.SESSION_EXPIRY_BATCH_SIZE]:
+            by_name[name].expiry_check_ms = by_name[name].last_used_ms + _ttl_ms(name)
+            if by_name[name].expiry_check_ms <= now_ms:
+                del by_name[name]
 
-    def recall(self, command: Mapping[str, Any], now_ms: int) -> Answer | None:
+    def find_response(self, command: Mapping[str, Any], now_ms: int) -> ExpectedResponse | None:
         """Return the stored response or a rejection code for a command, or None if the command must run."""
         name, number, low = command["s"], command["n"], command["low"]
         if not name:
             return None
-        session = self._known.get(name)
+        session = self._by_name.get(name)
         if session is None:
             if number > 1:
                 return "session_expired"
-            self._known[name] = Session(now_ms, now_ms + _ttl_ms(name), low)
+            self._by_name[name] = Session(now_ms, now_ms + _ttl_ms(name), low)
             return None
-        session.used_ms, session.low = now_ms, max(session.low, low)
-        if number < session.low:
-            self._saw["numbers_below_the_lowest"] += 1
+        session.last_used_ms, session.lowest_awaited = now_ms, max(session.lowest_awaited, low)
+        if number < session.lowest_awaited:
+            self._probe_counts["numbers_below_the_lowest"] += 1
             return "stale_number"
-        if number not in session.answers:
+        if number not in session.responses:
             return None
-        op, arguments, answer = session.answers[number]
+        op, arguments, response = session.responses[number]
         if op != command["op"]:
             return "bad_argument"
         if op not in ("Take", "SetSchedule") and arguments != command["a"]:
             return "stale_number"
-        self._saw["refusals_repeated" if isinstance(answer, str) else "answered_from_the_session"] += 1
-        return answer
+        self._probe_counts[
+            "refusals_repeated" if isinstance(response, str) else "answered_from_the_session"
+        ] += 1
+        return response
 
-    def remember(self, command: Mapping[str, Any], answer: Answer) -> None:
+    def store_response(self, command: Mapping[str, Any], response: ExpectedResponse) -> None:
         """Store a command's response. A Take request that claimed no jobs does not use up its number."""
-        if command["s"] and (command["op"] != "Take" or isinstance(answer, str) or answer["jobs"]):
-            self._known[command["s"]].answers[command["n"]] = (command["op"], command["a"], answer)
+        if command["s"] and (command["op"] != "Take" or isinstance(response, str) or response["jobs"]):
+            self._by_name[command["s"]].responses[command["n"]] = (command["op"], command["a"], response)
 
 
 def _ttl_ms(name: str) -> int:

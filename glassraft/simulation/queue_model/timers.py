@@ -8,8 +8,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from glassraft.jobqueue.commands.filters import STATES_OF
-from glassraft.jobqueue.fields import LEAST_RETENTION_MS
+from glassraft.jobqueue.commands.filters import STATES_BY_OPERATION
+from glassraft.jobqueue.fields import MIN_RETENTION_MS
 from glassraft.jobqueue.machine import timers
 from glassraft.jobqueue.machine.jobs import bulk
 from glassraft.jobqueue.machine.retention import pruning
@@ -25,262 +25,320 @@ from glassraft.jobqueue.states import (
     UNFINISHED,
     WAITING,
 )
-from glassraft.simulation.queue_model.attempts import Attempts
+from glassraft.simulation.queue_model.attempts import AttemptLayer
 from glassraft.simulation.queue_model.job import Job
-from glassraft.simulation.queue_model.submit import CANCELLED_IT, DONE, PENDING, PENDING_TO_RUN, Batch
+from glassraft.simulation.queue_model.submit import (
+    DEPENDENCY_CAUSED_CANCEL,
+    DEPENDENCY_DONE,
+    DEPENDENCY_PENDING,
+    DEPENDENCY_PENDING_RUN_ANYWAY,
+    Batch,
+)
 
-LEASE: Final = 0
-DEADLINE: Final = 1
-TIME: Final = 2
-CASCADE: Final = 3
-KEY: Final = 4
+TIMER_LEASE: Final = 0
+TIMER_DEADLINE: Final = 1
+TIMER_START_TIME: Final = 2
+TIMER_CASCADE: Final = 3
+TIMER_KEY_EXPIRY: Final = 4
 """Timer for the expiry of a uniqueness key. Timers that are due together run in order of kind."""
 
 
 @dataclass
-class Bulk:
+class BulkOperation:
     """The progress of a Cancel, Retry or Purge command that applies to all jobs matching a filter."""
 
     op: str
     arguments: Mapping[str, Any]
-    at: int = 0
+    last_job_id: int = 0
     changed: int = 0
-    refused: int = 0
+    rejected: int = 0
     is_done: bool = False
 
 
-class Sweeping(Attempts):
+class TimerLayer(AttemptLayer):
     """The layer of the reference model that processes timers, cascades, bulk operations and pruning."""
 
     def __init__(self) -> None:
         super().__init__()
-        self.bulk: dict[int, Bulk] = {}
+        self.bulk_operations: dict[int, BulkOperation] = {}
 
-    def advance(self) -> None:
+    def process_due_timers(self) -> None:
         """Process the due timers in order, each at most once, until the command's budget is used up."""
-        budget = timers.DUE_BUDGET
+        budget = timers.MAX_TIMERS_PER_COMMAND
         handled: set[tuple[int, int]] = set()
         while budget > 0:
-            steps = [step for step in self.due() if step[0] <= self.now_ms and step[1:] not in handled]
+            steps = [step for step in self.all_timers() if step[0] <= self.now_ms and step[1:] not in handled]
             if not steps:
                 return
             for at_ms, kind, number in sorted(steps)[:budget]:
                 if budget > 0:
                     handled.add((kind, number))
-                    budget = self._handle(at_ms, kind, number, budget - 1)
+                    budget = self._process_timer(at_ms, kind, number, budget - 1)
 
-    def due(self) -> list[tuple[int, int, int]]:
+    def all_timers(self) -> list[tuple[int, int, int]]:
         """Return all timers, whether due or not, as (time, kind, ID)."""
         jobs = self.jobs.values()
         steps = [
-            (job.lease_until_ms + self.gap_ms, LEASE, job.number) for job in jobs if job.state == RUNNING
+            (job.lease_until_ms + self.lease_gap_ms, TIMER_LEASE, job.number)
+            for job in jobs
+            if job.state == RUNNING
         ]
-        steps += [(job.watched_ms, DEADLINE, job.number) for job in jobs if job.watched_ms is not None]
-        steps += [(job.at_ms, TIME, job.number) for job in jobs if job.state == SCHEDULED]
-        steps += [(free_ms, KEY, number) for number, free_ms in self.keys.values() if free_ms is not None]
-        return steps + [(at_ms, CASCADE, number) for at_ms, number in self.cascades]
+        steps += [
+            (job.pending_deadline_ms, TIMER_DEADLINE, job.number)
+            for job in jobs
+            if job.pending_deadline_ms is not None
+        ]
+        steps += [(job.ready_at_ms, TIMER_START_TIME, job.number) for job in jobs if job.state == SCHEDULED]
+        steps += [
+            (free_ms, TIMER_KEY_EXPIRY, number)
+            for number, free_ms in self.key_holders.values()
+            if free_ms is not None
+        ]
+        return steps + [(at_ms, TIMER_CASCADE, number) for at_ms, number in self.cascade_timers]
 
-    def _handle(self, at_ms: int, kind: int, number: int, budget: int) -> int:
+    def _process_timer(self, at_ms: int, kind: int, number: int, budget: int) -> int:
         """Process one timer and return the remaining budget."""
         job = self.jobs.get(number)
-        if kind == CASCADE:
-            self.cascades.discard((at_ms, number))
-            used = self._cascade(number, budget + 1)
+        if kind == TIMER_CASCADE:
+            self.cascade_timers.discard((at_ms, number))
+            used = self._process_cascade(number, budget + 1)
             if used > budget:
-                self.cascades.add((self.now_ms, number))  # continue after the timers that are already due
+                self.cascade_timers.add(
+                    (self.now_ms, number)
+                )  # continue after the timers that are already due
             return budget - max(used - 1, 0)
-        if kind == KEY:
-            self.keys = {where: held for where, held in self.keys.items() if held != (number, at_ms)}
-        elif job is not None and kind == LEASE and job.state == RUNNING:
-            self.lease_over(job)
-        elif job is not None and kind == DEADLINE:
-            self.deadline_comes(job)
-        elif job is not None and kind == TIME and job.state == SCHEDULED:
-            job.goes_to(READY)
+        if kind == TIMER_KEY_EXPIRY:
+            self.key_holders = {
+                queue_key: held for queue_key, held in self.key_holders.items() if held != (number, at_ms)
+            }
+        elif job is not None and kind == TIMER_LEASE and job.state == RUNNING:
+            self.expire_lease(job)
+        elif job is not None and kind == TIMER_DEADLINE:
+            self.handle_deadline(job)
+        elif job is not None and kind == TIMER_START_TIME and job.state == SCHEDULED:
+            job.set_state(READY)
         return budget
 
     # Cascades: propagating the end of a job or batch to its dependents
 
-    def _cascade(self, number: int, budget: int) -> int:
+    def _process_cascade(self, number: int, budget: int) -> int:
         """Process up to `budget` dependency links and return their number, which is lower once all are done."""
         job = self.jobs.get(number)
-        let_go = sorted(earlier for earlier, later in self.held if later == number)
-        if job is None and not let_go:
-            self.resolve()
+        dependencies = sorted(
+            dependency for dependency, dependent in self.active_links if dependent == number
+        )
+        if job is None and not dependencies:
+            self.update_batches()
             batch = self.batches.get(number)
-            return self._bulk_step(number, budget - 1) if batch is None else self._batch_step(batch, budget)
+            return (
+                self._advance_bulk_operation(number, budget - 1)
+                if batch is None
+                else self._process_batch_cascade(batch, budget)
+            )
         used = 0
         if job is None or job.is_finished:
-            for earlier in let_go[:budget]:
-                self.held.remove((earlier, number))
-                self._is_let_go(earlier)
+            for dependency in dependencies[:budget]:
+                self.active_links.remove((dependency, number))
+                self._on_dependent_finished(dependency)
                 used += 1
         if job is not None and job.is_finished:
-            for later in self._links(number, PENDING)[: budget - used]:
-                later.after[number] = self._count(number, later, job.state != SUCCEEDED)
+            for dependent in self._dependents_with_status(number, DEPENDENCY_PENDING)[: budget - used]:
+                dependent.dependencies[number] = self._resolve_dependency(
+                    number, dependent, job.state != SUCCEEDED
+                )
                 used += 1
-        if job is not None and job.brings_back and job.state not in (DEAD, CANCELLED):
-            used += self._bring_all_back(number, budget - used)
+        if job is not None and job.revives_dependents and job.state not in (DEAD, CANCELLED):
+            used += self._revive_dependents(number, budget - used)
         return used
 
-    def _is_let_go(self, earlier: int) -> None:
+    def _on_dependent_finished(self, dependency: int) -> None:
         """Allow a job or batch to be pruned, if possible, after one of its dependents has finished."""
-        other = self.jobs.get(earlier)
+        other = self.jobs.get(dependency)
         if other is None:
-            self.resolve()
-            if earlier in self.batches and self.is_over(earlier) and not self.kept(earlier):
-                self.cascades.add((self.now_ms, earlier))
-        elif other.is_finished and other.prune_ms is None and not self.is_needed(earlier):
+            self.update_batches()
+            if (
+                dependency in self.batches
+                and self.is_batch_finished(dependency)
+                and not self.retained_batch_states(dependency)
+            ):
+                self.cascade_timers.add((self.now_ms, dependency))
+        elif other.is_finished and other.prune_ms is None and not self.has_unfinished_dependents(dependency):
             other.prune_ms = self.now_ms
 
-    def _links(self, number: int, status: int) -> list[Job]:
-        return [job for _, job in sorted(self.jobs.items()) if job.after.get(number) == status]
+    def _dependents_with_status(self, number: int, status: int) -> list[Job]:
+        return [job for _, job in sorted(self.jobs.items()) if job.dependencies.get(number) == status]
 
-    def _count(self, number: int, later: Job, is_bad: bool) -> int:
+    def _resolve_dependency(self, number: int, dependent: Job, has_failed: bool) -> int:
         """Cancel or unblock a job whose dependency has finished, and return the dependency's new status."""
-        if later.state != WAITING:
-            return DONE
-        if is_bad and later.options.get("on_dependency") != "run":
-            self.saw["cascades_cancelled"] += 1
-            earlier = self.jobs.get(number)
-            self.saw["cascades_over_a_change_of_leader"] += (
-                earlier is not None and earlier.finished_term != self.term
+        if dependent.state != WAITING:
+            return DEPENDENCY_DONE
+        if has_failed and dependent.options.get("on_dependency") != "run":
+            self.probe_counts["cascades_cancelled"] += 1
+            dependency = self.jobs.get(number)
+            self.probe_counts["cascades_over_a_change_of_leader"] += (
+                dependency is not None and dependency.finished_term != self.term
             )
-            self.leave(later, CANCELLED)
-            return CANCELLED_IT
-        self.saw["ran_after_a_bad_end"] += is_bad
-        later.after[number] = DONE
-        if not self.waits(later):
-            delay_ms = later.delay_ms
-            later.at_ms = max(later.at_ms, self.now_ms) if delay_ms is None else self.now_ms + delay_ms
-            self.leave(later, SCHEDULED if later.at_ms > self.now_ms else READY)
-        return DONE
+            self.transition_job(dependent, CANCELLED)
+            return DEPENDENCY_CAUSED_CANCEL
+        self.probe_counts["ran_after_a_bad_end"] += has_failed
+        dependent.dependencies[number] = DEPENDENCY_DONE
+        if not self.has_pending_dependencies(dependent):
+            delay_ms = dependent.delay_ms
+            dependent.ready_at_ms = (
+                max(dependent.ready_at_ms, self.now_ms) if delay_ms is None else self.now_ms + delay_ms
+            )
+            self.transition_job(dependent, SCHEDULED if dependent.ready_at_ms > self.now_ms else READY)
+        return DEPENDENCY_DONE
 
-    def _bring_all_back(self, number: int, budget: int) -> int:
+    def _revive_dependents(self, number: int, budget: int) -> int:
         """Retry up to `budget` dependents that a job or batch had cancelled, and return the budget used."""
-        cancelled = self._links(number, CANCELLED_IT)[:budget]
-        for later in cancelled:
-            if self.must_wait:
+        cancelled = self._dependents_with_status(number, DEPENDENCY_CAUSED_CANCEL)[:budget]
+        for dependent in cancelled:
+            if self.is_link_budget_exhausted:
                 return budget
-            later.after[number] = DONE
-            if later.state == CANCELLED:
-                self.saw["dependents_brought_back"] += 1
-                self.retry(later)
+            dependent.dependencies[number] = DEPENDENCY_DONE
+            if dependent.state == CANCELLED:
+                self.probe_counts["dependents_brought_back"] += 1
+                self.retry(dependent)
         return len(cancelled)
 
-    def _batch_step(self, batch: Batch, budget: int) -> int:
+    def _process_batch_cascade(self, batch: Batch, budget: int) -> int:
         """Cancel a batch's dependents at its first failure, or unblock them at its end. Return the cost."""
         number = batch.number
-        is_bad, is_over = self.is_bad(number), self.is_over(number)
-        finished_ms, is_empty = batch.finished_ms, not self.kept(number)
+        has_failed, is_finished = self.batch_has_failure(number), self.is_batch_finished(number)
+        finished_ms, is_empty = batch.finished_ms, not self.retained_batch_states(number)
         used = 0
-        for status, applies in ((PENDING, is_bad or is_over), (PENDING_TO_RUN, is_over)):
-            for later in self._links(number, status)[: budget - used] if applies else ():
-                later.after[number] = self._count(number, later, is_bad and status == PENDING)
+        for status, applies in (
+            (DEPENDENCY_PENDING, has_failed or is_finished),
+            (DEPENDENCY_PENDING_RUN_ANYWAY, is_finished),
+        ):
+            for dependent in self._dependents_with_status(number, status)[: budget - used] if applies else ():
+                dependent.dependencies[number] = self._resolve_dependency(
+                    number, dependent, has_failed and status == DEPENDENCY_PENDING
+                )
                 used += 1
-        if batch.brings_back and not is_bad:
-            used += self._bring_all_back(number, budget - used)
-        if used < budget and finished_ms is not None and is_empty and not self.is_needed(number):
-            if self.now_ms < finished_ms + batches.RETENTION_MS:
-                self.cascades.add((finished_ms + batches.RETENTION_MS, number))
+        if batch.revives_dependents and not has_failed:
+            used += self._revive_dependents(number, budget - used)
+        if (
+            used < budget
+            and finished_ms is not None
+            and is_empty
+            and not self.has_unfinished_dependents(number)
+        ):
+            if self.now_ms < finished_ms + batches.BATCH_RETENTION_MS:
+                self.cascade_timers.add((finished_ms + batches.BATCH_RETENTION_MS, number))
             else:
                 del self.batches[number]
         return used
 
     # Bulk operations
 
-    def _bulk_step(self, number: int, budget: int) -> int:
+    def _advance_bulk_operation(self, number: int, budget: int) -> int:
         """Advance a bulk operation by a bounded number of jobs, and return the budget used."""
-        one = self.bulk.get(number)
-        if one is None or one.is_done:
-            self.bulk.pop(number, None)
+        operation = self.bulk_operations.get(number)
+        if operation is None or operation.is_done:
+            self.bulk_operations.pop(number, None)
             return 0
-        budget = min(budget, bulk.CHANGED_AT_ONCE)
-        rows = max(1, min(bulk.LOOKED_AT_ONCE, budget * bulk.ROWS_PER_CHANGE))
-        wanted = one.arguments["filter"]
-        states = (wanted["state"],) if "state" in wanted else STATES_OF[one.op]
-        found = [job for _, job in sorted(self.jobs.items()) if one.at < job.number < number]
-        if "batch" in wanted:
-            batch = self.named_batch(wanted["batch"])
+        budget = min(budget, bulk.MAX_CHANGES_PER_STEP)
+        rows = max(1, min(bulk.MAX_SCANNED_PER_STEP, budget * bulk.SCANNED_ROWS_PER_CHANGE))
+        job_filter = operation.arguments["filter"]
+        states = (job_filter["state"],) if "state" in job_filter else STATES_BY_OPERATION[operation.op]
+        found = [job for _, job in sorted(self.jobs.items()) if operation.last_job_id < job.number < number]
+        if "batch" in job_filter:
+            batch = self.find_batch(job_filter["batch"])
             found = [job for job in found if batch is not None and job.batch == batch.number][:rows]
         else:
-            found = [job for job in found if _is_looked_at(job, wanted, states)][:rows]
-        before, looked_at, meant = one.changed, 0, 0
-        one.is_done = len(found) < rows
+            found = [job for job in found if _is_scanned_by_filter(job, job_filter, states)][:rows]
+        before, scanned, matched = operation.changed, 0, 0
+        operation.is_done = len(found) < rows
         for job in found:
-            if meant >= budget or self.must_wait:
-                one.is_done = False
+            if matched >= budget or self.is_link_budget_exhausted:
+                operation.is_done = False
                 break
-            looked_at += 1
-            one.at = job.number
-            if job.submitted_ms >= wanted.get("before_ms", self.now_ms + 1):
-                one.is_done = True
+            scanned += 1
+            operation.last_job_id = job.number
+            if job.submitted_ms >= job_filter.get("before_ms", self.now_ms + 1):
+                operation.is_done = True
                 break
-            if _is_meant(job, wanted, states):
-                meant += 1
-                is_refused = self.by_hand(one.op, one.arguments, job) in ("wrong_state", "key_held", "busy")
-                one.refused += is_refused
-                one.changed += not is_refused
-        self.saw["jobs_swept"] += one.changed - before
-        self.cascades.add((self.now_ms + bulk.RETENTION_MS if one.is_done else self.now_ms, number))
-        return min(budget, one.changed - before + looked_at // bulk.ROWS_PER_CHANGE)
+            if _matches_filter(job, job_filter, states):
+                matched += 1
+                is_rejected = self.apply_admin_action(operation.op, operation.arguments, job) in (
+                    "wrong_state",
+                    "key_held",
+                    "busy",
+                )
+                operation.rejected += is_rejected
+                operation.changed += not is_rejected
+        self.probe_counts["jobs_swept"] += operation.changed - before
+        self.cascade_timers.add(
+            (self.now_ms + bulk.BULK_RETENTION_MS if operation.is_done else self.now_ms, number)
+        )
+        return min(budget, operation.changed - before + scanned // bulk.SCANNED_ROWS_PER_CHANGE)
 
-    def by_hand(self, op: str, arguments: Mapping[str, Any], job: Job) -> str:
+    def apply_admin_action(self, op: str, arguments: Mapping[str, Any], job: Job) -> str:
         """Apply Cancel, Retry or Purge to one job, and return its new state or a rejection code."""
         if op == "Retry":
-            answer = self.retry(job, arguments.get("attempts"), arguments.get("dependents", True))
-            self.saw["tried_again_by_hand"] += answer in UNFINISHED
-            return answer
+            result = self.retry(job, arguments.get("attempts"), arguments.get("dependents", True))
+            self.probe_counts["tried_again_by_hand"] += result in UNFINISHED
+            return result
         return self.cancel(job) if op == "Cancel" else self.purge(job)
 
     # Pruning
 
-    def prune(self, adding: int, *, is_tick: bool) -> None:
+    def prune(self, new_job_count: int, *, is_tick: bool) -> None:
         """Remove finished jobs whose retention period is over, and those in excess of a queue's limit."""
-        if self.index % pruning.PRUNE_EVERY and adding < pruning.PRUNE_EVERY and not is_tick:
+        if (
+            self.index % pruning.PRUNE_INTERVAL_COMMANDS
+            and new_job_count < pruning.PRUNE_INTERVAL_COMMANDS
+            and not is_tick
+        ):
             return
-        budget = max(pruning.PRUNE_BUDGET, 2 * adding)
+        budget = max(pruning.PRUNE_BATCH_SIZE, 2 * new_job_count)
         finished = [job for job in self.jobs.values() if job.is_finished and job.prune_ms is not None]
         expired = sorted((job.prune_ms or 0, job.number) for job in finished)
-        over = [self.jobs[number] for prune_ms, number in expired[:budget] if prune_ms <= self.now_ms]
-        budget -= self._remove(over)
+        prunable = [self.jobs[number] for prune_ms, number in expired[:budget] if prune_ms <= self.now_ms]
+        budget -= self._prune_jobs(prunable)
         for queue in sorted({job.queue for job in self.jobs.values()}):
             for state in sorted(FINISHED):
-                same = [job for job in self.jobs.values() if (job.queue, job.state) == (queue, state)]
-                old_ms = self.now_ms - LEAST_RETENTION_MS
-                old = [job for job in same if job.finished_ms <= old_ms and job.prune_ms is not None]
+                group = [job for job in self.jobs.values() if (job.queue, job.state) == (queue, state)]
+                old_ms = self.now_ms - MIN_RETENTION_MS
+                old = [job for job in group if job.finished_ms <= old_ms and job.prune_ms is not None]
                 old.sort(key=lambda job: (job.finished_ms, job.number))
-                if old and old[0].finished_ms <= old_ms - pruning.TOGETHER_MS:
-                    budget -= self._remove(old[: max(0, min(budget, len(same) - self.cluster.kept[state]))])
+                if old and old[0].finished_ms <= old_ms - pruning.SURPLUS_PRUNE_DELAY_MS:
+                    budget -= self._prune_jobs(
+                        old[: max(0, min(budget, len(group) - self.cluster_settings.max_kept_jobs[state]))]
+                    )
 
-    def _remove(self, jobs: Sequence[Job]) -> int:
+    def _prune_jobs(self, jobs: Sequence[Job]) -> int:
         """Prune jobs within the link budget and return their number. Jobs with dependents are set aside."""
-        needed = [job for job in jobs if self.is_needed(job.number)]
+        needed = [job for job in jobs if self.has_unfinished_dependents(job.number)]
         removed = 0
         for job in jobs:
             if job in needed:
                 job.prune_ms = None
-            elif not self.must_wait:
-                self.forget(job)
+            elif not self.is_link_budget_exhausted:
+                self.delete_job(job)
                 removed += 1
-        self.saw["pruned"] += removed
+        self.probe_counts["pruned"] += removed
         return removed
 
 
-def _is_looked_at(job: Job, wanted: Mapping[str, Any], states: Sequence[str]) -> bool:
+def _is_scanned_by_filter(job: Job, job_filter: Mapping[str, Any], states: Sequence[str]) -> bool:
     """Return True if a bulk scan visits the job. It scans by tag, else partition, else queue, else task."""
-    if "tag" in wanted:
-        return wanted["tag"] in job.tags
-    if "partition" in wanted:
-        return bool(wanted["partition"] == job.partition)
-    if "queue" in wanted:
-        return bool(job.queue == wanted["queue"]) and job.state in states
-    return bool(wanted.get("task", job.task) == job.task)
+    if "tag" in job_filter:
+        return job_filter["tag"] in job.tags
+    if "partition" in job_filter:
+        return bool(job_filter["partition"] == job.partition)
+    if "queue" in job_filter:
+        return bool(job.queue == job_filter["queue"]) and job.state in states
+    return bool(job_filter.get("task", job.task) == job.task)
 
 
-def _is_meant(job: Job, wanted: Mapping[str, Any], states: Sequence[str]) -> bool:
+def _matches_filter(job: Job, job_filter: Mapping[str, Any], states: Sequence[str]) -> bool:
     parts = {"queue": job.queue, "task": job.task, "partition": job.partition}
-    is_tagged = "tag" not in wanted or wanted["tag"] in job.tags
+    is_tagged = "tag" not in job_filter or job_filter["tag"] in job.tags
     return (
-        is_tagged and job.state in states and all(wanted.get(name, is_) == is_ for name, is_ in parts.items())
+        is_tagged
+        and job.state in states
+        and all(job_filter.get(name, value) == value for name, value in parts.items())
     )

@@ -4,19 +4,30 @@ docs/correctness.md lists the commands and has an example. Read in this order: i
 commands/, world.py, network.py, transcript.py, differential.py.
 """
 
-from glassraft.simulation.scenario.interpreter import CHOICE, SEEN, Scenario, glossary
+from glassraft.simulation.scenario.interpreter import (
+    CHOICE_PREFIX,
+    EXPLANATION_PREFIX,
+    Scenario,
+    format_command_help,
+)
 from glassraft.simulation.scenario.syntax import ScenarioError
-from glassraft.simulation.scenario.transcript import Block, clusters, parse, play, played
+from glassraft.simulation.scenario.transcript import (
+    TranscriptBlock,
+    parse_transcript,
+    regenerate_transcript,
+    run_transcript,
+    split_by_cluster,
+)
 
 __all__ = [
-    "CHOICE",
-    "SEEN",
-    "Block",
+    "CHOICE_PREFIX",
+    "EXPLANATION_PREFIX",
     "Scenario",
     "ScenarioError",
-    "clusters",
-    "glossary",
-    "parse",
-    "play",
-    "played",
+    "TranscriptBlock",
+    "format_command_help",
+    "parse_transcript",
+    "regenerate_transcript",
+    "run_transcript",
+    "split_by_cluster",
 ]

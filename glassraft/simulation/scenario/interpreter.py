@@ -32,42 +32,45 @@ from glassraft.simulation.scenario.commands import (
     messages,
     nodes,
 )
-from glassraft.simulation.scenario.commands.clients import Person
-from glassraft.simulation.scenario.commands.initial_state import Given
-from glassraft.simulation.scenario.syntax import WORDS, ScenarioError, node_id, one_of
+from glassraft.simulation.scenario.commands.clients import ScriptedActor
+from glassraft.simulation.scenario.commands.initial_state import InitialNodeState
+from glassraft.simulation.scenario.syntax import COMMANDS, ScenarioError, parse_choice, parse_node_id
 from glassraft.simulation.scenario.world import ScenarioWorld
-from glassraft.simulation.trace_text import answer_text, message_text, note_text
+from glassraft.simulation.trace_text import format_message, format_result, format_trace_event
 from glassraft.simulation.world import tunables
 from glassraft.simulation.world.node import Node
-from glassraft.simulation.world.tunables import Values
+from glassraft.simulation.world.tunables import TunableOverrides
 
-THEMES: Final = (cluster, nodes, messages, clients, admin, inspection, initial_state)
+COMMAND_MODULES: Final = (cluster, nodes, messages, clients, admin, inspection, initial_state)
 """Modules that define scenario commands, in the order in which the help lists them."""
 
-BEFORE_IT_BEGINS: Final = ("cluster", "given", "holds", "hold", "goal", "begin")
+SETUP_COMMANDS: Final = ("cluster", "given", "holds", "hold", "goal", "begin")
 """Commands allowed between `given` and `begin`. Others would act on node state that `begin` replaces."""
 
-CHOICE: Final = "? "
+CHOICE_PREFIX: Final = "? "
 """Prefix of a script comment that offers a multiple-choice answer in a lesson."""
-SEEN: Final = "= "
+EXPLANATION_PREFIX: Final = "= "
 """Prefix of a script comment that explains the result of a lesson step."""
 
-WIDTH: Final = 34
+USAGE_COLUMN_WIDTH: Final = 34
 """Width of the usage column in the command help, in characters."""
 
 
-IN_HELP_ORDER: Final = {
-    name: each for theme in THEMES for name, each in WORDS.items() if each.does.__module__ == theme.__name__
+COMMANDS_IN_HELP_ORDER: Final = {
+    name: each
+    for theme in COMMAND_MODULES
+    for name, each in COMMANDS.items()
+    if each.handler.__module__ == theme.__name__
 }
 """All scenario commands by name, in an order that does not depend on the order of imports."""
 
 
-def glossary() -> str:
+def format_command_help() -> str:
     """Return the help text that lists the usage and description of every scenario command."""
     lines: list[str] = []
-    for each in IN_HELP_ORDER.values():
-        lines += each.written[:-1]
-        lines.append(f"{each.written[-1]:{WIDTH}} {each.meaning}")
+    for command in COMMANDS_IN_HELP_ORDER.values():
+        lines += command.usage[:-1]
+        lines.append(f"{command.usage[-1]:{USAGE_COLUMN_WIDTH}} {command.description}")
     return "\n".join(lines)
 
 
@@ -89,14 +92,14 @@ class Scenario:
         self.emptied: set[int] = set()
         """IDs of the nodes that lost their disks and were rejected when they started as new nodes."""
         self._world: ScenarioWorld | None = None
-        self._bounds = ExitStack()
-        self.given: dict[int, Given] = {}
+        self._tunable_overrides = ExitStack()
+        self.given: dict[int, InitialNodeState] = {}
         """Node states declared with `given`, pending until the `begin` command installs them."""
         self.held_jobs: tuple[Sequence[str], Sequence[str]] = ((), ())
         """Task names of the running jobs and of the ready jobs that the queue initially contains."""
-        self._people: dict[str, Person] = {}
-        self._broken: set[str] = set()
-        self._remark: list[str] = []
+        self._actors: dict[str, ScriptedActor] = {}
+        self._violated_properties: set[str] = set()
+        self._pending_remark: list[str] = []
         """Comment lines before the next command, which are written to the event files as a remark."""
 
     def run(self, line: str) -> None:
@@ -105,33 +108,33 @@ class Scenario:
         Raises:
             ScenarioError: The command is invalid, or the queue rejects its arguments. The message includes the usage.
         """
-        words = line.partition("#")[0].split()
-        if not words:
+        tokens = line.partition("#")[0].split()
+        if not tokens:
             remark = line.removeprefix("#").strip()
-            if self.record is not None and line.startswith("#") and not remark.startswith(CHOICE):
-                is_title = self._world is None and not self._remark
+            if self.record is not None and line.startswith("#") and not remark.startswith(CHOICE_PREFIX):
+                is_title = self._world is None and not self._pending_remark
                 stop = "." if is_title and remark[-1:] not in ".:?!" else ""
-                self._remark.append(remark.removeprefix(SEEN) + stop)
+                self._pending_remark.append(remark.removeprefix(EXPLANATION_PREFIX) + stop)
             return
         try:
-            does = WORDS[one_of(words[0], IN_HELP_ORDER, "word of a scenario")]
-            self._tell_remark()
-            if self.given and words[0] not in BEFORE_IT_BEGINS:
+            command = COMMANDS[parse_choice(tokens[0], COMMANDS_IN_HELP_ORDER, "word of a scenario")]
+            self._flush_remark()
+            if self.given and tokens[0] not in SETUP_COMMANDS:
                 raise ScenarioError(
                     "nodes are what they were given once the cluster begins: write begin before this"
                 )
-            does.does(self, words[1:])
-            self._tell_remark()  # The command may have just created the cluster.
-            self.world.resolve()
+            command.handler(self, tokens[1:])
+            self._flush_remark()  # The command may have just created the cluster.
+            self.world.deliver_all()
         except (ScenarioError, BadArgument) as error:
-            known = WORDS.get(words[0])
-            usage = f" (written: {'; '.join(known.written)})" if known else ""
+            known = COMMANDS.get(tokens[0])
+            usage = f" (written: {'; '.join(known.usage)})" if known else ""
             raise ScenarioError(f"{line.strip()!r}: {error}{usage}") from None
 
-    def _tell_remark(self) -> None:
-        if self._remark and self._world is not None:
-            self._world.remark(" ".join(self._remark))
-            self._remark.clear()
+    def _flush_remark(self) -> None:
+        if self._pending_remark and self._world is not None:
+            self._world.record_remark(" ".join(self._pending_remark))
+            self._pending_remark.clear()
 
     # State that commands act on
 
@@ -142,7 +145,7 @@ class Scenario:
             raise ScenarioError("there is no cluster yet: begin with cluster 3")
         return self._world
 
-    def take_up(self, make_world: Callable[[], ScenarioWorld], values: Values) -> None:
+    def take_up(self, make_world: Callable[[], ScenarioWorld], values: TunableOverrides) -> None:
         """Replace the current cluster with a new one, and override the tunables given in `values`.
 
         All per-cluster state is reset, including clients and quiet mode, so each cluster of a file can also be
@@ -152,54 +155,54 @@ class Scenario:
             raise ScenarioError("a scenario that is recorded has one cluster: event files tell of one")
         self.close()
         if values:
-            self._bounds.enter_context(tunables.in_force(values))
+            self._tunable_overrides.enter_context(tunables.apply_overrides(values))
         self._world = make_world()
         self.is_quiet, self.shown = False, set()
-        self._people.clear()
+        self._actors.clear()
         self.given.clear()
         self.held_jobs = ((), ())
-        self._broken.clear()
+        self._violated_properties.clear()
         self.refusals.clear()
         self.emptied.clear()
 
     def close(self) -> None:
         """Shut down the nodes, finish their event files and restore overridden tunables."""
-        self._bounds.close()
-        self._tell_remark()
+        self._tunable_overrides.close()
+        self._flush_remark()
         if self._world is not None:
             for node in self._world.nodes.values():
                 if self.record is not None and node.replica is not None:
-                    node.writer.write_state()
+                    node.event_writer.write_state()
                 node.close()
 
     def nodes(self, names: Sequence[str]) -> list[Node]:
         """Return the nodes with the given names, whether they are running or down."""
         known = self.world.nodes
         for name in names:
-            if node_id(name) not in known:
+            if parse_node_id(name) not in known:
                 raise ScenarioError(f"there is no {name}: the cluster has n1 to n{len(known)}")
-        return [known[node_id(name)] for name in names]
+        return [known[parse_node_id(name)] for name in names]
 
     def running(self, names: Sequence[str]) -> list[Node]:
         """Return the nodes with the given names. Raise ScenarioError if any of them is down."""
-        found = self.nodes(names)
-        for node in found:
+        nodes = self.nodes(names)
+        for node in nodes:
             if node.replica is None:
                 raise ScenarioError(f"n{node.id} is down")
-        return found
+        return nodes
 
-    def person(self, name: str) -> Person:
+    def person(self, name: str) -> ScriptedActor:
         """Return the client or worker called `name`, creating it on first use."""
-        return self._people.setdefault(name, Person(name))
+        return self._actors.setdefault(name, ScriptedActor(name))
 
     @contextmanager
     def silence(self) -> Iterator[None]:
         """Suppress transcript output for the duration of a `with` block."""
-        was, self.is_quiet = self.is_quiet, True
+        was_quiet, self.is_quiet = self.is_quiet, True
         try:
             yield
         finally:
-            self.is_quiet = was
+            self.is_quiet = was_quiet
 
     # The `ScenarioObserver` protocol
 
@@ -216,38 +219,38 @@ class Scenario:
         self._write_message(message, ", held")
 
     def noted(self, node: Node, note: TraceEvent) -> None:
-        text = note_text(note)
+        text = format_trace_event(note)
         if text:
             self.write(f"n{node.id} {text}", node.id)
 
     def answered(self, node: Node, asked: str, result: Result) -> None:
-        self.write(f"n{node.id} {answer_text(asked, result)}", node.id)
+        self.write(f"n{node.id} {format_result(asked, result)}", node.id)
 
     def ended(self, node: Node, why: str) -> None:
         self.write(f"n{node.id} crashes {why}", node.id)
 
     def broke(self, broken: PropertyViolation) -> None:
         """Add the first violation of each property to the transcript, even in quiet mode."""
-        if broken.property not in self._broken:
-            self._broken.add(broken.property)
-            self.lines.append(f"BROKEN {broken.property}: {broken.text}")
+        if broken.property not in self._violated_properties:
+            self._violated_properties.add(broken.property)
+            self.lines.append(f"BROKEN {broken.property}: {broken.details}")
 
-    def _write_message(self, message: Message, fate: str) -> None:
-        text = message_text(message) + self._news(message) + fate
+    def _write_message(self, message: Message, suffix: str) -> None:
+        text = format_message(message) + self._format_commit_and_term(message) + suffix
         self.write(text, message.sender, message.receiver)
 
-    def _news(self, message: Message) -> str:
+    def _format_commit_and_term(self, message: Message) -> str:
         """Format the message's commit index and term if they differ from what the receiver knows."""
         receiver = self.world.nodes[message.receiver]
         if receiver.replica is None:
             return ""
-        server, news = receiver.server, ""
+        server, suffix = receiver.server, ""
         if isinstance(message, AppendEntries) and message.leader_commit > server.commit_index:
-            news += f" commit={message.leader_commit}"
+            suffix += f" commit={message.leader_commit}"
         if message.term != server.current_term:
             is_request = isinstance(message, RequestVote | AppendEntries | InstallSnapshot | TimeoutNow)
-            news += f"{'' if is_request else ','} term={message.term}"
-        return news
+            suffix += f"{'' if is_request else ','} term={message.term}"
+        return suffix
 
     def write(self, line: str, *nodes: int) -> None:
         """Append a line about `nodes` to the transcript, unless `quiet` or `show` filters it out."""

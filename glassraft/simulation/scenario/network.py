@@ -19,166 +19,170 @@ if TYPE_CHECKING:
     from glassraft.simulation.scenario.world import ScenarioWorld
     from glassraft.simulation.world.node import Node
 
-Pick = Callable[[Message], bool]
+MessageFilter = Callable[[Message], bool]
 """A predicate that selects Raft messages."""
 
 
-def every(message: Message) -> bool:
+def match_all(message: Message) -> bool:
     return True
 
 
 @dataclass(slots=True)
-class Carried:
+class InFlightMessage:
     """A message in flight, with its receiver and delivery state."""
 
-    item: MessageArrived
+    input_event: MessageArrived
     receiver: "Node"
-    life: int | None
+    receiver_incarnation: int | None
     """The only incarnation of the receiver that a reply may reach. None for a request, which may reach any."""
-    give_up: Callable[[str], None]
+    on_lost: Callable[[str], None]
     """Callback that notifies the sender of the request that it failed, with the reason."""
-    is_aside: bool = False
+    is_set_aside: bool = False
     """Whether the message remains held when the `flow` command delivers the others."""
 
     @property
     def message(self) -> Message:
-        return self.item.message
+        return self.input_event.message
 
 
-class NetworkByHand(Network):
+class ScriptedNetwork(Network):
     """A script-controlled network that tracks messages in flight, held messages and cut links."""
 
     def __init__(self, world: "ScenarioWorld", random: Random) -> None:
         super().__init__(world, random)
-        self._scenario = world
-        self.holding: dict[str, Pick] = {}
+        self._scenario_world = world
+        self.hold_filters: dict[str, MessageFilter] = {}
         """Filters, by name, that select which newly sent messages are held."""
-        self.held: list[Carried] = []
-        self._under_way: deque[Callable[[], None]] = deque()
+        self.held: list[InFlightMessage] = []
+        self._pending_deliveries: deque[Callable[[], None]] = deque()
 
     # Delivery
 
-    def soon(self, happens: Callable[[], None]) -> None:
+    def call_soon(self, callback: Callable[[], None]) -> None:
         """Schedule a callback to run after all deliveries that are already pending."""
-        self._under_way.append(happens)
+        self._pending_deliveries.append(callback)
 
     def deliver_next(self) -> bool:
         """Run the oldest pending delivery. Return False if there is none."""
-        if not self._under_way:
+        if not self._pending_deliveries:
             return False
-        self._under_way.popleft()()
+        self._pending_deliveries.popleft()()
         return True
 
-    def request(self, sender: "Node", message: Message, origin: MessageMetadata) -> None:
+    def send_request(self, sender: "Node", message: Message, origin: MessageMetadata) -> None:
         """Send a request, with callbacks that carry its reply or report its loss."""
-        receiver = self._scenario.nodes[message.receiver]
-        give_up = partial(self._report_lost, sender, sender.life, message, origin.id)
-        respond = partial(self._respond, sender, sender.life, give_up)
-        self._send(Carried(MessageArrived(message, origin, respond), receiver, None, give_up))
+        receiver = self._scenario_world.nodes[message.receiver]
+        on_lost = partial(self._report_lost, sender, sender.incarnation, message, origin.id)
+        respond = partial(self._respond, sender, sender.incarnation, on_lost)
+        self._send(InFlightMessage(MessageArrived(message, origin, respond), receiver, None, on_lost))
 
-    def take_over(self, sender: "Node", message: Message, origin: MessageMetadata) -> None:
+    def inject(self, sender: "Node", message: Message, origin: MessageMetadata) -> None:
         """Put a message in flight as if it had been sent earlier. The loss of an injected reply is not reported."""
         if type(message).__name__.endswith("Reply"):
-            asker = self._scenario.nodes[message.receiver]
-            self._respond(asker, asker.life, lambda why: None, message, origin)
+            requester = self._scenario_world.nodes[message.receiver]
+            self._respond(requester, requester.incarnation, lambda reason: None, message, origin)
         else:
-            self.request(sender, message, origin)
+            self.send_request(sender, message, origin)
 
     def _respond(
         self,
-        asker: "Node",
-        life: int,
-        give_up: Callable[[str], None],
+        requester: "Node",
+        incarnation: int,
+        on_lost: Callable[[str], None],
         reply: Message,
         origin: MessageMetadata,
     ) -> None:
-        self._send(Carried(MessageArrived(reply, origin), asker, life, give_up))
+        self._send(InFlightMessage(MessageArrived(reply, origin), requester, incarnation, on_lost))
 
-    def _send(self, carried: Carried) -> None:
-        if any(pick(carried.message) for pick in self.holding.values()):
-            self.held.append(carried)
-            self._scenario.witness.held(carried.message)
+    def _send(self, in_flight: InFlightMessage) -> None:
+        if any(matches(in_flight.message) for matches in self.hold_filters.values()):
+            self.held.append(in_flight)
+            self._scenario_world.observer.held(in_flight.message)
         else:
-            self._go(carried)
+            self._transmit(in_flight)
 
-    def _go(self, carried: Carried) -> None:
-        if self._is_cut(carried):
-            self._lose(carried, "no answer")
+    def _transmit(self, in_flight: InFlightMessage) -> None:
+        if self._is_cut(in_flight):
+            self._lose(in_flight, "no answer")
         else:
-            self.soon(partial(self._arrive, carried))
+            self.call_soon(partial(self._deliver, in_flight))
 
-    def _arrive(self, carried: Carried) -> None:
-        receiver = carried.receiver
-        if self._is_cut(carried):
-            self._lose(carried, "no answer")
-        elif receiver.replica is None or carried.life not in (None, receiver.life):
-            self._lose(carried, "connection refused")
+    def _deliver(self, in_flight: InFlightMessage) -> None:
+        receiver = in_flight.receiver
+        if self._is_cut(in_flight):
+            self._lose(in_flight, "no answer")
+        elif receiver.replica is None or in_flight.receiver_incarnation not in (None, receiver.incarnation):
+            self._lose(in_flight, "connection refused")
         else:
-            self._scenario.witness.received(carried.message)
-            receiver.arrive(carried.item)
+            self._scenario_world.observer.received(in_flight.message)
+            receiver.deliver(in_flight.input_event)
 
-    def _is_cut(self, carried: Carried) -> bool:
-        return (carried.message.sender, carried.message.receiver) in self.cut_links
+    def _is_cut(self, in_flight: InFlightMessage) -> bool:
+        return (in_flight.message.sender, in_flight.message.receiver) in self.cut_links
 
-    def _lose(self, carried: Carried, why: str) -> None:
-        self._scenario.witness.lost(carried.message)
-        carried.give_up(why)
+    def _lose(self, in_flight: InFlightMessage, reason: str) -> None:
+        self._scenario_world.observer.lost(in_flight.message)
+        in_flight.on_lost(reason)
 
-    def _report_lost(self, sender: "Node", life: int, message: Message, id: str, why: str) -> None:
-        self.soon(partial(self._tell_lost, sender, life, MessageLost(message, id, why)))
+    def _report_lost(self, sender: "Node", incarnation: int, message: Message, id: str, reason: str) -> None:
+        self.call_soon(
+            partial(self._notify_sender_of_loss, sender, incarnation, MessageLost(message, id, reason))
+        )
 
     # Script control
 
-    def keep_back(self, name: str, pick: Pick) -> None:
+    def add_hold_filter(self, name: str, matches: MessageFilter) -> None:
         """Hold all future messages that match the filter, and register the filter under `name`."""
-        self.holding[name] = pick
+        self.hold_filters[name] = matches
 
-    def let_go(self, name: str) -> None:
+    def remove_hold_filter(self, name: str) -> None:
         """Remove the hold filter called `name`. Messages that are already held remain held."""
-        self.holding.pop(name, None)
+        self.hold_filters.pop(name, None)
 
-    def release(self, pick: Pick = every) -> None:
+    def release(self, matches: MessageFilter = match_all) -> None:
         """Send the matching held messages, in the order in which they are held."""
-        for carried in self._take_held(pick):
-            self._go(carried)
+        for in_flight in self._pop_held(matches):
+            self._transmit(in_flight)
 
-    def drop(self, pick: Pick = every) -> None:
+    def drop(self, matches: MessageFilter = match_all) -> None:
         """Drop the matching held messages and report them as lost."""
-        for carried in self._take_held(pick):
-            self._lose(carried, "no answer")
+        for in_flight in self._pop_held(matches):
+            self._lose(in_flight, "no answer")
 
-    def duplicate(self, pick: Pick = every) -> None:
+    def duplicate(self, matches: MessageFilter = match_all) -> None:
         """Duplicate the matching held messages, placing each copy directly after its original."""
         self.held = [
-            copy for each in self.held for copy in ([each, replace(each)] if pick(each.message) else [each])
+            copy
+            for each in self.held
+            for copy in ([each, replace(each)] if matches(each.message) else [each])
         ]
 
-    def put_aside(self, pick: Pick) -> None:
+    def set_aside(self, matches: MessageFilter) -> None:
         """Mark the matching held messages so that `deliver_held` skips them."""
-        for carried in self.held:
-            carried.is_aside = carried.is_aside or pick(carried.message)
+        for in_flight in self.held:
+            in_flight.is_set_aside = in_flight.is_set_aside or matches(in_flight.message)
 
-    def flow(self) -> None:
+    def deliver_held(self) -> None:
         """Deliver all held messages that are not set aside, and all resulting messages, without holding any."""
-        holding, self.holding = self.holding, {}
-        flowing = [each for each in self.held if not each.is_aside]
-        self.held = [each for each in self.held if each.is_aside]
+        filters, self.hold_filters = self.hold_filters, {}
+        released = [each for each in self.held if not each.is_set_aside]
+        self.held = [each for each in self.held if each.is_set_aside]
         try:
-            for carried in flowing:
-                self._go(carried)
-            self._scenario.resolve()
+            for in_flight in released:
+                self._transmit(in_flight)
+            self._scenario_world.deliver_all()
         finally:
-            self.holding = holding
+            self.hold_filters = filters
 
-    def reorder(self, pick: Pick = every) -> None:
+    def reorder(self, matches: MessageFilter = match_all) -> None:
         """Reverse the order of the matching held messages, leaving the others in their positions."""
-        chosen = [each for each in self.held if pick(each.message)]
-        self.held = [chosen.pop() if pick(each.message) else each for each in self.held]
+        selected = [each for each in self.held if matches(each.message)]
+        self.held = [selected.pop() if matches(each.message) else each for each in self.held]
 
-    def _take_held(self, pick: Pick) -> list[Carried]:
-        chosen: list[Carried] = []
-        left: list[Carried] = []
-        for carried in self.held:
-            (chosen if pick(carried.message) else left).append(carried)
-        self.held = left
-        return chosen
+    def _pop_held(self, matches: MessageFilter) -> list[InFlightMessage]:
+        selected: list[InFlightMessage] = []
+        remaining: list[InFlightMessage] = []
+        for in_flight in self.held:
+            (selected if matches(in_flight.message) else remaining).append(in_flight)
+        self.held = remaining
+        return selected

@@ -9,11 +9,11 @@ from dataclasses import dataclass, field
 from glassraft.simulation.scenario.interpreter import Scenario
 from glassraft.simulation.scenario.syntax import ScenarioError
 
-OUTCOME = "---"
+OUTPUT_SEPARATOR = "---"
 
 
 @dataclass
-class Block:
+class TranscriptBlock:
     """One section of a transcript: script lines, including comments and blank lines, and their output."""
 
     lines: list[str] = field(default_factory=list)
@@ -21,48 +21,48 @@ class Block:
 
     def written(self) -> str:
         """Return the block as it appears in a transcript file."""
-        return "".join(line + "\n" for line in [*self.lines, OUTCOME, *self.outcome])
+        return "".join(line + "\n" for line in [*self.lines, OUTPUT_SEPARATOR, *self.outcome])
 
 
-def play(text: str) -> str:
+def regenerate_transcript(text: str) -> str:
     """Run a transcript and return its text with the recorded output replaced by the actual output."""
-    return "\n".join(block.written() for block in played(text))
+    return "\n".join(block.written() for block in run_transcript(text))
 
 
-def played(text: str, scenario: Scenario | None = None) -> list[Block]:
+def run_transcript(text: str, scenario: Scenario | None = None) -> list[TranscriptBlock]:
     """Run a transcript and return its blocks with the actual output.
 
     Raises:
         ScenarioError: A line cannot be executed. The message includes its line number.
     """
     scenario = scenario or Scenario()
-    blocks = parse(text)
-    number = 0
+    blocks = parse_transcript(text)
+    line_number = 0
     try:
         for block in blocks:
             for line in block.lines:
-                number += 1
+                line_number += 1
                 scenario.run(line)
-            number += len(block.outcome) + 2
+            line_number += len(block.outcome) + 2
             block.outcome, scenario.lines = scenario.lines, []
     except ScenarioError as error:
-        raise ScenarioError(f"line {number}: {error}") from None
+        raise ScenarioError(f"line {line_number}: {error}") from None
     finally:
         scenario.close()
     return blocks
 
 
-def clusters(text: str) -> list[str]:
+def split_by_cluster(text: str) -> list[str]:
     """Split a transcript into one transcript per `cluster` command."""
-    found: list[list[Block]] = []
-    for block in (piece for each in parse(text) for piece in _by_cluster(each)):
-        if not found or any(line.startswith("cluster ") for line in block.lines):
-            found.append([])
-        found[-1].append(block)
-    return ["\n".join(block.written() for block in blocks) for blocks in found]
+    groups: list[list[TranscriptBlock]] = []
+    for block in (piece for each in parse_transcript(text) for piece in _split_block_by_cluster(each)):
+        if not groups or any(line.startswith("cluster ") for line in block.lines):
+            groups.append([])
+        groups[-1].append(block)
+    return ["\n".join(block.written() for block in blocks) for blocks in groups]
 
 
-def _by_cluster(block: Block) -> list[Block]:
+def _split_block_by_cluster(block: TranscriptBlock) -> list[TranscriptBlock]:
     """Split a block before each further `cluster` command, which keeps the comments directly above it.
 
     A block can contain several clusters if the file has no recorded output yet.
@@ -70,30 +70,30 @@ def _by_cluster(block: Block) -> list[Block]:
     pieces: list[list[str]] = [[]]
     for line in block.lines:
         if line.startswith("cluster ") and any(each.startswith("cluster ") for each in pieces[-1]):
-            before = pieces[-1]
-            remarks: list[str] = []
-            while before[-1].startswith("#"):
-                remarks.insert(0, before.pop())
-            pieces.append(remarks)
+            previous = pieces[-1]
+            comments: list[str] = []
+            while previous[-1].startswith("#"):
+                comments.insert(0, previous.pop())
+            pieces.append(comments)
         pieces[-1].append(line)
     *earlier, last = pieces
-    return [*(Block(lines) for lines in earlier), Block(last, block.outcome)]
+    return [*(TranscriptBlock(lines) for lines in earlier), TranscriptBlock(last, block.outcome)]
 
 
-def parse(text: str) -> list[Block]:
+def parse_transcript(text: str) -> list[TranscriptBlock]:
     """Parse a transcript into blocks without running it."""
-    blocks = [Block()]
-    in_outcome = False
+    blocks = [TranscriptBlock()]
+    in_output = False
     for line in text.splitlines():
-        if in_outcome and line.strip():
+        if in_output and line.strip():
             blocks[-1].outcome.append(line)
-        elif in_outcome:
-            blocks.append(Block())
-            in_outcome = False
-        elif line.strip() == OUTCOME:
-            in_outcome = True
+        elif in_output:
+            blocks.append(TranscriptBlock())
+            in_output = False
+        elif line.strip() == OUTPUT_SEPARATOR:
+            in_output = True
         else:
             blocks[-1].lines.append(line)
-    if not in_outcome and not blocks[-1].lines:
+    if not in_output and not blocks[-1].lines:
         blocks.pop()
     return blocks

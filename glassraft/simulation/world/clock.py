@@ -1,11 +1,11 @@
 """Simulated time, and per-node clocks that can drift and jump. No real clock is ever read."""
 
-WALL_MS = 1_700_000_000_000
+START_WALL_MS = 1_700_000_000_000
 """Unix time in milliseconds that an accurate wall clock shows at the start of a simulation."""
 
-FASTEST = 1.1
+MAX_CLOCK_RATE = 1.1
 """Maximum rate of a node's clock, in clock seconds per simulated second."""
-SLOWEST = 0.9
+MIN_CLOCK_RATE = 0.9
 
 
 class SimulatedTime:
@@ -27,8 +27,8 @@ class NodeClock:
     def __init__(self, time: SimulatedTime, rate: float, wall_offset_ms: int) -> None:
         self._time = time
         self._rate = rate
-        self._since = time.now
-        self._shown = 0.0
+        self._base_time = time.now
+        self._base_monotonic = 0.0
         self._wall_offset_ms = wall_offset_ms
         self.busy_until = 0.0
 
@@ -41,29 +41,31 @@ class NodeClock:
     def monotonic(self) -> float:
         """Return the node's monotonic clock reading in seconds."""
         now, busy_until = self._time.now, self.busy_until
-        return self._shown + ((now if now > busy_until else busy_until) - self._since) * self._rate
+        return (
+            self._base_monotonic + ((now if now > busy_until else busy_until) - self._base_time) * self._rate
+        )
 
-    def shown_at(self, time: float) -> float:
+    def to_monotonic(self, time: float) -> float:
         """Convert a simulated time to the node's monotonic clock reading, assuming the current rate."""
-        return self._shown + (time - self._since) * self._rate
+        return self._base_monotonic + (time - self._base_time) * self._rate
 
     def wall_ms(self) -> int:
         """Return the node's wall clock reading as Unix time in milliseconds."""
-        return int(WALL_MS + self._wall_offset_ms + self.monotonic() * 1000)
+        return int(START_WALL_MS + self._wall_offset_ms + self.monotonic() * 1000)
 
-    def world_time_of(self, monotonic: float) -> float:
+    def to_simulated_time(self, monotonic: float) -> float:
         """Convert a monotonic clock reading to simulated time, assuming the current rate."""
-        return self._since + (monotonic - self._shown) / self._rate
+        return self._base_time + (monotonic - self._base_monotonic) / self._rate
 
     def set_rate(self, rate: float) -> None:
         """Change the rate of both clocks without changing their current readings."""
-        self._shown, self._since = self.monotonic(), self.now
+        self._base_monotonic, self._base_time = self.monotonic(), self.now
         self._rate = rate
 
     def skip_to(self, monotonic: float) -> None:
         """Advance the monotonic clock to the given reading, and the wall clock equally. Never move them back."""
-        self._shown, self._since = max(self.monotonic(), monotonic), self.now
+        self._base_monotonic, self._base_time = max(self.monotonic(), monotonic), self.now
 
-    def jump_wall(self, by_ms: int) -> None:
+    def step_wall_clock(self, by_ms: int) -> None:
         """Step the wall clock forwards or backwards, as an operator or a time server would."""
         self._wall_offset_ms += by_ms

@@ -11,9 +11,9 @@ from glassraft.jobqueue.machine.store import Store
 from glassraft.raft.assertions import Assertions
 from glassraft.raft.rules import Rules
 from glassraft.raft.server import Server
-from glassraft.simulation.world.raft_disk import Disk, Effect, RaftDisk
+from glassraft.simulation.world.raft_disk import Disk, EffectHook, RaftDisk
 
-MakeDisk = Callable[[Effect], Disk]
+DiskFactory = Callable[[EffectHook], Disk]
 
 
 @dataclass(frozen=True)
@@ -24,7 +24,7 @@ class Components:
     server: type[Server] = Server
     assertions: Assertions = field(default_factory=Assertions)
     store: type[Store] = Store
-    make_disk: MakeDisk = RaftDisk
+    make_disk: DiskFactory = RaftDisk
 
 
-REAL = Components()
+REAL_COMPONENTS = Components()

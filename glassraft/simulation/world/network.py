@@ -24,38 +24,38 @@ Link = tuple[int, int]
 
 
 @dataclass(frozen=True, slots=True)
-class Weather:
+class NetworkConditions:
     """The network's fault profile: per-message probabilities of faults, and message delays in seconds."""
 
-    loss: float = 0.0
-    doubled: float = 0.0
-    slow: float = 0.0
+    loss_rate: float = 0.0
+    duplicate_rate: float = 0.0
+    slow_rate: float = 0.0
     """Probability that a message is delayed by up to `max_slow_delay_s`, so that it may arrive in a later term."""
-    slow_s: float = 1.0
-    reported: float = 1.0
+    max_slow_delay_s: float = 1.0
+    loss_report_rate: float = 1.0
     """Probability that the sender is notified of a lost request, instead of waiting indefinitely."""
     delay_s: float = 0.004
 
 
-CALM = Weather()
+HEALTHY_NETWORK = NetworkConditions()
 
 
-class Hold:
+class MessageHold:
     """A filter that holds back matching messages until they are released, even across a later network partition."""
 
-    def __init__(self, world: "World", wanted: Callable[[Message], bool]) -> None:
+    def __init__(self, world: "World", predicate: Callable[[Message], bool]) -> None:
         self._world = world
-        self._wanted = wanted
+        self._predicate = predicate
         self.messages: list[Message] = []
         """The held messages, in the order in which they were sent."""
-        self._arrive: list[Callable[[], None]] = []
+        self._deliveries: list[Callable[[], None]] = []
 
-    def takes(self, message: Message, arrive: Callable[[], None]) -> bool:
+    def try_hold(self, message: Message, deliver: Callable[[], None]) -> bool:
         """Hold the message if it matches the filter, and return whether it did. `deliver` is called on release."""
-        if not self._wanted(message):
+        if not self._predicate(message):
             return False
         self.messages.append(message)
-        self._arrive.append(arrive)
+        self._deliveries.append(deliver)
         return True
 
     def close(self) -> None:
@@ -67,12 +67,12 @@ class Hold:
     def release(self, times: int = 1) -> None:
         """Stop holding new messages, and deliver each held message `times` times."""
         self.close()
-        arriving, self._arrive = self._arrive, []
-        if arriving:
-            self._world.tell(f"{len(arriving)} messages that were held back arrive")
-        for arrive in arriving:
+        deliveries, self._deliveries = self._deliveries, []
+        if deliveries:
+            self._world.log(f"{len(deliveries)} messages that were held back arrive")
+        for deliver in deliveries:
             for _ in range(times):
-                arrive()
+                deliver()
 
 
 class Network:
@@ -81,14 +81,14 @@ class Network:
     def __init__(self, world: "World", random: Random) -> None:
         self._world = world
         self._random = random
-        self.weather = CALM
+        self.conditions = HEALTHY_NETWORK
         self.cut_links: dict[Link, int] = {}
         """Number of active faults that cut each link direction."""
-        self.lost = 0
-        self.doubled = 0
-        self.lagging: dict[int, float] = {}
+        self.lost_count = 0
+        self.duplicated_count = 0
+        self.lagging_until: dict[int, float] = {}
         """Simulated time, in seconds, until which all messages to a node are delayed, by node ID."""
-        self.holds: list[Hold] = []
+        self.holds: list[MessageHold] = []
 
     # Faults
 
@@ -97,45 +97,45 @@ class Network:
         for link in links:
             self.cut_links[link] = self.cut_links.get(link, 0) + 1
 
-    def join(self, links: Iterable[Link]) -> None:
+    def restore(self, links: Iterable[Link]) -> None:
         """Undo one cut of each link direction. A link carries messages again once all its cuts are undone."""
         for link in links:
-            left = self.cut_links.get(link, 0) - 1
-            if left > 0:
-                self.cut_links[link] = left
+            remaining = self.cut_links.get(link, 0) - 1
+            if remaining > 0:
+                self.cut_links[link] = remaining
             else:
                 self.cut_links.pop(link, None)
 
-    def hold(self, wanted: Callable[[Message], bool]) -> Hold:
+    def hold(self, predicate: Callable[[Message], bool]) -> MessageHold:
         """Start holding back new messages that match `predicate`, and return the hold that releases them."""
-        hold = Hold(self._world, wanted)
+        hold = MessageHold(self._world, predicate)
         self.holds.append(hold)
         return hold
 
-    def _is_held(self, message: Message, arrive: Callable[[], None]) -> bool:
-        return any(hold.takes(message, arrive) for hold in self.holds)
+    def _try_hold(self, message: Message, deliver: Callable[[], None]) -> bool:
+        return any(hold.try_hold(message, deliver) for hold in self.holds)
 
     def heal(self) -> None:
         """Restore all links, and stop losing, duplicating and slowing messages."""
         self.cut_links.clear()
-        self.lagging.clear()
-        self.weather = replace(CALM, delay_s=self.weather.delay_s)
+        self.lagging_until.clear()
+        self.conditions = replace(HEALTHY_NETWORK, delay_s=self.conditions.delay_s)
 
     # Messages
 
-    def request(self, sender: "Node", message: Message, origin: MessageMetadata) -> None:
+    def send_request(self, sender: "Node", message: Message, origin: MessageMetadata) -> None:
         """Send a request, subject to network faults, with a callback that carries its reply back."""
         receiver = self._world.nodes[message.receiver]
-        lost = partial(self._request_lost, sender, sender.life, message, origin.id)
-        if self._is_lost(sender.id, receiver.id):
+        lost = partial(self._on_request_lost, sender, sender.incarnation, message, origin.id)
+        if self._should_drop(sender.id, receiver.id):
             return lost("no answer")
-        respond = partial(self._reply, receiver, sender, sender.life, message, origin.id)
+        respond = partial(self._send_reply, receiver, sender, sender.incarnation, message, origin.id)
         item = MessageArrived(message, origin, respond)
-        if self.holds and self._is_held(message, partial(self._hand_request, receiver, item, lost)):
+        if self.holds and self._try_hold(message, partial(self._pass_request_to_node, receiver, item, lost)):
             return
-        for delay_s in self._delays(receiver.id):
+        for delay_s in self._draw_delays(receiver.id):
             at = sender.clock.now + delay_s
-            self._world.at(at, partial(self._deliver_request, sender.id, receiver, item, lost))
+            self._world.call_at(at, partial(self._deliver_request, sender.id, receiver, item, lost))
 
     def _deliver_request(
         self, sender: int, receiver: "Node", item: MessageArrived, lost: partial[None]
@@ -143,116 +143,123 @@ class Network:
         if (sender, receiver.id) in self.cut_links:
             lost("no answer")
         else:
-            self._hand_request(receiver, item, lost)
+            self._pass_request_to_node(receiver, item, lost)
 
-    def _hand_request(self, receiver: "Node", item: MessageArrived, lost: partial[None]) -> None:
+    def _pass_request_to_node(self, receiver: "Node", item: MessageArrived, lost: partial[None]) -> None:
         if receiver.replica is None:
             lost("connection refused")
         else:
-            receiver.arrive(item)
+            receiver.deliver(item)
 
-    def _reply(
+    def _send_reply(
         self,
         replier: "Node",
-        asker: "Node",
-        life: int,
+        requester: "Node",
+        incarnation: int,
         request: Message,
         request_id: str,
         reply: Message,
         origin: MessageMetadata,
     ) -> None:
-        if self._is_lost(replier.id, asker.id):
-            return self._request_lost(asker, life, request, request_id, "connection broke")
+        if self._should_drop(replier.id, requester.id):
+            return self._on_request_lost(requester, incarnation, request, request_id, "connection broke")
         item = MessageArrived(reply, origin)
-        if self.holds and self._is_held(reply, partial(self._hand_reply, asker, life, item)):
+        if self.holds and self._try_hold(
+            reply, partial(self._pass_reply_to_node, requester, incarnation, item)
+        ):
             return
-        for delay_s in self._delays(asker.id):
+        for delay_s in self._draw_delays(requester.id):
             at = replier.clock.now + delay_s
-            self._world.at(at, partial(self._deliver_reply, replier.id, asker, life, item))
+            self._world.call_at(at, partial(self._deliver_reply, replier.id, requester, incarnation, item))
 
-    def _deliver_reply(self, replier: int, asker: "Node", life: int, item: MessageArrived) -> None:
-        if (replier, asker.id) not in self.cut_links:
-            self._hand_reply(asker, life, item)
+    def _deliver_reply(self, replier: int, requester: "Node", incarnation: int, item: MessageArrived) -> None:
+        if (replier, requester.id) not in self.cut_links:
+            self._pass_reply_to_node(requester, incarnation, item)
 
-    def _hand_reply(self, asker: "Node", life: int, item: MessageArrived) -> None:
-        if asker.life == life:
-            asker.arrive(item)
+    def _pass_reply_to_node(self, requester: "Node", incarnation: int, item: MessageArrived) -> None:
+        if requester.incarnation == incarnation:
+            requester.deliver(item)
 
-    def _request_lost(self, sender: "Node", life: int, request: Message, id: str, why: str) -> None:
+    def _on_request_lost(
+        self, sender: "Node", incarnation: int, request: Message, id: str, reason: str
+    ) -> None:
         """Notify the sender of a lost request after a short delay, with the fault profile's probability."""
-        if self._random.random() < self.weather.reported:
+        if self._random.random() < self.conditions.loss_report_rate:
             at = sender.clock.now + self._random.expovariate(20)
-            self._world.at(at, partial(self._tell_lost, sender, life, MessageLost(request, id, why)))
+            self._world.call_at(
+                at,
+                partial(self._notify_sender_of_loss, sender, incarnation, MessageLost(request, id, reason)),
+            )
 
-    def _tell_lost(self, sender: "Node", life: int, lost: MessageLost) -> None:
-        if sender.life == life:
-            sender.arrive(lost)
+    def _notify_sender_of_loss(self, sender: "Node", incarnation: int, lost: MessageLost) -> None:
+        if sender.incarnation == incarnation:
+            sender.deliver(lost)
 
-    def _is_lost(self, sender: int, receiver: int) -> bool:
-        loss = self.weather.loss
+    def _should_drop(self, sender: int, receiver: int) -> bool:
+        loss = self.conditions.loss_rate
         is_lost = (sender, receiver) in self.cut_links or (loss > 0 and self._random.random() < loss)
-        self.lost += is_lost
+        self.lost_count += is_lost
         return is_lost
 
-    def _delays(self, receiver: int) -> Iterable[float]:
+    def _draw_delays(self, receiver: int) -> Iterable[float]:
         """Return the delay in seconds of each copy of a message: one value, or two if it is duplicated."""
-        doubled = self.weather.doubled
-        if doubled and self._random.random() < doubled:
-            self.doubled += 1
-            return (self._delay(receiver), self._delay(receiver))
-        return (self._delay(receiver),)
+        duplicate_rate = self.conditions.duplicate_rate
+        if duplicate_rate and self._random.random() < duplicate_rate:
+            self.duplicated_count += 1
+            return (self._draw_delay(receiver), self._draw_delay(receiver))
+        return (self._draw_delay(receiver),)
 
-    def _delay(self, receiver: int) -> float:
-        if self.lagging and self.lagging.get(receiver, 0.0) > self._world.time.now:
+    def _draw_delay(self, receiver: int) -> float:
+        if self.lagging_until and self.lagging_until.get(receiver, 0.0) > self._world.time.now:
             return self._random.uniform(0.4, 0.9)
-        if self.weather.slow and self._random.random() < self.weather.slow:
-            return self._random.uniform(0.0, self.weather.slow_s)
-        return self.weather.delay_s * self._random.uniform(0.5, 2.0)
+        if self.conditions.slow_rate and self._random.random() < self.conditions.slow_rate:
+            return self._random.uniform(0.0, self.conditions.max_slow_delay_s)
+        return self.conditions.delay_s * self._random.uniform(0.5, 2.0)
 
 
-class Uplink:
+class NetworkEndpoint:
     """A node's interface to the simulated network, which sends its requests and pairs replies with requests."""
 
     def __init__(self, node: "Node", network: Network) -> None:
         self._node = node
         self._network = network
-        self._waiting: dict[int, deque[MessageArrived]] = {}
+        self._pending_requests: dict[int, deque[MessageArrived]] = {}
 
     def expect_reply(self, arrived: MessageArrived) -> None:
         """Register an incoming request, which the server must reply to."""
-        self._waiting.setdefault(arrived.message.sender, deque()).append(arrived)
+        self._pending_requests.setdefault(arrived.message.sender, deque()).append(arrived)
 
-    def send(self, message: Message, origin: MessageMetadata) -> None:
+    def send(self, message: Message, metadata: MessageMetadata) -> None:
         """Send a request to its receiver, or a reply over the connection of the corresponding request."""
-        self._node.effect("send")
-        self._node.sends(message)
+        self._node.before_effect("send")
+        self._node.on_message_sent(message)
         if not type(message).__name__.endswith("Reply"):
-            if message.receiver not in self._node.met:
-                if message.receiver in self._node.has_met:
+            if message.receiver not in self._node.known_peers:
+                if message.receiver in self._node.ever_known_peers:
                     return None  # The peer was removed in this iteration, which closed its connections.
                 raise PropertyViolation(
                     "Members are met first",
                     f"n{self._node.id} speaks to n{message.receiver}, which it never met",
                 )
-            return self._network.request(self._node, message, origin)
-        arrived = self._answered_by(message)
+            return self._network.send_request(self._node, message, metadata)
+        arrived = self._pop_matching_request(message)
         if isinstance(arrived.message, InstallSnapshot) and isinstance(message, InstallSnapshotReply):
-            self._node.world.situations.chunk_answered(self._node, arrived.message, message)
+            self._node.world.probes.on_chunk_reply(self._node, arrived.message, message)
         if arrived.respond is not None:
-            arrived.respond(message, origin)
+            arrived.respond(message, metadata)
 
-    def _answered_by(self, reply: Message) -> MessageArrived:
+    def _pop_matching_request(self, reply: Message) -> MessageArrived:
         """Remove and return the request that `reply` belongs to: the oldest one of its type from that peer."""
         kind = type(reply).__name__.removesuffix("Reply")
-        waiting = self._waiting.get(reply.receiver, deque())
+        waiting = self._pending_requests.get(reply.receiver, deque())
         for arrived in waiting:
             if type(arrived.message).__name__ == kind:
                 waiting.remove(arrived)
                 return arrived
         raise LookupError(f"n{reply.sender} answers a {kind} that n{reply.receiver} never sent")
 
-    def unanswered(self) -> list[MessageArrived]:
+    def unanswered_requests(self) -> list[MessageArrived]:
         """Return the requests that the server has processed but not replied to."""
-        if not any(self._waiting.values()):  # Fast path: true after every correct iteration.
+        if not any(self._pending_requests.values()):  # Fast path: true after every correct iteration.
             return []
-        return [arrived for waiting in self._waiting.values() for arrived in waiting]
+        return [arrived for waiting in self._pending_requests.values() for arrived in waiting]

@@ -18,46 +18,46 @@ from glassraft.raft.inputs import Persisted
 from glassraft.raft.messages import Entry, LogPosition, Message, SnapshotMeta
 from glassraft.raft.ready import HardState, SnapshotInstallation, TraceEvent
 from glassraft.raft.server import Server
-from glassraft.replica.disk_space import DiskSpace, Room, ample
-from glassraft.replica.inputs import Input, TimePassed
+from glassraft.replica.disk_space import DiskSpace, DiskSpaceMonitor, unlimited_space
+from glassraft.replica.inputs import DeadlineReached, Input
 from glassraft.replica.interfaces import Snapshots
 from glassraft.replica.ready_loop import run_once
 from glassraft.replica.replica import Replica
-from glassraft.replica.state import event_state
+from glassraft.replica.state import state_event_fields
 from glassraft.simulation.world.clock import NodeClock
-from glassraft.simulation.world.network import Uplink
-from glassraft.simulation.world.queue_disk import QueueFile
+from glassraft.simulation.world.network import NetworkEndpoint
+from glassraft.simulation.world.queue_disk import QueueStorage
 from glassraft.simulation.world.raft_disk import Disk
-from glassraft.simulation.world.recording import SilentRecorder, WatchedRecorder, event_writer
+from glassraft.simulation.world.recording import ForwardingRecorder, SilentRecorder, make_event_writer
 
 if TYPE_CHECKING:
     from glassraft.simulation.world.world import World
 
-CLOCKS_HEARD_FOR_S = 1.5
+PEER_CLOCK_TTL_S = 1.5
 """Seconds for which a peer's clock reading stays valid, as on a real node with short heartbeats."""
 
-GATHER_S = 0.003
+BATCH_WINDOW_S = 0.003
 """Seconds that a node waits for more inputs when it processes them in a batch."""
 
-ROUNDING_S = 1e-6
+WAKE_UP_MARGIN_S = 1e-6
 """Seconds added to each wake-up time. Without them, a rounding error could wake a node too early forever."""
 
 
-FULL = DiskSpace(0, 0, 1)
+FULL_DISK = DiskSpace(0, 0, 1)
 
 
-class Cut(BaseException):
+class SimulatedCrash(BaseException):
     """Raised to abort a node's iteration at a crash point. It bypasses `except Exception` handlers in the node."""
 
 
 @dataclass(slots=True)
-class ArmedCut:
+class CrashPoint:
     """A pending crash before the named side effect ("any" matches all), after `skip_count` occurrences of it."""
 
     effect: str
-    left: int
-    down_s: float
-    power: bool
+    skip_count: int
+    downtime_s: float
+    is_power_failure: bool
 
 
 class NodeSnapshots(Snapshots, Protocol):
@@ -77,7 +77,7 @@ class Node:
         clock: NodeClock,
         random: Random,
         disk: Disk,
-        queue: QueueFile,
+        queue: QueueStorage,
         make_snapshots: Callable[["Node"], NodeSnapshots],
     ) -> None:
         """Create a stopped node. `make_snapshots` is called at every start of its process."""
@@ -88,26 +88,26 @@ class Node:
         self.disk = disk
         self.queue = queue
         self._make_snapshots = make_snapshots
-        self.life = 0
+        self.incarnation = 0
         self.replica: Replica | None = None
         self.paused = False
-        self.save_s = 0.0
+        self.save_latency_s = 0.0
         """Seconds that one save to the Raft disk takes."""
-        self.queue_stands = False
+        self.is_queue_disk_stalled = False
         """Whether the queue's disk is stalled, which blocks syncing and the creation and verification of snapshots."""
         self.is_full = False
         """Whether the node's free disk space is below its configured minimum."""
-        self.armed: list[ArmedCut] = []
-        self.last_cut_at = ""
+        self.crash_points: list[CrashPoint] = []
+        self.last_crash_effect = ""
         """Name of the side effect before which the node last crashed."""
         self.inbox: list[Input] = []
         self._deadline = 0.0
-        self._has_more = False
+        self._has_pending_work = False
         """Whether the last iteration left work undone. Inputs that arrive in the meantime may be handled first."""
-        self._wakes_at = float("inf")
+        self._next_wake_time = float("inf")
 
     @property
-    def up(self) -> Replica:
+    def running_replica(self) -> Replica:
         """The node's replica. The process must be running."""
         assert self.replica is not None, f"n{self.id} is down"
         return self.replica
@@ -123,28 +123,28 @@ class Node:
 
     def start(self) -> None:
         """Start a new incarnation of the process from the state on its disks."""
-        self.life += 1
-        self.has_met = frozenset[int]()
+        self.incarnation += 1
+        self.ever_known_peers = frozenset[int]()
         """IDs of all servers whose addresses this incarnation has ever known."""
         self.inbox.clear()
-        self.armed.clear()
-        self._has_more = False
+        self.crash_points.clear()
+        self._has_pending_work = False
         world = self.world
         log = self.disk.open()
-        history = self.disk.history(world.first_configuration(self.id))
+        history = self.disk.configuration_history(world.initial_configuration(self.id))
         self.queue.open()
         self.machine: StateMachine = self.queue.machine
         snapshots = self._make_snapshots(self)
-        self.uplink = Uplink(self, world.network)
-        self.writer = event_writer(
-            world.record, self.id, self._event_state, lambda: world.event_time(self), self.clock.monotonic
+        self.uplink = NetworkEndpoint(self, world.network)
+        self.event_writer = make_event_writer(
+            world.record_dir, self.id, self._event_state, lambda: world.event_time(self), self.clock.monotonic
         )
-        make_recorder = SilentRecorder if world.record is None else WatchedRecorder
+        make_recorder = SilentRecorder if world.record_dir is None else ForwardingRecorder
         self.replica = Replica(
             make_server=partial(
-                world.parts.server,
+                world.components.server,
                 self.id,
-                world.members,
+                world.host_ids,
                 random=self.random,
                 now=self.clock.monotonic(),
                 hard_state=self.disk.hard_state,
@@ -152,37 +152,43 @@ class Node:
                 applied=self.machine.applied_index,
                 history=history,
                 settings=world.settings.raft,
-                rules=world.parts.rules,
-                assertions=world.parts.assertions,
+                rules=world.components.rules,
+                assertions=world.components.assertions,
                 read_chunk=snapshots.read,
             ),
             disk=self,
             queue=self,
             network=self.uplink,
             clock=self.clock,
-            cluster_clock=world.cluster_clock(self.id, world.members, CLOCKS_HEARD_FOR_S),
+            cluster_clock=world.cluster_clock(self.id, world.host_ids, PEER_CLOCK_TTL_S),
             make_recorder=lambda replica: make_recorder(
-                self.id, self.writer, lambda: replica.server.current_term, f"{self.life}", self.noted
+                self.id,
+                self.event_writer,
+                lambda: replica.server.current_term,
+                f"{self.incarnation}",
+                self.on_trace_events,
             ),
-            watchers=world.watchers(self),
+            job_notifier=world.watchers(self),
             addresses={
                 member: world.addresses[member]
                 for _, configuration in history
                 for member in configuration.members
             },
-            meet=self.meet,
+            set_peers=self.set_known_peers,
             snapshots=snapshots,
-            room=Room(lambda: FULL if self.is_full else ample(), least_free_bytes=1),
+            disk_monitor=DiskSpaceMonitor(
+                lambda: FULL_DISK if self.is_full else unlimited_space(), min_free_bytes=1
+            ),
         )
-        self.replica.meet_members()
+        self.replica.update_peers()
         self._record_start()
-        world.node_started(self)
-        self._sleep()
+        world.on_node_started(self)
+        self._update_deadline()
 
     def _record_start(self) -> None:
         host, port = self.world.addresses[self.id]
         members = self.server.configuration.members
-        self.writer.write(
+        self.event_writer.write(
             "start",
             self.server.current_term,
             pid=self._pid,
@@ -197,53 +203,53 @@ class Node:
 
     @property
     def _pid(self) -> int:
-        return 1000 * self.id + self.life
+        return 1000 * self.id + self.incarnation
 
     def _event_state(self) -> dict[str, object]:
-        return {**event_state(self.up), "pid": self._pid}
+        return {**state_event_fields(self.running_replica), "pid": self._pid}
 
     def stop(self, *, power: bool) -> None:
         """Kill the process. If `power` is true, simulate a power failure, which may also lose unsynced writes."""
         self.replica = None
         self.paused = False
         self.inbox.clear()
-        self.armed.clear()
-        self.writer.close()
+        self.crash_points.clear()
+        self.event_writer.close()
         self.disk.stop(self.random, power=power)
         self.queue.stop(self.random, power=power)
 
     def close(self) -> None:
         """Close the node's event writer and queue database at the end of a run."""
         if self.replica is not None:
-            self.writer.close()
+            self.event_writer.close()
         self.queue.connection.close()
 
     # The replica's disk and queue interfaces, and its callbacks
 
-    def effect(self, name: str) -> None:
+    def before_effect(self, name: str) -> None:
         """Announce that the named side effect is next. Raise `SimulatedCrash` if a crash point is due."""
-        if not self.armed:
+        if not self.crash_points:
             return
-        for cut in self.armed:
-            if cut.effect in (name, "any"):
-                cut.left -= 1
-                if cut.left < 0:
-                    self.last_cut_at = name
-                    self.world.node_cut(self, cut)
-                    raise Cut
+        for crash_point in self.crash_points:
+            if crash_point.effect in (name, "any"):
+                crash_point.skip_count -= 1
+                if crash_point.skip_count < 0:
+                    self.last_crash_effect = name
+                    self.world.on_crash_point(self, crash_point)
+                    raise SimulatedCrash
 
     def save(self, hard_state: HardState | None, truncate_from: int | None, entries: Sequence[Entry]) -> None:
         """Persist the hard state and log changes. A slow disk advances the node's clock by `save_latency_s`."""
-        self.effect("save")
-        if self.save_s:
-            self.clock.busy_until = self.clock.now + self.save_s
+        self.before_effect("save")
+        if self.save_latency_s:
+            self.clock.busy_until = self.clock.now + self.save_latency_s
         checks = self.world.checks
-        committed = checks.committed_on(self, truncate_from) if truncate_from is not None else None
+        committed = checks.last_committed_on_disk(self, truncate_from) if truncate_from is not None else None
         self.disk.save(hard_state, truncate_from, entries)
-        checks.saved(self, entries)
+        checks.on_entries_saved(self, entries)
         if committed is not None:
-            checks.truncated(self, committed)
-        self.effect("saved")
+            checks.on_log_truncated(self, committed)
+        self.before_effect("saved")
 
     def install(
         self,
@@ -256,51 +262,51 @@ class Node:
     ) -> None:
         """Atomically persist the hard state and log changes together with an installed snapshot."""
         self.disk.install(hard_state, truncate_from, entries, installation, queue_file, configuration)
-        self.world.checks.saved(self, entries)
-        self.effect("installed")
+        self.world.checks.on_entries_saved(self, entries)
+        self.before_effect("installed")
 
     def compact(self, base: LogPosition) -> None:
         """Discard the log entries up to and including `base`."""
-        self.effect("compact")
+        self.before_effect("compact")
         self.disk.compact(base)
-        self.world.checks.compacted(self, base)
+        self.world.checks.on_log_compacted(self, base)
 
-    def persisted(self, last_log: LogPosition) -> Persisted:
+    def persisted_input(self, last_log: LogPosition) -> Persisted:
         """Return the input that notifies the server of a completed save."""
-        return self.disk.persisted(last_log)
+        return self.disk.persisted_input(last_log)
 
     def apply(self, entries: Sequence[Entry]) -> list[Outcome]:
         """Apply entries one at a time, so that each result can be compared with those of the other nodes."""
         outcomes: list[Outcome] = []
         for entry in entries:
             outcomes += self.queue.apply([entry])
-            self.world.node_applied(self, entry, outcomes[-1])
+            self.world.on_entry_applied(self, entry, outcomes[-1])
         return outcomes
 
     def commit(self) -> None:
         """Commit the queue's open transaction, which makes the applied entries visible to readers."""
         self.queue.commit()
 
-    def go_on_from(self, file: str) -> None:
+    def switch_to_file(self, file: str) -> None:
         """Switch the state machine to an installed snapshot file, and check it against the other nodes."""
         applied_before = self.machine.applied_index
-        self.queue.go_on_from(file)
+        self.queue.switch_to_file(file)
         self.machine = self.queue.machine
-        self.world.node_installed(self, applied_before)
+        self.world.on_snapshot_installed(self, applied_before)
 
-    def meet(self, addresses: Mapping[int, Address]) -> None:
+    def set_known_peers(self, addresses: Mapping[int, Address]) -> None:
         """Record the servers whose addresses the replica currently knows."""
-        self.met = frozenset(addresses)
-        self.has_met |= self.met
+        self.known_peers = frozenset(addresses)
+        self.ever_known_peers |= self.known_peers
 
-    def sends(self, message: Message) -> None:
+    def on_message_sent(self, message: Message) -> None:
         """Report an outgoing Raft message to the world."""
-        self.world.node_sends(self, message)
+        self.world.on_message_sent(self, message)
 
-    def noted(self, notes: Sequence[TraceEvent]) -> None:
+    def on_trace_events(self, events: Sequence[TraceEvent]) -> None:
         """Report the server's trace events to the world, in order."""
-        for note in notes:
-            self.world.node_noted(self, note)
+        for event in events:
+            self.world.on_trace_event(self, event)
 
     @property
     def reader(self) -> QueueReader:
@@ -309,7 +315,7 @@ class Node:
 
     # Running the Ready loop
 
-    def arrive(self, item: Input) -> None:
+    def deliver(self, item: Input) -> None:
         """Give an input to the node, if it is running. It is processed at once, or soon in a batch."""
         if self.replica is None:
             return
@@ -317,12 +323,12 @@ class Node:
         world = self.world
         if self.clock.busy_until > world.time.now:
             self.wake_at(self.clock.busy_until)
-        elif world.gathers():
-            self.wake_at(world.time.now + GATHER_S)
+        elif world.should_batch_inputs():
+            self.wake_at(world.time.now + BATCH_WINDOW_S)
         else:
-            self.take_turn()
+            self.run_iteration()
 
-    def take_turn(self) -> None:
+    def run_iteration(self) -> None:
         """Run the Ready loop on the inputs in the inbox and any expired timers, then schedule the next wake-up."""
         if self.replica is None or self.paused:
             return
@@ -330,55 +336,55 @@ class Node:
         if self.clock.busy_until > world.time.now:
             return self.wake_at(self.clock.busy_until)
         inputs, self.inbox = self.inbox, []
-        self._has_more = False
+        self._has_pending_work = False
         if self._deadline <= self.clock.monotonic():
-            inputs.append(TimePassed())
+            inputs.append(DeadlineReached())
         try:
             while run_once(self.replica, inputs):
                 inputs = []
-                if world.gathers():
-                    self._has_more = True
+                if world.should_batch_inputs():
+                    self._has_pending_work = True
                     break
-        except Cut:
-            return world.node_died(self)
-        world.node_settled(self)
-        self._sleep()
-        if self._has_more:
-            self.wake_at(self.clock.now + GATHER_S)
+        except SimulatedCrash:
+            return world.on_node_crashed(self)
+        world.on_iteration_finished(self)
+        self._update_deadline()
+        if self._has_pending_work:
+            self.wake_at(self.clock.now + BATCH_WINDOW_S)
 
-    def _sleep(self) -> None:
+    def _update_deadline(self) -> None:
         """Schedule a wake-up for the replica's next deadline."""
-        self._deadline = self.up.next_deadline
-        self._sleep_on()
+        self._deadline = self.running_replica.next_deadline
+        self._wake_at_deadline()
 
-    def _sleep_on(self) -> None:
-        self.wake_at(self.clock.world_time_of(self._deadline) + ROUNDING_S)
+    def _wake_at_deadline(self) -> None:
+        self.wake_at(self.clock.to_simulated_time(self._deadline) + WAKE_UP_MARGIN_S)
 
     def wake_at(self, at: float) -> None:
         """Schedule a wake-up at simulated time `at`, unless an earlier one is already pending."""
         at = max(at, self.world.time.now)
-        if at < self._wakes_at:
-            self._wakes_at = at
-            self.world.at(at, self._wake)
+        if at < self._next_wake_time:
+            self._next_wake_time = at
+            self.world.call_at(at, self._wake)
 
     def _wake(self) -> None:
-        if self._wakes_at > self.world.time.now:
+        if self._next_wake_time > self.world.time.now:
             return  # An earlier wake-up superseded this one.
-        self._wakes_at = float("inf")
+        self._next_wake_time = float("inf")
         if self.replica is None or self.paused:
             return
-        if self.inbox or self._has_more or self._deadline <= self.clock.monotonic():
-            self.take_turn()
+        if self.inbox or self._has_pending_work or self._deadline <= self.clock.monotonic():
+            self.run_iteration()
         else:
-            self._sleep_on()
+            self._wake_at_deadline()
 
     def resume(self) -> None:
         """Resume a paused process and handle the inputs that arrived during the pause."""
         if self.paused:
             self.paused = False
-            self.take_turn()
+            self.run_iteration()
 
-    def changed_clock(self) -> None:
+    def on_clock_changed(self) -> None:
         """Reschedule the node's wake-up after its clock has changed."""
         if self.replica is not None:
-            self._sleep_on()
+            self._wake_at_deadline()

@@ -17,16 +17,16 @@ from glassraft.jobqueue.machine.machine import CAPABILITIES, Outcome, StateMachi
 from glassraft.jobqueue.machine.store import Store
 from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition
 from glassraft.replica import interfaces
-from glassraft.simulation.world.raft_disk import FIRST_QUEUE_FILE, Disk, Effect
+from glassraft.simulation.world.raft_disk import INITIAL_QUEUE_FILE, Disk, EffectHook
 
-COMMITS_AT_RISK = 12
+MAX_UNSYNCED_COMMITS = 12
 """Number of recent commits to which a power failure can roll back. The OS is assumed to have synced older ones."""
 
-SMALL_PAGES = 1_024
+PAGE_SIZE_BYTES = 1_024
 """Page size of the in-memory database, in bytes. Small pages make the database quick to serialize."""
 
 
-class QueueFile(interfaces.Queue, Protocol):
+class QueueStorage(interfaces.Queue, Protocol):
     """The simulated storage for a node's queue database, which persists across restarts."""
 
     connection: sqlite3.Connection
@@ -40,7 +40,7 @@ class QueueFile(interfaces.Queue, Protocol):
         """Simulate the exit of the process. If `power` is true, the latest unsynced commits may be lost."""
 
 
-class Image(NamedTuple):
+class QueueImage(NamedTuple):
     """A serialized queue database and the position of the last entry applied to it."""
 
     last: LogPosition
@@ -48,15 +48,15 @@ class Image(NamedTuple):
 
 
 @cache
-def empty_queue(first: str) -> bytes:
+def empty_queue_image(initial_configuration: str) -> bytes:
     """Return a serialized empty queue database with the given encoded initial configuration.
 
     The result is cached, because creating the tables for every node would make runs too slow.
     """
     connection = sqlite3.connect(":memory:", isolation_level=None)
-    connection.execute(f"PRAGMA page_size = {SMALL_PAGES}")
+    connection.execute(f"PRAGMA page_size = {PAGE_SIZE_BYTES}")
     schema.create(connection)
-    connection.execute("UPDATE applied SET configuration = ?", (first,))
+    connection.execute("UPDATE applied SET configuration = ?", (initial_configuration,))
     image = connection.serialize()
     connection.close()
     return image
@@ -65,51 +65,53 @@ def empty_queue(first: str) -> bytes:
 class QueueDisk:
     """In-memory queue storage with the same transaction behaviour as `QueueStore`."""
 
-    def __init__(self, effect: Effect, store: type[Store], disk: Disk, first: str) -> None:
-        self._effect = effect
-        self._store = store
+    def __init__(
+        self, effect: EffectHook, store: type[Store], disk: Disk, initial_configuration: str
+    ) -> None:
+        self._before_effect = effect
+        self._store_class = store
         self._disk = disk
-        self._placed: dict[str, Image] = {}
+        self._snapshot_files: dict[str, QueueImage] = {}
         self.capabilities = CAPABILITIES
         """The features that the node's version supports. A change takes effect at the next start."""
-        self._load(FIRST_QUEUE_FILE, Image(EMPTY_LOG, empty_queue(first)))
+        self._load(INITIAL_QUEUE_FILE, QueueImage(EMPTY_LOG, empty_queue_image(initial_configuration)))
 
-    def _load(self, file: str, image: Image) -> None:
+    def _load(self, file: str, image: QueueImage) -> None:
         self._file = file
         self.synced_index = image.last.index
-        self._images = deque([image], maxlen=COMMITS_AT_RISK)
+        self._recent_commits = deque([image], maxlen=MAX_UNSYNCED_COMMITS)
         self.connection = sqlite3.connect(":memory:", isolation_level=None, cached_statements=256)
         self.connection.deserialize(image.data)
 
-    def begin_at(self, last: LogPosition) -> None:
+    def set_applied_position(self, last: LogPosition) -> None:
         """Mark all entries up to `last` as applied, without changing the contents of the queue."""
         applied = "UPDATE applied SET applied_index = ?, applied_term = ?"
         self.connection.execute(applied, (last.index, last.term))
-        self.be(Image(last, self.connection.serialize()))
+        self.replace_database(QueueImage(last, self.connection.serialize()))
 
-    def be(self, image: Image) -> None:
+    def replace_database(self, image: QueueImage) -> None:
         """Replace the database with `image`. The state machine uses it from the next start."""
         self.connection.close()
-        self._load(FIRST_QUEUE_FILE, image)
+        self._load(INITIAL_QUEUE_FILE, image)
 
     @property
-    def committed(self) -> Image:
+    def committed_image(self) -> QueueImage:
         """The database as of its latest commit, from which snapshots are created."""
-        return self._images[-1]
+        return self._recent_commits[-1]
 
     def open(self) -> None:
         """Create a state machine for the queue file that the Raft disk names as current."""
         if self._disk.queue_file != self._file:
             # The process exited after installing a snapshot but before switching to it.
             self.connection.close()
-            self._load(self._disk.queue_file, self._placed[self._disk.queue_file])
-        self.machine = StateMachine(self.connection, self._store, self.capabilities)
+            self._load(self._disk.queue_file, self._snapshot_files[self._disk.queue_file])
+        self.machine = StateMachine(self.connection, self._store_class, self.capabilities)
 
     def apply(self, entries: Sequence[Entry]) -> list[Outcome]:
         """Apply entries in a transaction that stays open until `commit`. A simulated crash may come first."""
         if not self.connection.in_transaction:
             self.connection.execute("BEGIN")
-        self._effect("apply")
+        self._before_effect("apply")
         return self.machine.apply_all(
             (entry.index, entry.term, entry.kind, entry.command) for entry in entries
         )
@@ -117,35 +119,35 @@ class QueueDisk:
     def commit(self) -> None:
         """Commit the open transaction, if any, and keep an image of the database for crash simulation."""
         if self.connection.in_transaction:
-            self._effect("commit")
+            self._before_effect("commit")
             self.machine.flush()
             self.connection.execute("COMMIT")
             last = LogPosition(self.machine.applied_term, self.machine.applied_index)
-            self._images.append(Image(last, self.connection.serialize()))
+            self._recent_commits.append(QueueImage(last, self.connection.serialize()))
 
     def sync(self) -> None:
         """Make all commits so far survive a power failure."""
-        last = self._images[-1]
+        last = self._recent_commits[-1]
         self.synced_index = last.last.index
-        self._images.clear()
-        self._images.append(last)
+        self._recent_commits.clear()
+        self._recent_commits.append(last)
 
-    def place(self, file: str, image: Image) -> None:
+    def store_snapshot(self, file: str, image: QueueImage) -> None:
         """Durably store a verified snapshot under the name `file`, without switching to it."""
-        self._placed[file] = image
+        self._snapshot_files[file] = image
 
-    def go_on_from(self, file: str) -> None:
+    def switch_to_file(self, file: str) -> None:
         """Switch the database and the state machine to the installed snapshot `file`."""
         self.connection.close()
-        self._load(file, self._placed[file])
-        self.machine = StateMachine(self.connection, self._store, self.capabilities)
+        self._load(file, self._snapshot_files[file])
+        self.machine = StateMachine(self.connection, self._store_class, self.capabilities)
 
     def stop(self, random: Random, *, power: bool) -> None:
         """Roll back the open transaction. If `power` is true, also lose a random number of unsynced commits."""
         if self.connection.in_transaction:
             self.connection.rollback()
         if power:
-            for _ in range(random.randrange(len(self._images))):
-                self._images.pop()
+            for _ in range(random.randrange(len(self._recent_commits))):
+                self._recent_commits.pop()
             self.connection.close()
-            self._load(self._file, self._images[-1])
+            self._load(self._file, self._recent_commits[-1])

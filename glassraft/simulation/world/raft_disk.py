@@ -16,9 +16,9 @@ from glassraft.raft.messages import EMPTY_LOG, Entry, LogPosition
 from glassraft.raft.ready import INITIAL_HARD_STATE, HardState, SnapshotInstallation
 from glassraft.replica import interfaces
 
-FIRST_QUEUE_FILE = "queue"
+INITIAL_QUEUE_FILE = "queue"
 
-Effect = Callable[[str], None]
+EffectHook = Callable[[str], None]
 """A hook called with the name of each side effect before it happens. It raises to simulate a crash."""
 
 
@@ -36,7 +36,7 @@ class Disk(interfaces.Disk, Protocol):
     def open(self) -> Log:
         """Open the disk for a starting node and return its log."""
 
-    def history(self, first: Configuration) -> list[tuple[int, Configuration]]:
+    def configuration_history(self, first: Configuration) -> list[tuple[int, Configuration]]:
         """Return the stored configurations as (log index, configuration) pairs, given the initial one."""
 
     def stop(self, random: Random, *, power: bool) -> None:
@@ -45,7 +45,7 @@ class Disk(interfaces.Disk, Protocol):
     def term_at(self, index: int) -> int:
         """Return the term of the entry on disk at `index`, or 0 if there is none."""
 
-    def holds(self, index: int, term: int) -> bool:
+    def has_entry(self, index: int, term: int) -> bool:
         """Return whether the entry is in the log on disk, or was compacted into the state machine."""
 
     @property
@@ -54,24 +54,24 @@ class Disk(interfaces.Disk, Protocol):
 
 
 @dataclass(slots=True)
-class Contents:
+class DiskContents:
     """The state stored on a Raft disk: term, vote, log and the name of the current queue file."""
 
     hard_state: HardState = INITIAL_HARD_STATE
     base: LogPosition = EMPTY_LOG
     base_configuration: tuple[int, Configuration] | None = None
     """The (log index, configuration) in effect at the log's base, or None for the initial configuration."""
-    queue_file: str = FIRST_QUEUE_FILE
+    queue_file: str = INITIAL_QUEUE_FILE
     entries: list[Entry] = field(default_factory=list)
 
 
 class RaftDisk:
     """An in-memory disk for the persistent state of Figure 2: currentTerm, votedFor and the log."""
 
-    def __init__(self, effect: Effect) -> None:
-        self.contents = Contents()
-        self._effect = effect
-        self._unsynced_over: Contents | None = None
+    def __init__(self, effect: EffectHook) -> None:
+        self.contents = DiskContents()
+        self._before_effect = effect
+        self._rollback_contents: DiskContents | None = None
 
     @property
     def hard_state(self) -> HardState:
@@ -97,21 +97,24 @@ class RaftDisk:
             terms=terms,
             tail=contents.entries,
             last_index=self.last_index,
-            read=self._read,
+            read=self._read_entries,
         )
 
-    def _read(self, first: int, last: int) -> Sequence[Entry]:
+    def _read_entries(self, first: int, last: int) -> Sequence[Entry]:
         """Return the entries from index `first` to `last` inclusive, for a `Log` that no longer caches them."""
-        below = self.contents.base.index + 1
-        return self.contents.entries[first - below : last - below + 1]
+        first_index = self.contents.base.index + 1
+        return self.contents.entries[first - first_index : last - first_index + 1]
 
-    def history(self, first: Configuration) -> list[tuple[int, Configuration]]:
+    def configuration_history(self, first: Configuration) -> list[tuple[int, Configuration]]:
         """Return the configuration at the log's base and those in the log, as (log index, configuration) pairs."""
-        return [self.contents.base_configuration or (0, first), *_configurations(self.contents.entries)]
+        return [
+            self.contents.base_configuration or (0, first),
+            *_extract_configurations(self.contents.entries),
+        ]
 
     def save(self, hard_state: HardState | None, truncate_from: int | None, entries: Sequence[Entry]) -> None:
         """Write and sync the changes. A power failure before the sync may undo all of them, but never only some."""
-        self._begin()
+        self._begin_transaction()
         self.write(hard_state, truncate_from, entries)
         self._sync()
 
@@ -125,13 +128,13 @@ class RaftDisk:
         configuration: str,
     ) -> None:
         """Install a snapshot and save the accompanying hard state and log changes in one transaction (§7)."""
-        self._begin()
+        self._begin_transaction()
         self.write(hard_state, truncate_from, ())
         snapshot = installation.snapshot
         if not installation.keeps_log:
             self.contents.entries.clear()
             self.contents.base = snapshot.last
-        self._cut_below(snapshot.last)
+        self._discard_through(snapshot.last)
         self.contents.base_configuration = (snapshot.configuration_index, parse_configuration(configuration))
         self.contents.queue_file = queue_file
         self.write(None, None, entries)
@@ -139,8 +142,8 @@ class RaftDisk:
 
     def compact(self, base: LogPosition) -> None:
         """Discard the entries up to and including `base`, whose effects are already on the queue's disk."""
-        self._begin()
-        self._cut_below(base)
+        self._begin_transaction()
+        self._discard_through(base)
         self._sync()
 
     def write(
@@ -157,48 +160,52 @@ class RaftDisk:
                 raise ValueError(f"entry {entries[0].index} cannot follow {self.last_index} on disk")
             contents.entries.extend(entries)
 
-    def _cut_below(self, base: LogPosition) -> None:
+    def _discard_through(self, base: LogPosition) -> None:
         contents = self.contents
-        gone = contents.entries[: base.index - contents.base.index]
-        for place in _configurations(gone):
-            contents.base_configuration = place
-        del contents.entries[: len(gone)]
+        discarded = contents.entries[: base.index - contents.base.index]
+        for indexed_configuration in _extract_configurations(discarded):
+            contents.base_configuration = indexed_configuration
+        del contents.entries[: len(discarded)]
         contents.base = base
 
-    def _begin(self) -> None:
-        was = self.contents
-        self._unsynced_over = Contents(
-            was.hard_state, was.base, was.base_configuration, was.queue_file, list(was.entries)
+    def _begin_transaction(self) -> None:
+        current = self.contents
+        self._rollback_contents = DiskContents(
+            current.hard_state,
+            current.base,
+            current.base_configuration,
+            current.queue_file,
+            list(current.entries),
         )
 
     def _sync(self) -> None:
-        self._effect("sync")
-        self._unsynced_over = None
+        self._before_effect("sync")
+        self._rollback_contents = None
 
-    def persisted(self, last_log: LogPosition) -> Persisted:
+    def persisted_input(self, last_log: LogPosition) -> Persisted:
         """Return the input that notifies the server of a completed save."""
         return Persisted(self.hard_state, last_log)
 
     def stop(self, random: Random, *, power: bool) -> None:
         """Simulate the exit of the process. A power failure loses an unsynced transaction half of the time."""
-        if self._unsynced_over is not None and power and random.random() < 0.5:
-            self.contents = self._unsynced_over
-        self._unsynced_over = None
+        if self._rollback_contents is not None and power and random.random() < 0.5:
+            self.contents = self._rollback_contents
+        self._rollback_contents = None
 
     def term_at(self, index: int) -> int:
         """Return the term at `index`, which may be the log's base, or 0 if the disk has no such entry."""
         base = self.contents.base
         if index == base.index:
             return base.term
-        place = index - base.index - 1
-        return self.contents.entries[place].term if 0 <= place < len(self.contents.entries) else 0
+        offset = index - base.index - 1
+        return self.contents.entries[offset].term if 0 <= offset < len(self.contents.entries) else 0
 
-    def holds(self, index: int, term: int) -> bool:
+    def has_entry(self, index: int, term: int) -> bool:
         """Return whether the disk has this entry. Compacted entries count, because they were committed and applied."""
         return index < self.contents.base.index or self.term_at(index) == term
 
 
-def _configurations(entries: Sequence[Entry]) -> list[tuple[int, Configuration]]:
+def _extract_configurations(entries: Sequence[Entry]) -> list[tuple[int, Configuration]]:
     return [
         (entry.index, parse_configuration(entry.command))
         for entry in entries

@@ -13,13 +13,13 @@ from glassraft.raft.ready import TraceEvent
 from glassraft.replica.inputs import MessageMetadata
 from glassraft.replica.recorder import Recorder
 
-FILE_BYTES = 64 * 1024 * 1024
+MAX_EVENT_FILE_BYTES = 64 * 1024 * 1024
 """Size in bytes at which an event file would rotate. No run reaches it, so each node writes one file."""
 
-TellNotes = Callable[[Sequence[TraceEvent]], None]
+TraceEventCallback = Callable[[Sequence[TraceEvent]], None]
 
 
-class SilentWriter(EventWriter):
+class NullEventWriter(EventWriter):
     """An event writer that discards all events."""
 
     def __init__(self) -> None:
@@ -43,50 +43,55 @@ class SilentWriter(EventWriter):
     def close(self) -> None: ...
 
 
-class WatchedRecorder(Recorder):
+class ForwardingRecorder(Recorder):
     """A recorder that also passes the server's trace events to a callback."""
 
     def __init__(
-        self, node: int, writer: EventWriter, term: Callable[[], int], life: str, tell: TellNotes
+        self,
+        node: int,
+        writer: EventWriter,
+        term: Callable[[], int],
+        incarnation: str,
+        on_trace_events: TraceEventCallback,
     ) -> None:
-        super().__init__(node, writer, term, life)
-        self._tell = tell
+        super().__init__(node, writer, term, incarnation)
+        self._on_trace_events = on_trace_events
 
-    def notes(self, notes: Iterable[TraceEvent]) -> None:
-        noted = list(notes)
-        super().notes(noted)
-        self._tell(noted)
+    def record_trace_events(self, events: Iterable[TraceEvent]) -> None:
+        event_list = list(events)
+        super().record_trace_events(event_list)
+        self._on_trace_events(event_list)
 
 
-class SilentRecorder(WatchedRecorder):
+class SilentRecorder(ForwardingRecorder):
     """A recorder that passes trace events to a callback but writes nothing."""
 
     def next_message_id(self) -> str:
         """Return an empty message ID, because no events are recorded."""
         return ""
 
-    def sent(self, message: Message, id: str) -> None: ...
-    def received(self, message: Message, origin: MessageMetadata) -> None: ...
-    def lost(self, message: Message, id: str, why: str) -> None: ...
-    def applied(self, entries: Sequence[Entry], outcomes: Sequence[Outcome]) -> None: ...
-    def notes(self, notes: Iterable[TraceEvent]) -> None:
-        self._tell(list(notes))
+    def record_sent(self, message: Message, id: str) -> None: ...
+    def record_received(self, message: Message, metadata: MessageMetadata) -> None: ...
+    def record_lost(self, message: Message, id: str, reason: str) -> None: ...
+    def record_applied(self, entries: Sequence[Entry], outcomes: Sequence[Outcome]) -> None: ...
+    def record_trace_events(self, events: Iterable[TraceEvent]) -> None:
+        self._on_trace_events(list(events))
 
 
-def event_writer(
-    folder: Path | None,
+def make_event_writer(
+    directory: Path | None,
     node: int,
     whole_state: Callable[[], dict[str, object]],
     now: Callable[[], float],
     mono: Callable[[], float],
 ) -> EventWriter:
     """Return a writer for node-N.jsonl in `directory` that uses the given clocks, or a null writer for None."""
-    if folder is None:
-        return SilentWriter()
+    if directory is None:
+        return NullEventWriter()
     return EventWriter(
         node,
-        folder / f"node-{node}.jsonl",
-        max_bytes=FILE_BYTES,
+        directory / f"node-{node}.jsonl",
+        max_bytes=MAX_EVENT_FILE_BYTES,
         keep=0,
         ring=1 << 16,
         whole_state=whole_state,

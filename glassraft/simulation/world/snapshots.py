@@ -16,20 +16,20 @@ from glassraft.raft.inputs import SnapshotDamaged, SnapshotVerified, StateMachin
 from glassraft.raft.messages import LogPosition, SnapshotMeta
 from glassraft.raft.ready import SnapshotChunk
 from glassraft.replica.inputs import Input, SnapshotTaken
-from glassraft.simulation.world.queue_disk import Image, QueueDisk
+from glassraft.simulation.world.queue_disk import QueueDisk, QueueImage
 
 if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
 
-LONGEST_S = 0.15
+MAX_TASK_DURATION_S = 0.15
 """Maximum simulated duration of a background task, in seconds."""
 
-STANDS_S = 0.01
+STALL_POLL_INTERVAL_S = 0.01
 """Seconds between checks of whether a stalled disk has recovered."""
 
 
 @dataclass(slots=True)
-class _Incoming:
+class _IncomingSnapshot:
     """A snapshot that is being received from the leader."""
 
     snapshot: SnapshotMeta
@@ -37,53 +37,53 @@ class _Incoming:
     configuration: str = ""
 
 
-class OwnTime:
+class BackgroundTasks:
     """A simulated background thread of one node incarnation. It runs tasks in order, each after a random delay."""
 
     def __init__(self, node: "Node") -> None:
         self.node = node
-        self._life = node.life
-        self._waiting: deque[Callable[[], Input | None]] = deque()
+        self._incarnation = node.incarnation
+        self._tasks: deque[Callable[[], Input | None]] = deque()
         """The task in progress, followed by the queued tasks."""
 
-    def later(self, work: Callable[[], Input | None]) -> None:
+    def submit_task(self, task: Callable[[], Input | None]) -> None:
         """Queue a background task. Its result, if any, is delivered to the node unless the process has exited."""
-        self._waiting.append(work)
-        if len(self._waiting) == 1:
-            self._begin()
+        self._tasks.append(task)
+        if len(self._tasks) == 1:
+            self._start_task()
 
-    def _begin(self) -> None:
+    def _start_task(self) -> None:
         node = self.node
-        node.world.at(node.clock.now + node.random.uniform(0.0, LONGEST_S), self._end)
+        node.world.call_at(node.clock.now + node.random.uniform(0.0, MAX_TASK_DURATION_S), self._finish_task)
 
-    def _end(self) -> None:
+    def _finish_task(self) -> None:
         """Run the current task and deliver its result, unless the process exited. Wait if the disk is stalled."""
         node = self.node
-        if node.replica is None or node.life != self._life:
+        if node.replica is None or node.incarnation != self._incarnation:
             return
-        if node.queue_stands:
-            return node.world.after(STANDS_S, self._end)
-        item = self._waiting[0]()
-        self._waiting.popleft()
-        if self._waiting:
-            self._begin()
+        if node.is_queue_disk_stalled:
+            return node.world.call_later(STALL_POLL_INTERVAL_S, self._finish_task)
+        item = self._tasks[0]()
+        self._tasks.popleft()
+        if self._tasks:
+            self._start_task()
         if isinstance(item, SnapshotVerified):
-            node.world.situations.snapshot_checked(node, item.snapshot)
+            node.world.probes.on_snapshot_verified(node, item.snapshot)
         if item is not None:
-            node.arrive(item)
+            node.deliver(item)
 
 
-class MemorySnapshots(OwnTime):
+class MemorySnapshots(BackgroundTasks):
     """The in-memory snapshot storage of one incarnation of a node."""
 
-    failure = ""
+    last_error = ""
     """The last snapshot error, which is always empty because in-memory storage cannot run out of space."""
 
     def __init__(self, node: "Node", queue: QueueDisk) -> None:
         super().__init__(node)
         self._queue = queue
-        self._made = Image(LogPosition(0, 0), b"")
-        self._incoming: _Incoming | None = None
+        self._created_snapshot = QueueImage(LogPosition(0, 0), b"")
+        self._incoming: _IncomingSnapshot | None = None
 
     # Background operations
 
@@ -94,61 +94,65 @@ class MemorySnapshots(OwnTime):
             self._queue.sync()
             return StateMachineSynced(index)
 
-        self.later(sync)
+        self.submit_task(sync)
 
-    def make(self) -> None:
+    def create(self) -> None:
         """Create a snapshot of the queue's committed state in the background."""
 
         def make() -> Input:
-            self._made = self._queue.committed
-            return SnapshotTaken(self._made.last, len(self._made.data), _sha256(self._made.data))
+            self._created_snapshot = self._queue.committed_image
+            return SnapshotTaken(
+                self._created_snapshot.last,
+                len(self._created_snapshot.data),
+                _sha256(self._created_snapshot.data),
+            )
 
-        self.later(make)
+        self.submit_task(make)
 
     def drop(self) -> None:
         """Do nothing: an in-memory snapshot is kept until the next one replaces it."""
 
-    def check(self, snapshot: SnapshotMeta) -> None:
+    def verify(self, snapshot: SnapshotMeta) -> None:
         """Verify the size and SHA-256 hash of a received snapshot in the background."""
-        incoming = self._the_incoming(snapshot)
+        incoming = self._require_incoming(snapshot)
 
         def check() -> Input | None:
             data = bytes(incoming.data)
             if len(data) != snapshot.size or _sha256(data) != snapshot.sha256:
                 return SnapshotDamaged(snapshot)
-            incoming.configuration = _configuration_in(data)
+            incoming.configuration = _read_configuration(data)
             return SnapshotVerified(snapshot) if self._incoming is incoming else None
 
-        self.later(check)
+        self.submit_task(check)
 
-    def remove_left(self) -> None:
+    def remove_old_files(self) -> None:
         """Do nothing, because in-memory queue files use no disk space."""
 
     # Operations within the Ready loop
 
     def read(self, snapshot: SnapshotMeta, offset: int, size: int) -> bytes:
         """Return up to `size` bytes of the most recently created snapshot, starting at `offset`."""
-        return self._made.data[offset : offset + size]
+        return self._created_snapshot.data[offset : offset + size]
 
     def write(self, chunk: SnapshotChunk) -> None:
         """Store a received chunk. A chunk at offset 0, or of a different snapshot, discards the earlier chunks."""
-        self.node.world.chunk_comes(self.node)
+        self.node.world.on_snapshot_chunk(self.node)
         incoming = self._incoming
         if incoming is None or incoming.snapshot != chunk.snapshot or chunk.offset == 0:
-            incoming = self._incoming = _Incoming(chunk.snapshot)
+            incoming = self._incoming = _IncomingSnapshot(chunk.snapshot)
         incoming.data[chunk.offset : chunk.offset + len(chunk.data)] = chunk.data
 
-    def put_in_place(self, snapshot: SnapshotMeta) -> tuple[str, str]:
+    def install_file(self, snapshot: SnapshotMeta) -> tuple[str, str]:
         """Store a verified snapshot as a new queue file. Return the file's name and its encoded configuration."""
-        self.node.effect("place")
-        incoming = self._the_incoming(snapshot)
-        file = f"queue.{snapshot.last.index}.{self.node.life}"
-        self._queue.place(file, Image(snapshot.last, bytes(incoming.data)))
+        self.node.before_effect("place")
+        incoming = self._require_incoming(snapshot)
+        file = f"queue.{snapshot.last.index}.{self.node.incarnation}"
+        self._queue.store_snapshot(file, QueueImage(snapshot.last, bytes(incoming.data)))
         self._incoming = None
-        self.node.effect("install")
+        self.node.before_effect("install")
         return file, incoming.configuration
 
-    def _the_incoming(self, snapshot: SnapshotMeta) -> _Incoming:
+    def _require_incoming(self, snapshot: SnapshotMeta) -> _IncomingSnapshot:
         incoming = self._incoming
         if incoming is None or incoming.snapshot != snapshot:
             raise LookupError(f"n{self.node.id} has not received the snapshot {snapshot.id}")
@@ -159,7 +163,7 @@ def _sha256(data: bytes) -> str:
     return hashlib.sha256(data).hexdigest()
 
 
-def _configuration_in(image: bytes) -> str:
+def _read_configuration(image: bytes) -> str:
     with closing(sqlite3.connect(":memory:")) as connection:
         connection.deserialize(image)
         return str(connection.execute("SELECT configuration FROM applied").fetchone()[0])

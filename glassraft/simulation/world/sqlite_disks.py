@@ -19,67 +19,67 @@ from glassraft.raft.inputs import Persisted
 from glassraft.raft.log import Log
 from glassraft.raft.messages import Entry, LogPosition, SnapshotMeta
 from glassraft.raft.ready import HardState, SnapshotChunk, SnapshotInstallation
-from glassraft.replica.snapshots import SnapshotKeeper
+from glassraft.replica.snapshots import SnapshotManager
 from glassraft.simulation.checks.raft_invariants import PropertyViolation
-from glassraft.simulation.world.raft_disk import Contents, Effect, RaftDisk
-from glassraft.simulation.world.snapshots import OwnTime
+from glassraft.simulation.world.raft_disk import DiskContents, EffectHook, RaftDisk
+from glassraft.simulation.world.snapshots import BackgroundTasks
 from glassraft.storage import node_files
 from glassraft.storage.identity import Identity
-from glassraft.storage.snapshot_file import SnapshotNames
+from glassraft.storage.snapshot_file import SnapshotPaths
 
 if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
 
-MEMORY_FOLDER = Path("/dev/shm")
+TMPFS_DIRECTORY = Path("/dev/shm")
 """A memory-backed directory for the files of a run, used if it exists because syncing there is fast."""
 
-Image = tuple[bytes, bytes]
+DatabaseImage = tuple[bytes, bytes]
 """The contents of a database file and of its write-ahead log."""
 
 
-def run_folder() -> Path:
+def create_run_directory() -> Path:
     """Create a temporary directory for the files of a run. The caller must remove it."""
-    place = MEMORY_FOLDER if MEMORY_FOLDER.is_dir() else None
-    return Path(tempfile.mkdtemp(prefix="glassraft-", dir=place))
+    parent = TMPFS_DIRECTORY if TMPFS_DIRECTORY.is_dir() else None
+    return Path(tempfile.mkdtemp(prefix="glassraft-", dir=parent))
 
 
-def remove(folder: Path) -> None:
-    shutil.rmtree(folder, ignore_errors=True)
+def remove_run_directory(directory: Path) -> None:
+    shutil.rmtree(directory, ignore_errors=True)
 
 
 class FileDisk(RaftDisk):
     """A Raft disk that writes to a real `RaftStore` and keeps the expected contents in memory for comparison."""
 
     def __init__(
-        self, folder: Path, identity: Identity, effect: Effect, may_be_cut: Callable[[], bool]
+        self, directory: Path, identity: Identity, effect: EffectHook, may_crash: Callable[[], bool]
     ) -> None:
         super().__init__(effect)
-        self._may_be_cut = may_be_cut
+        self._may_crash = may_crash
         self._identity = identity
-        self.folder = folder
-        self.raft_file = folder / f"node-{identity.node_id}.raft.db"
-        first_queue_file = folder / f"node-{identity.node_id}.queue.db"
+        self.directory = directory
+        self.raft_file = directory / f"node-{identity.node_id}.raft.db"
+        first_queue_file = directory / f"node-{identity.node_id}.queue.db"
         node_files.create(self.raft_file, first_queue_file, identity)
         self.contents.queue_file = first_queue_file.name
-        self._image_before: Image = (b"", b"")
+        self._image_before_save: DatabaseImage = (b"", b"")
         """The contents of the Raft files before the latest save that a crash could interrupt."""
 
     def open(self) -> Log:
         """Open both databases, and check that the Raft database has the saved state or the state before a torn save."""
         self.files = node_files.open_files(self.raft_file, self._identity)
-        expected = [self.contents] + ([self._unsynced_over] if self._unsynced_over else [])
-        found = [contents for contents in expected if self._is_on_disk(contents)]
+        expected = [self.contents] + ([self._rollback_contents] if self._rollback_contents else [])
+        found = [contents for contents in expected if self._matches_database(contents)]
         if not found:
             raise PropertyViolation(
                 "What was saved is on disk",
                 f"{self.raft_file.name} holds {self.files.raft.hard_state} and a log up to "
                 f"{self.files.log.last_index}, saved was {self.hard_state} and one up to {self.last_index}",
             )
-        self._unsynced_over = None
+        self._rollback_contents = None
         self.contents = found[0]
         return self.files.log
 
-    def _is_on_disk(self, contents: Contents) -> bool:
+    def _matches_database(self, contents: DiskContents) -> bool:
         store = self.files.raft
         return (store.hard_state, store.base, store.queue_file) == (
             contents.hard_state,
@@ -87,13 +87,13 @@ class FileDisk(RaftDisk):
             contents.queue_file,
         ) and store.read(1, self.files.log.last_index) == contents.entries
 
-    def history(self, first: Configuration) -> list[tuple[int, Configuration]]:
+    def configuration_history(self, first: Configuration) -> list[tuple[int, Configuration]]:
         """Return the configurations stored in the Raft database, which include the initial one."""
-        return self.files.raft.load_history()
+        return self.files.raft.load_configurations()
 
     def save(self, hard_state: HardState | None, truncate_from: int | None, entries: Sequence[Entry]) -> None:
         """Save to the real store and then to the in-memory copy. A crash may occur before the save counts as synced."""
-        self._remember()
+        self._capture_image_before_save()
         self.files.raft.save(hard_state, truncate_from, entries)
         super().save(hard_state, truncate_from, entries)
 
@@ -107,42 +107,42 @@ class FileDisk(RaftDisk):
         configuration: str,
     ) -> None:
         """Install a snapshot in the real store and then in the in-memory copy."""
-        self._remember()
-        what = (hard_state, truncate_from, entries, installation, queue_file, configuration)
-        self.files.raft.install(*what)
-        super().install(*what)
+        self._capture_image_before_save()
+        arguments = (hard_state, truncate_from, entries, installation, queue_file, configuration)
+        self.files.raft.install(*arguments)
+        super().install(*arguments)
 
     def compact(self, base: LogPosition) -> None:
-        self._remember()
+        self._capture_image_before_save()
         self.files.raft.compact(base)
         super().compact(base)
 
-    def _remember(self) -> None:
-        if self._may_be_cut():
-            self._image_before = _image(self.raft_file)
+    def _capture_image_before_save(self) -> None:
+        if self._may_crash():
+            self._image_before_save = _read_image(self.raft_file)
 
-    def persisted(self, last_log: LogPosition) -> Persisted:
-        return self.files.raft.persisted(last_log)
+    def persisted_input(self, last_log: LogPosition) -> Persisted:
+        return self.files.raft.persisted_input(last_log)
 
     def stop(self, random: Random, *, power: bool) -> None:
         """Leave the files as a crash would, without a checkpoint. A power failure also tears an unsynced save."""
-        image = _image(self.raft_file)
+        image = _read_image(self.raft_file)
         self.files.raft.connection.close()
-        if power and self._unsynced_over is not None and self._image_before[0] == image[0]:
-            before, after = self._image_before[1], image[1]
+        if power and self._rollback_contents is not None and self._image_before_save[0] == image[0]:
+            before, after = self._image_before_save[1], image[1]
             written = random.randrange(len(after) + 1)
             image = (image[0], after[:written] + before[written:])
         else:
-            self._unsynced_over = None
-        _put_back(self.raft_file, image)
+            self._rollback_contents = None
+        _restore_image(self.raft_file, image)
 
 
 class FileQueue:
     """Queue storage that adds simulated crashes to a real `QueueStore`."""
 
-    def __init__(self, disk: FileDisk, effect: Effect) -> None:
+    def __init__(self, disk: FileDisk, effect: EffectHook) -> None:
         self._disk = disk
-        self._effect = effect
+        self._before_effect = effect
         self.synced_index = 0
         self._committed_index = 0
         self._synced_bytes: dict[Path, int] = {}
@@ -158,14 +158,14 @@ class FileQueue:
         """Apply entries one at a time, allowing a simulated crash before each."""
         outcomes = []
         for entry in entries:
-            self._effect("apply")
+            self._before_effect("apply")
             outcomes += self._disk.files.queue.apply([entry])
         return outcomes
 
     def commit(self) -> None:
         """Commit the open transaction, allowing a simulated crash first."""
         if self.connection.in_transaction:
-            self._effect("commit")
+            self._before_effect("commit")
         self._disk.files.queue.commit()
         self._committed_index = self.machine.applied_index
 
@@ -173,67 +173,67 @@ class FileQueue:
         """Sync the database, and record how much of its write-ahead log will survive a power failure."""
         self._disk.files.queue.sync()
         self.synced_index = self._committed_index
-        self._synced_bytes[self.path] = len(_image(self.path)[1])
+        self._synced_bytes[self.path] = len(_read_image(self.path)[1])
 
     @property
     def path(self) -> Path:
         """The path of the queue database that is in use."""
         return self._disk.files.queue.path
 
-    def remove_left(self) -> None:
+    def remove_old_files(self) -> None:
         """Remove the queue files that an installed snapshot has replaced."""
-        self._disk.files.queue.remove_left()
+        self._disk.files.queue.remove_old_files()
 
-    def go_on_from(self, file: str) -> None:
+    def switch_to_file(self, file: str) -> None:
         """Switch the database and the state machine to the installed snapshot `file`."""
-        self._disk.files.queue.go_on_from(file)
+        self._disk.files.queue.switch_to_file(file)
         self.open()
         self.synced_index = self._committed_index
 
     def stop(self, random: Random, *, power: bool) -> None:
         """Lose the open transaction. If `power` is true, also truncate the unsynced part of the write-ahead log."""
         store = self._disk.files.queue
-        database, log = _image(store.path)
+        database, log = _read_image(store.path)
         self.connection.close()
         if power:
             synced = min(self._synced_bytes.get(store.path, 0), len(log))
             log = log[: random.randint(synced, len(log))]
             self._synced_bytes[store.path] = len(log)
-        _put_back(store.path, (database, log))
+        _restore_image(store.path, (database, log))
 
 
-class FileSnapshots(SnapshotKeeper):
+class FileSnapshots(SnapshotManager):
     """The production snapshot code for one node incarnation, with simulated background tasks and crashes."""
 
     def __init__(self, node: "Node", disk: FileDisk, queue: FileQueue) -> None:
-        names = SnapshotNames(disk.raft_file)
-        super().__init__(names, disk.files.raft.identity, queue, OwnTime(node).later)
+        names = SnapshotPaths(disk.raft_file)
+        super().__init__(names, disk.files.raft.identity, queue, BackgroundTasks(node).submit_task)
         self._node = node
 
     def write(self, chunk: SnapshotChunk) -> None:
         """Write a received snapshot chunk, allowing a simulated crash first."""
-        self._node.world.chunk_comes(self._node)
+        self._node.world.on_snapshot_chunk(self._node)
         super().write(chunk)
 
-    def put_in_place(self, snapshot: SnapshotMeta) -> tuple[str, str]:
+    def install_file(self, snapshot: SnapshotMeta) -> tuple[str, str]:
         """Make a verified snapshot a queue file, allowing a simulated crash before and after."""
-        self._node.effect("place")
-        placed = super().put_in_place(snapshot)
-        self._node.effect("install")
+        self._node.before_effect("place")
+        placed = super().install_file(snapshot)
+        self._node.before_effect("install")
         return placed
 
 
-def _image(path: Path) -> Image:
-    wal = _wal(path)
+def _read_image(path: Path) -> DatabaseImage:
+    wal = _wal_path(path)
     return path.read_bytes(), wal.read_bytes() if wal.exists() else b""
 
 
-def _put_back(path: Path, image: Image) -> None:
+def _restore_image(path: Path, image: DatabaseImage) -> None:
     """Rewrite a database and its write-ahead log from `image`, undoing the checkpoint made when it was closed."""
     path.with_name(path.name + "-shm").unlink(missing_ok=True)
     path.write_bytes(image[0])
-    _wal(path).write_bytes(image[1])
+    _wal_path(path).write_bytes(image[1])
 
 
-def _wal(path: Path) -> Path:
+def _wal_path(path: Path) -> Path:
     return path.with_name(path.name + "-wal")

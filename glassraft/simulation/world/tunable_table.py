@@ -8,14 +8,14 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final, Literal
 
-from glassraft.jobqueue.machine.dispatch.partition_selection import BY_PRIORITY
-from glassraft.jobqueue.machine.dispatch.partitions import TO_OPEN
-from glassraft.jobqueue.machine.sessions import TO_CHECK
+from glassraft.jobqueue.machine.dispatch.partition_selection import SELECT_OPEN_BY_PRIORITY
+from glassraft.jobqueue.machine.dispatch.partitions import SELECT_PARTITIONS_TO_OPEN
+from glassraft.jobqueue.machine.sessions import SELECT_SESSIONS_TO_CHECK
 from glassraft.jobqueue.machine.store import Rejection
 from glassraft.jobqueue.states import READY
 from glassraft.raft import core
 
-Kind = Literal["", "one by one", "in pieces"]
+RunKind = Literal["", "one by one", "in pieces"]
 
 
 @dataclass(frozen=True)
@@ -24,19 +24,19 @@ class Tunable:
 
     path: str
     """Dotted path of the constant, relative to the `glassraft` package."""
-    small: tuple[float, ...]
-    text: str
+    small_values: tuple[float, ...]
+    description: str
     """Description for the coverage report of what happens when the limit is reached."""
-    function: str
+    watched_function: str
     """The function that uses the constant, as "module:qualified_name" relative to the `glassraft` package."""
-    before: Callable[..., bool] | None = None
+    check_before: Callable[..., bool] | None = None
     """Predicate that detects the limit before a watched call, given the limit and the call's arguments."""
-    after: Callable[..., bool] | None = None
+    check_after: Callable[..., bool] | None = None
     """Predicate that detects the limit after a watched call, given the limit, the result and the arguments."""
-    kind: Kind = ""
+    run_kind: RunKind = ""
     """The kind of run that always overrides this tunable. If empty, any run with overrides may do so."""
 
-    along: Mapping[str, float] = field(default_factory=dict)
+    implied_overrides: Mapping[str, float] = field(default_factory=dict)
     """Overrides applied together with this tunable, for constants that must remain smaller than it."""
 
     @property
@@ -50,189 +50,193 @@ class Tunable:
         return self.path.rpartition(".")[2]
 
 
-def _waits_to_apply(server: Any) -> bool:
+def _has_unapplied_entries(server: Any) -> bool:
     return bool(server.last_applied < min(server.commit_index, server.durable_index))
 
 
-RAFT: Final = (
+RAFT_TUNABLES: Final = (
     Tunable(
         "raft.core.APPLY_BATCH_ENTRIES",
         (1,),
         "batches of committed entries that were full",
         "raft.core:CoreServer._take_committed",
-        after=lambda bound, entries, server: len(entries) >= bound,
-        kind="one by one",
+        check_after=lambda bound, entries, server: len(entries) >= bound,
+        run_kind="one by one",
     ),
     Tunable(
         "raft.core.APPLY_BATCH_BYTES",
         (1, 1_000),
         "batches of committed entries that ended for their bytes",
         "raft.core:CoreServer._take_committed",
-        after=lambda bound, entries, server: (
-            0 < len(entries) < core.APPLY_BATCH_ENTRIES and _waits_to_apply(server)
+        check_after=lambda bound, entries, server: (
+            0 < len(entries) < core.APPLY_BATCH_ENTRIES and _has_unapplied_entries(server)
         ),
-        kind="in pieces",
+        run_kind="in pieces",
     ),
     Tunable(
         "raft.log.TAIL_ENTRIES",
         (1, 4),
         "times when entries were read from a disk, since a log keeps few in memory",
         "raft.log:Log.slice",
-        before=lambda bound, log, first, **_: log.first_index <= first < log._tail_first,
+        check_before=lambda bound, log, first, **_: log.first_index <= first < log._tail_first,
     ),
     Tunable(
         "raft.log.TAIL_BYTES",
         (1, 1_000),
         "times when a log had too many bytes in memory",
         "raft.log:Log.release",
-        before=lambda bound, log, *_: log._tail_size > bound * 5 // 4,
+        check_before=lambda bound, log, *_: log._tail_size > bound * 5 // 4,
     ),
     Tunable(
         "raft.extensions.membership.CATCH_UP_ROUNDS",
         (1,),
         "learners that did not catch up within the rounds that they have",
         "raft.extensions.membership:_start_next_round",
-        before=lambda bound, server, learner, catch_up: catch_up.round >= bound,
+        check_before=lambda bound, server, learner, catch_up: catch_up.round >= bound,
     ),
 )
 
-REPLICA: Final = (
+REPLICA_TUNABLES: Final = (
     Tunable(
-        "replica.ready_loop.APPLIED_AT_ONCE",
+        "replica.ready_loop.ENTRIES_PER_CLOCK_CHECK",
         (1,),
         "batches applied with looks at the clock between",
-        "replica.ready_loop:_apply",
-        before=lambda bound, replica, entries, now: len(entries) > bound,
-        kind="in pieces",
+        "replica.ready_loop:_apply_entries",
+        check_before=lambda bound, replica, entries, now: len(entries) > bound,
+        run_kind="in pieces",
     ),
     Tunable(
-        "replica.ready_loop.LONG_TURN_S",
+        "replica.ready_loop.APPLY_TIME_LIMIT_S",
         (0.0,),
         "turns that applied a part of a batch, since they took long",
-        "replica.ready_loop:_apply",
-        after=lambda bound, all_applied, *_: not all_applied,
-        kind="in pieces",
+        "replica.ready_loop:_apply_entries",
+        check_after=lambda bound, all_applied, *_: not all_applied,
+        run_kind="in pieces",
     ),
     Tunable(
-        "replica.ready_loop.ROUNDS_A_TURN",
+        "replica.ready_loop.MAX_READY_ROUNDS",
         (1, 2),
         "turns that ended after so many rounds, with more to do",
         "replica.ready_loop:run_once",
-        after=lambda bound, has_more, replica, inputs: (
-            has_more and core.APPLY_BATCH_ENTRIES > 1 and not _waits_to_apply(replica.server)
+        check_after=lambda bound, has_more, replica, inputs: (
+            has_more and core.APPLY_BATCH_ENTRIES > 1 and not _has_unapplied_entries(replica.server)
         ),
-        kind="in pieces",
+        run_kind="in pieces",
     ),
     Tunable(
-        "replica.ready_loop.QUEUE_COMMIT_S",
+        "replica.ready_loop.QUEUE_COMMIT_INTERVAL_S",
         (0.0, 1.0),
         "commits of a queue's file that nobody waited for",
         "replica.ready_loop:_commit_queue",
-        before=lambda bound, replica: replica.commit_due <= replica.clock.monotonic(),
+        check_before=lambda bound, replica: replica.queue_commit_due <= replica.clock.monotonic(),
     ),
     Tunable(
-        "replica.replica.PENDING_S",
+        "replica.replica.QUORUM_TIMEOUT_S",
         (0.3,),
         "commands that nobody committed while their client was kept waiting",
         "replica.ready_loop:run_once",
-        before=lambda bound, replica, inputs: any(
-            pending.until <= replica.clock.monotonic() for pending in replica.pending.values()
+        check_before=lambda bound, replica, inputs: any(
+            pending.deadline <= replica.clock.monotonic() for pending in replica.pending_proposals.values()
         ),
     ),
     Tunable(
-        "replica.digests.REMEMBERED",
+        "replica.digests.HISTORY_SIZE",
         (1, 2),
         "digests forgotten for later ones",
-        "replica.digests:Digests.remember",
-        before=lambda bound, digests, index, digest: len(digests._indexes) + 1 >= 2 * bound,
+        "replica.digests:DigestTracker.record",
+        check_before=lambda bound, digests, index, digest: len(digests._indexes) + 1 >= 2 * bound,
     ),
     Tunable(
-        "replica.cluster_clock.BEST_COUNTS_FOR",
+        "replica.cluster_clock.BEST_SAMPLE_TTL_FACTOR",
         (1,),
         "clocks believed though an earlier message said more",
-        "replica.cluster_clock:ClusterClock.heard",
-        before=lambda bound, clock, node, wall_ms, now: (
-            (best := clock._heard.get(node)) is not None
+        "replica.cluster_clock:ClusterClock.add_sample",
+        check_before=lambda bound, clock, node, wall_ms, now: (
+            (best := clock._samples.get(node)) is not None
             and best.offset_ms > wall_ms - now * 1000
-            and now - best.said_at > bound * clock._heard_for_s
+            and now - best.measured_at > bound * clock._sample_ttl_s
         ),
     ),
     Tunable(
-        "replica.cluster_clock.LEAP_MS",
+        "replica.cluster_clock.MAX_TRUSTED_JUMP_MS",
         (1_000,),
         "looks at clocks that were too far ahead to be believed at once",
-        "replica.cluster_clock:ClusterClock._is_doubted",
-        after=lambda bound, is_doubted, clock, ahead_ms, now: is_doubted,
+        "replica.cluster_clock:ClusterClock._is_unconfirmed_jump",
+        check_after=lambda bound, is_doubted, clock, ahead_ms, now: is_doubted,
         # A clock jump that is accepted late must not expire leases.
-        along={"replica.proposals.SLEPT_MS": 500},
+        implied_overrides={"replica.proposals.SUSPEND_THRESHOLD_MS": 500},
     ),
     Tunable(
-        "replica.cluster_clock.BELIEVED_AFTER_S",
+        "replica.cluster_clock.JUMP_CONFIRMATION_S",
         (0.5, 2.0),
         "looks at clocks that were believed in the end",
-        "replica.cluster_clock:ClusterClock._is_doubted",
-        after=lambda bound, is_doubted, clock, ahead_ms, now: (
-            not is_doubted and clock._ahead_since is not None
+        "replica.cluster_clock:ClusterClock._is_unconfirmed_jump",
+        check_after=lambda bound, is_doubted, clock, ahead_ms, now: (
+            not is_doubted and clock._jump_detected_at is not None
         ),
     ),
     Tunable(
-        "replica.proposals.SLEPT_MS",
+        "replica.proposals.SUSPEND_THRESHOLD_MS",
         (50, 500),
         "leaps of time that ended no lease",
         "replica.proposals:propose",
-        after=lambda bound, _, replica, item, now: replica.cluster_clock.leapt_ms > bound,
+        check_after=lambda bound, _, replica, item, now: replica.cluster_clock.last_jump_ms > bound,
     ),
     Tunable(
-        "replica.schedules.FIRED_AT_ONCE",
+        "replica.schedules.FIRING_BATCH_SIZE",
         (1,),
         "times when as many schedules were due as are fired at once",
-        "replica.schedules:Firings.due",
-        after=lambda bound, fired, *_: len(fired) >= bound,
+        "replica.schedules:Scheduler.due_firings",
+        check_after=lambda bound, fired, *_: len(fired) >= bound,
     ),
     Tunable(
-        "replica.schedules.CAUGHT_UP",
+        "replica.schedules.MAX_CATCH_UP_FIRINGS",
         (1, 2),
         "firings that left out due times, since too many had passed",
-        "replica.schedules:last_times",
-        after=lambda bound, times, next_after, due_ms, now_ms, most: most == bound and times[0] > due_ms,
+        "replica.schedules:latest_due_times",
+        check_after=lambda bound, times, next_after, due_ms, now_ms, most: (
+            most == bound and times[0] > due_ms
+        ),
     ),
     Tunable(
-        "replica.schedules.ON_TIME_MS",
+        "replica.schedules.MISFIRE_GRACE_MS",
         (100, 1_000),
         "due times that were missed",
-        "replica.schedules:firing",
-        after=lambda bound, arguments, *_, **__: arguments is not None and '"for_ms":null' in arguments,
+        "replica.schedules:firing_arguments",
+        check_after=lambda bound, arguments, *_, **__: arguments is not None and '"for_ms":null' in arguments,
     ),
     Tunable(
-        "replica.peer_status.TOLD_EVERY_S",
+        "replica.peer_status.REPORT_INTERVAL_S",
         (0.05, 0.3),
         "replies that told the leader nothing of their node, since it knew",
-        "replica.peer_status:Telling.is_due",
-        after=lambda bound, is_due, *_: not is_due,
+        "replica.peer_status:StatusReportTimer.is_due",
+        check_after=lambda bound, is_due, *_: not is_due,
     ),
     Tunable(
-        "replica.peer_status.COUNTS_FOR_S",
+        "replica.peer_status.STATUS_TTL_S",
         (0.5, 1.5),
         "times when what a node had said of itself was too old",
-        "replica.peer_status:PeerStatusTable.of",
-        after=lambda bound, standing, standings, node, now: standing is None and node in standings._heard,
+        "replica.peer_status:PeerStatusTable.get",
+        check_after=lambda bound, standing, standings, node, now: (
+            standing is None and node in standings._statuses
+        ),
     ),
 )
 
-TIME: Final = (
+TIMER_TUNABLES: Final = (
     Tunable(
-        "jobqueue.machine.timers.DUE_BUDGET",
+        "jobqueue.machine.timers.MAX_TIMERS_PER_COMMAND",
         (2, 3, 8),  # With 1, a step of a bulk operation has no budget left for a job.
         "commands that left something due to the next",
-        "jobqueue.machine.timers:_handle",
-        after=lambda bound, left, *_: left <= 0,
+        "jobqueue.machine.timers:_handle_due_timers",
+        check_after=lambda bound, left, *_: left <= 0,
     ),
     Tunable(
         "jobqueue.machine.machine.LEASE_TICK_MS",
         (50, 200),
         "Ticks proposed while jobs ran, since no other command came",
-        "jobqueue.machine.machine:StateMachine._run",
-        before=lambda bound, machine, command, text: (
+        "jobqueue.machine.machine:StateMachine._run_command",
+        check_before=lambda bound, machine, command, text: (
             command["op"] == "Tick"
             and not command["a"]
             and bool(machine._store.counts.running)
@@ -240,297 +244,301 @@ TIME: Final = (
         ),
     ),
     Tunable(
-        "jobqueue.machine.sessions.EXPIRY_BUDGET",
+        "jobqueue.machine.sessions.SESSION_EXPIRY_BATCH_SIZE",
         (1,),
         "commands that left sessions to be looked at to the next",
         "jobqueue.machine.sessions:expire",
-        before=lambda bound, store: _more_than(bound, store, TO_CHECK, store.now_ms),
-    ),
-    Tunable(
-        "jobqueue.machine.sessions.MARKS_KEPT",
-        (1, 2),
-        "times when the marks of all sessions were forgotten",
-        "jobqueue.machine.sessions:_marks",
-        before=lambda bound, store, session: (
-            session not in store.session_marks and len(store.session_marks) >= bound
+        check_before=lambda bound, store: _has_more_rows_than(
+            bound, store, SELECT_SESSIONS_TO_CHECK, store.now_ms
         ),
     ),
     Tunable(
-        "jobqueue.machine.retention.pruning.PRUNE_BUDGET",
+        "jobqueue.machine.sessions.MAX_CACHED_SESSIONS",
         (1, 2),
-        "commands that pruned as many jobs as they may",
-        "jobqueue.machine.retention.pruning:_removable",
-        before=lambda bound, store, jobs: len(jobs) >= bound,
+        "times when the marks of all sessions were forgotten",
+        "jobqueue.machine.sessions:_sequence_bounds",
+        check_before=lambda bound, store, session: (
+            session not in store.session_cache and len(store.session_cache) >= bound
+        ),
     ),
     Tunable(
-        "jobqueue.machine.retention.pruning.PRUNE_EVERY",
+        "jobqueue.machine.retention.pruning.PRUNE_BATCH_SIZE",
+        (1, 2),
+        "commands that pruned as many jobs as they may",
+        "jobqueue.machine.retention.pruning:_filter_deletable",
+        check_before=lambda bound, store, jobs: len(jobs) >= bound,
+    ),
+    Tunable(
+        "jobqueue.machine.retention.pruning.PRUNE_INTERVAL_COMMANDS",
         (1, 2),
         "commands that left the pruning to a later one",
         "jobqueue.machine.retention.pruning:prune",
-        before=lambda bound, store, adding, *, is_tick: (
+        check_before=lambda bound, store, adding, *, is_tick: (
             adding < bound
             and store.index % bound != 0
             and not is_tick
-            and store.first_to_prune_ms is not None
-            and store.first_to_prune_ms <= store.now_ms
+            and store.next_prune_ms is not None
+            and store.next_prune_ms <= store.now_ms
         ),
     ),
     Tunable(
-        "jobqueue.machine.retention.pruning.PRUNED_WITHIN_MS",
+        "jobqueue.machine.retention.pruning.MAX_PRUNE_DELAY_MS",
         (1, 1_000),
         "Ticks that pruned what no other command had",
         "jobqueue.machine.retention.pruning:prune",
-        before=lambda bound, store, adding, *, is_tick: (
-            is_tick
-            and store.first_to_prune_ms is not None
-            and store.first_to_prune_ms + bound <= store.now_ms
+        check_before=lambda bound, store, adding, *, is_tick: (
+            is_tick and store.next_prune_ms is not None and store.next_prune_ms + bound <= store.now_ms
         ),
     ),
 )
 
-JOBS: Final = (
+JOB_TUNABLES: Final = (
     Tunable(
-        "jobqueue.machine.jobs.history.HISTORY_KEPT",
+        "jobqueue.machine.jobs.history.MAX_JOB_HISTORY",
         (4, 8),
         "moves of jobs that had the longest history",
-        "jobqueue.machine.store:Store.move",
-        after=lambda bound, numbers, *_, **__: any(n > bound for n in numbers),
+        "jobqueue.machine.store:Store.record_transition",
+        check_after=lambda bound, numbers, *_, **__: any(n > bound for n in numbers),
     ),
     Tunable(
-        "jobqueue.machine.store.SKIPPED",
+        "jobqueue.machine.store.MAX_SKIPPED_JOBS",
         (1,),
         "Takes that passed over as many jobs whose deadline had passed as they may",
-        "jobqueue.machine.store:Store.ready",
-        after=lambda bound, jobs, store, queue, count: (
-            len(jobs) < count and store.counts.of(queue, READY) >= count + bound
+        "jobqueue.machine.store:Store.next_ready_jobs",
+        check_after=lambda bound, jobs, store, queue, count: (
+            len(jobs) < count and store.counts.count_jobs(queue, READY) >= count + bound
         ),
     ),
     Tunable(
-        "jobqueue.machine.jobs.attempts.MAX_TAKEN_BYTES",
+        "jobqueue.machine.jobs.attempts.MAX_TAKE_BYTES",
         (1,),
         "Takes that got fewer jobs for the bytes of their arguments",
-        "jobqueue.machine.jobs.attempts:_that_fit",
-        after=lambda bound, fitting, jobs: len(fitting) < len(jobs),
+        "jobqueue.machine.jobs.attempts:_trim_to_size_limit",
+        check_after=lambda bound, fitting, jobs: len(fitting) < len(jobs),
     ),
     Tunable(
         "jobqueue.machine.jobs.attempts.MAX_NEVER_STARTED",
         (2, 3),
         "jobs whose leases ran out before a start as often as may be",
-        "jobqueue.machine.jobs.attempts:lease_ran_out",
-        before=lambda bound, store, job: not job.started and job.never_started + 1 >= bound,
+        "jobqueue.machine.jobs.attempts:handle_expired_lease",
+        check_before=lambda bound, store, job: not job.started and job.never_started + 1 >= bound,
     ),
     Tunable(
         "jobqueue.machine.jobs.attempts.MAX_RELEASES",
         (2, 3),
         "jobs that were given back as often as may be",
-        "jobqueue.machine.jobs.attempts:_give_back",
-        before=lambda bound, store, job, *_, **__: job.releases + 1 >= bound,
+        "jobqueue.machine.jobs.attempts:_release_job",
+        check_before=lambda bound, store, job, *_, **__: job.releases + 1 >= bound,
     ),
     Tunable(
         "jobqueue.machine.jobs.attempts.TIMEOUT_GRACE_MS",
         (3_000,),  # With less, a lease would be shorter than the one granted to the worker.
         "leases that ended at the machine's own end of a job's timeout",
-        "jobqueue.machine.jobs.attempts:lease_ran_out",
-        before=lambda bound, store, job: (
+        "jobqueue.machine.jobs.attempts:handle_expired_lease",
+        check_before=lambda bound, store, job: (
             job.timeout_ms is not None and job.lease_until_ms == job.lease_cap_ms
         ),
     ),
     Tunable(
-        "jobqueue.batch_lookup.LOOKED_UP_AT_ONCE",
+        "jobqueue.batch_lookup.LOOKUP_BATCH_SIZE",
         (1, 2),
         "jobs that were looked up in several steps",
-        "jobqueue.batch_lookup:look_up",
-        before=lambda bound, read, query, jobs: len(jobs) > bound,
+        "jobqueue.batch_lookup:fetch_job_rows",
+        check_before=lambda bound, read, query, jobs: len(jobs) > bound,
     ),
     Tunable(
-        "jobqueue.machine.workflows.dependencies.RELINKED_AT_ONCE",
+        "jobqueue.machine.workflows.dependencies.MAX_LINK_CHANGES_PER_COMMAND",
         (1,),
         "commands that left jobs to be brought back or removed to the next",
-        "jobqueue.machine.workflows.dependencies:must_wait",
-        after=lambda bound, must_wait, store: must_wait,
+        "jobqueue.machine.workflows.dependencies:is_link_budget_exhausted",
+        check_after=lambda bound, must_wait, store: must_wait,
     ),
     Tunable(
-        "jobqueue.machine.write_behind.MANY",
+        "jobqueue.machine.write_behind.MAX_BUFFERED_ROWS",
         (1, 5),
         "times when so many rows waited that they were written at once",
-        "jobqueue.machine.write_behind:WriteBehind.drain_if_many",
-        before=lambda bound, rows: rows.most_added() >= bound,
+        "jobqueue.machine.write_behind:WriteBehind.drain_if_full",
+        check_before=lambda bound, rows: rows.largest_buffer_size() >= bound,
     ),
     Tunable(
-        "jobqueue.machine.jobs.bulk.MAX_BULK",
+        "jobqueue.machine.jobs.bulk.MAX_BULK_OPERATIONS",
         (1, 2),
         "operations on all jobs of a filter refused, since there were too many",
-        "jobqueue.machine.jobs.bulk:_begin",
-        after=lambda bound, answer, *_: _is_full(answer, "bulk"),
+        "jobqueue.machine.jobs.bulk:_start_operation",
+        check_after=lambda bound, answer, *_: _is_capacity_rejection(answer, "bulk"),
     ),
     Tunable(
-        "jobqueue.machine.jobs.bulk.CHANGED_AT_ONCE",
+        "jobqueue.machine.jobs.bulk.MAX_CHANGES_PER_STEP",
         (1, 2),
         "steps of such an operation that changed as many as one may",
-        "jobqueue.machine.jobs.bulk:_go_on",
-        after=lambda bound, result, store, op, arguments, begun, *_: (
+        "jobqueue.machine.jobs.bulk:_process_next_jobs",
+        check_after=lambda bound, result, store, op, arguments, begun, *_: (
             result[0].changed + result[0].refused - begun.changed - begun.refused >= bound
         ),
     ),
     Tunable(
-        "jobqueue.machine.jobs.bulk.LOOKED_AT_ONCE",
+        "jobqueue.machine.jobs.bulk.MAX_SCANNED_PER_STEP",
         (1, 3),
         "steps that looked at as many rows as one may",
-        "jobqueue.machine.jobs.bulk:_go_on",
-        after=lambda bound, result, store, op, arguments, begun, *_: (
+        "jobqueue.machine.jobs.bulk:_process_next_jobs",
+        check_after=lambda bound, result, store, op, arguments, begun, *_: (
             result[0].looked_at - begun.looked_at >= bound
         ),
     ),
     Tunable(
-        "jobqueue.machine.jobs.bulk.ROWS_PER_CHANGE",
+        "jobqueue.machine.jobs.bulk.SCANNED_ROWS_PER_CHANGE",
         (1, 2),
         "steps that looked at as many rows as their budget was worth",
-        "jobqueue.machine.jobs.bulk:_go_on",
-        after=lambda bound, result, store, op, arguments, begun, until, budget: (
+        "jobqueue.machine.jobs.bulk:_process_next_jobs",
+        check_after=lambda bound, result, store, op, arguments, begun, until, budget: (
             result[0].looked_at - begun.looked_at >= budget * bound
         ),
     ),
     Tunable(
-        "jobqueue.machine.schedules.HISTORY_KEPT",
+        "jobqueue.machine.schedules.MAX_FIRING_HISTORY",
         (1, 3),
         "firings of schedules that had the longest history",
-        "jobqueue.machine.schedules:_note",
-        before=lambda bound, store, schedule, *_: schedule.history_n >= bound,
+        "jobqueue.machine.schedules:_record_firing",
+        check_before=lambda bound, store, schedule, *_: schedule.history_n >= bound,
     ),
     Tunable(
         "jobqueue.machine.schedules.MAX_SCHEDULES",
         (1, 2),
         "schedules refused, since there were too many",
-        "jobqueue.machine.machine:StateMachine._run",
-        after=lambda bound, answer, *_: _is_full(answer, "schedules"),
+        "jobqueue.machine.machine:StateMachine._run_command",
+        check_after=lambda bound, answer, *_: _is_capacity_rejection(answer, "schedules"),
     ),
     Tunable(
-        "jobqueue.commands.commands.MAX_OPEN",
+        "jobqueue.commands.commands.MAX_PENDING_PER_SESSION",
         (1, 2),
         "calls as far above the lowest open one as may be",
         "simulation.actors.clients:Session.open",
-        after=lambda bound, numbers, session: numbers[0] - numbers[1] + 1 >= bound,
+        check_after=lambda bound, numbers, session: numbers[0] - numbers[1] + 1 >= bound,
     ),
     Tunable(
-        "storage.raft_store.READ_BYTES",
+        "storage.raft_store.READ_BATCH_BYTES",
         (1, 1_000),
         "reads of entries from a file that ended for their bytes",
-        "storage.raft_store:RaftStore.read_some",
-        after=lambda bound, entries, store, first, last: len(entries) <= last - first,
+        "storage.raft_store:RaftStore.read_batch",
+        check_after=lambda bound, entries, store, first, last: len(entries) <= last - first,
     ),
 )
 
-WORKERS: Final = (
+WORKER_MATCHING_TUNABLES: Final = (
     Tunable(
-        "jobqueue.machine.dispatch.matching.LOOKED_AT",
+        "jobqueue.machine.dispatch.matching.MAX_ROWS_PER_TASK_SCAN",
         (2, 5),
         "looks for jobs that a worker knows which ended before the last ready one",
-        "jobqueue.machine.dispatch.matching:Matching._look_on",
-        after=lambda bound, _, matching, *__: matching._is_cut,
-        along={"jobqueue.machine.dispatch.matching.WORTH_KEEPING": 1},
+        "jobqueue.machine.dispatch.matching:TaskMatcher._scan_from_cursor",
+        check_after=lambda bound, _, matching, *__: matching._was_scan_truncated,
+        implied_overrides={"jobqueue.machine.dispatch.matching.MIN_ROWS_TO_SAVE_CURSOR": 1},
     ),
     Tunable(
-        "jobqueue.machine.dispatch.matching.WORTH_KEEPING",
+        "jobqueue.machine.dispatch.matching.MIN_ROWS_TO_SAVE_CURSOR",
         (1, 3),
         "such looks whose end was remembered",
-        "jobqueue.machine.dispatch.matching:Matching._remember",
-        before=lambda bound, *_: True,
+        "jobqueue.machine.dispatch.matching:TaskMatcher._save_cursor",
+        check_before=lambda bound, *_: True,
     ),
     Tunable(
-        "jobqueue.machine.dispatch.matching.MOST_NOTED",
+        "jobqueue.machine.dispatch.matching.MAX_NEWLY_READY_JOBS",
         (1, 3),
         "times when all were forgotten, since too many jobs had become ready",
-        "jobqueue.machine.dispatch.matching:Matching.applied",
-        before=lambda bound, matching, transitions: (
-            bool(matching._places)
-            and len(matching._noted) + sum(state == READY for _, _, state in transitions) > bound
+        "jobqueue.machine.dispatch.matching:TaskMatcher.record_transitions",
+        check_before=lambda bound, matching, transitions: (
+            bool(matching._cursors)
+            and len(matching._newly_ready) + sum(state == READY for _, _, state in transitions) > bound
         ),
     ),
     Tunable(
-        "replica.long_polls.MOST_REMEMBERED",
+        "replica.long_polls.MAX_FAILED_SEARCHES",
         (1,),
         "times when it was forgotten who had been looked for in vain",
-        "replica.long_polls:LongPolls._choose",
-        before=lambda bound, takes, *_: len(takes._unmatched) >= bound,
+        "replica.long_polls:LongPolls._find_matching_jobs",
+        check_before=lambda bound, takes, *_: len(takes._failed_searches) >= bound,
     ),
     Tunable(
-        "replica.long_polls.LOOK_AGAIN_S",
+        "replica.long_polls.FAILED_SEARCH_TTL_S",
         (0.05, 0.3),
         "looks for a worker that was looked for in vain, though nothing was applied since",
-        "replica.long_polls:LongPolls._choose",
-        before=lambda bound, takes, take, knows, count, now: (
-            0.0 < takes._unmatched.get((take.queues, knows.tasks), (0, 0.0))[1] <= now
+        "replica.long_polls:LongPolls._find_matching_jobs",
+        check_before=lambda bound, takes, take, knows, count, now: (
+            0.0 < takes._failed_searches.get((take.queues, knows.tasks), (0, 0.0))[1] <= now
         ),
     ),
 )
 
-PARTITIONS: Final = (
+QUEUE_PARTITION_TUNABLES: Final = (
     Tunable(
-        "jobqueue.machine.dispatch.partitions.OPENED_AT_ONCE",
+        "jobqueue.machine.dispatch.partitions.PARTITION_OPEN_BATCH_SIZE",
         (1,),
         "commands that left partitions to be opened to the next",
         "jobqueue.machine.dispatch.partitions:advance",
-        before=lambda bound, store: _more_than(bound, store, TO_OPEN, store.now_ms),
-    ),
-    Tunable(
-        "jobqueue.machine.dispatch.partitions.SWEPT_AT_ONCE",
-        (1, 2),
-        "steps after which partitions were left whose limits had changed",
-        "jobqueue.machine.dispatch.partitions:sweep",
-        after=lambda bound, _, store, queue: store.settings[queue].sweep_after is not None,
-    ),
-    Tunable(
-        "jobqueue.machine.dispatch.partitions.IDLE_REMEMBERED",
-        (0, 1),
-        "times when a fair queue had more partitions without jobs than it remembers",
-        "jobqueue.machine.dispatch.partitions:forget",
-        before=lambda bound, store, queue, most: (
-            (settings := store.settings.get(queue)) is not None
-            and settings.fair
-            and store.partitions.idle.get(queue, 0) > bound
+        check_before=lambda bound, store: _has_more_rows_than(
+            bound, store, SELECT_PARTITIONS_TO_OPEN, store.now_ms
         ),
     ),
     Tunable(
-        "jobqueue.machine.dispatch.partition_cache.MAX_BUCKETS",
+        "jobqueue.machine.dispatch.partitions.PARTITION_SWEEP_BATCH_SIZE",
+        (1, 2),
+        "steps after which partitions were left whose limits had changed",
+        "jobqueue.machine.dispatch.partitions:sweep",
+        check_after=lambda bound, _, store, queue: store.settings[queue].sweep_after is not None,
+    ),
+    Tunable(
+        "jobqueue.machine.dispatch.partitions.MAX_IDLE_FAIR_PARTITIONS",
+        (0, 1),
+        "times when a fair queue had more partitions without jobs than it remembers",
+        "jobqueue.machine.dispatch.partitions:evict_idle_partitions",
+        check_before=lambda bound, store, queue, most: (
+            (settings := store.settings.get(queue)) is not None
+            and settings.fair
+            and store.partitions.idle_counts.get(queue, 0) > bound
+        ),
+    ),
+    Tunable(
+        "jobqueue.machine.dispatch.partition_cache.MAX_IDLE_BUCKETS",
         (1, 2),
         "times when a queue stood, since it remembered too many buckets",
-        "jobqueue.machine.dispatch.partition_cache:PartitionMarks.stalled",
-        after=lambda bound, queues, marks: bool(queues),
-        along={"jobqueue.machine.dispatch.partitions.IDLE_REMEMBERED": 0},
+        "jobqueue.machine.dispatch.partition_cache:PartitionCache.stalled_queues",
+        check_after=lambda bound, queues, marks: bool(queues),
+        implied_overrides={"jobqueue.machine.dispatch.partitions.MAX_IDLE_FAIR_PARTITIONS": 0},
     ),
     Tunable(
-        "jobqueue.machine.dispatch.partition_settings.MAX_EXCEPTIONS",
+        "jobqueue.machine.dispatch.partition_settings.MAX_PARTITION_OVERRIDES",
         (1, 2),
         "limits refused, since too many partitions had their own",
-        "jobqueue.machine.machine:StateMachine._run",
-        after=lambda bound, answer, *_: _is_full(answer, "partitions"),
+        "jobqueue.machine.machine:StateMachine._run_command",
+        check_after=lambda bound, answer, *_: _is_capacity_rejection(answer, "partitions"),
     ),
     Tunable(
-        "jobqueue.machine.dispatch.partition_selection.LOOKED_AT",
+        "jobqueue.machine.dispatch.partition_selection.MAX_PARTITIONS_COUNTED",
         (1,),
         "times when what could start was counted in some partitions only",
-        "jobqueue.machine.dispatch.partition_selection:startable",
-        before=lambda bound, store, queue: _more_than(bound, store, f"{BY_PRIORITY} LIMIT ?", queue),
+        "jobqueue.machine.dispatch.partition_selection:count_startable",
+        check_before=lambda bound, store, queue: _has_more_rows_than(
+            bound, store, f"{SELECT_OPEN_BY_PRIORITY} LIMIT ?", queue
+        ),
     ),
 )
 
-TAKES: Final = (
+PENDING_JOB_TUNABLES: Final = (
     Tunable(
-        "replica.pending_jobs.MOST_BYTES",
+        "replica.pending_jobs.MAX_PARSED_SUBMIT_BYTES",
         (0, 100),
         "Submits that were too long to have a Take follow them at once",
-        "replica.pending_jobs:PendingJobs.submitted",
-        before=lambda bound, foreseen, arguments, index: len(arguments) > bound,
+        "replica.pending_jobs:PendingJobs.record_submit",
+        check_before=lambda bound, foreseen, arguments, index: len(arguments) > bound,
     ),
 )
 
-RESTS: Final = (
+DEFERRED_REPLICATION_TUNABLES: Final = (
     Tunable(
         "raft.extensions.flow_control.MAX_DEFERRED_BYTES",
         (1, 500),
         "followers that rested no longer, since much had gathered for them",
         "raft.extensions.flow_control:_deferred_until",
-        after=lambda bound, until, server, progress: (
+        check_after=lambda bound, until, server, progress: (
             server.now < progress.deferred_until
             and server.flow_control.proposed_bytes > progress.deferred_until_bytes
         ),
@@ -540,79 +548,91 @@ RESTS: Final = (
         (0.0, 0.1),
         "followers that rested no longer, since another had not answered soon",
         "raft.extensions.flow_control:_deferred_until",
-        after=lambda bound, until, server, progress: 0.0 < until <= server.now < progress.deferred_until,
+        check_after=lambda bound, until, server, progress: (
+            0.0 < until <= server.now < progress.deferred_until
+        ),
     ),
 )
 
-LOG_SIZE: Final = (
+LOG_SIZE_TUNABLES: Final = (
     Tunable(
         "raft.log.LARGE_ENTRY_BYTES",
         (100,),
         "times when a log kept fewer entries, since they were large",
         "raft.log:Log.scale_for_entry_size",
-        after=lambda bound, fewer, log, entries: fewer < entries,
+        check_after=lambda bound, fewer, log, entries: fewer < entries,
     ),
 )
 
-RUNS: Final = (
+ID_RANGE_TUNABLES: Final = (
     Tunable(
-        "jobqueue.machine.retention.id_ranges.LONGEST",
+        "jobqueue.machine.retention.id_ranges.MAX_ID_RANGE_LENGTH",
         (3, 16),
         "jobs that succeeded together and were kept as a run",
-        "jobqueue.machine.retention.id_ranges:joined",
-        after=lambda bound, prune_times, *_: None in prune_times,
+        "jobqueue.machine.retention.id_ranges:merge_prune_times",
+        check_after=lambda bound, prune_times, *_: None in prune_times,
     ),
 )
 
 
-def _is_full(answer: Any, what: str) -> bool:
-    return isinstance(answer, Rejection) and answer.code_name == "full" and what in answer.detail
+def _is_capacity_rejection(result: Any, resource: str) -> bool:
+    return isinstance(result, Rejection) and result.code_name == "full" and resource in result.detail
 
 
-def _more_than(bound: int, store: Any, query: str, value: object) -> bool:
+def _has_more_rows_than(limit: int, store: Any, query: str, value: object) -> bool:
     """Return whether `query`, which the watched function is about to run, finds more than `limit` rows."""
-    return len(store.read(query, (value, bound + 1)).fetchall()) > bound
+    return len(store.read(query, (value, limit + 1)).fetchall()) > limit
 
 
 TUNABLES: Final[Mapping[str, Tunable]] = {
     bound.path: bound
-    for bound in (*RAFT, *REPLICA, *TIME, *JOBS, *WORKERS, *PARTITIONS, *TAKES, *RESTS, *LOG_SIZE, *RUNS)
+    for bound in (
+        *RAFT_TUNABLES,
+        *REPLICA_TUNABLES,
+        *TIMER_TUNABLES,
+        *JOB_TUNABLES,
+        *WORKER_MATCHING_TUNABLES,
+        *QUEUE_PARTITION_TUNABLES,
+        *PENDING_JOB_TUNABLES,
+        *DEFERRED_REPLICATION_TUNABLES,
+        *LOG_SIZE_TUNABLES,
+        *ID_RANGE_TUNABLES,
+    )
 }
 """All tunables by path, in the order of drawing. Append new ones, so that known seeds keep their values."""
 
-KEPT: Final[Mapping[str, str]] = {
+EXCLUDED_CONSTANTS: Final[Mapping[str, str]] = {
     "no bounds but names, formats, units and other constants": """
-        jobqueue.canonical jobqueue.machine.workflows.dependencies.PENDING
-        jobqueue.machine.workflows.dependencies.COUNTED
-        jobqueue.machine.workflows.dependencies.CANCELLED_IT jobqueue.machine.workflows.dependencies.PENDING_TO_RUN
-        jobqueue.machine.timers.KIND_LEASE jobqueue.fields jobqueue.ids jobqueue.machine.initial_state
-        jobqueue.machine.jobs.counts jobqueue.machine.restoring jobqueue.machine.schema jobqueue.machine.dispatch.limits
-        jobqueue.machine.versions
-        raft.log.CATCH_UP_TAIL_FACTOR raft.log.SIZE_AVERAGE_ENTRIES raft.rules.CLOCK_DRIFT
-        raft.extensions.transfer
-        replica.replica.NEVER
-        jobqueue.machine.dispatch.matching.NEVER replica.disk_space.GIB replica.long_polls.NEVER storage.identity
-        replica.digests.LENGTH storage.raft_store.PAGE_BYTES""",
+        jobqueue.canonical jobqueue.machine.workflows.dependencies.LINK_PENDING
+        jobqueue.machine.workflows.dependencies.LINK_RESOLVED
+        jobqueue.machine.workflows.dependencies.LINK_CANCELLED_DEPENDENT
+        jobqueue.machine.workflows.dependencies.LINK_PENDING_RUN_ANYWAY jobqueue.machine.timers.KIND_LEASE
+        jobqueue.fields jobqueue.ids jobqueue.machine.initial_state jobqueue.machine.jobs.counts
+        jobqueue.machine.restoring jobqueue.machine.schema jobqueue.machine.dispatch.limits
+        jobqueue.machine.versions raft.log.CATCH_UP_TAIL_FACTOR raft.log.SIZE_AVERAGE_ENTRIES raft.rules.CLOCK_DRIFT
+        raft.extensions.transfer replica.disk_space.GIB storage.identity replica.digests.DIGEST_LENGTH
+        storage.raft_store.PAGE_BYTES""",
     "what a user may ask for, and gets unless he does": """
-        jobqueue.machine.jobs.backoff jobqueue.commands.cluster_settings jobqueue.commands.commands.MAX_LINKS
-        jobqueue.commands.job_options jobqueue.commands.queue_options jobqueue.commands.schedule_options
-        jobqueue.machine.jobs.submit""",
+        jobqueue.machine.jobs.backoff jobqueue.commands.cluster_settings
+        jobqueue.commands.commands.MAX_DEPENDENCIES_PER_COMMAND jobqueue.commands.job_options
+        jobqueue.commands.queue_options jobqueue.commands.schedule_options jobqueue.machine.jobs.submit""",
     "how much is shown, and how it is looked for: the simulation reads one page": """
-        jobqueue.queries.batches jobqueue.queries.queues jobqueue.queries.reader
-        jobqueue.machine.rejections jobqueue.machine.dispatch.wait_reasons jobqueue.queries.schedules
-        replica.cluster_health""",
+        jobqueue.queries.batches jobqueue.queries.queues jobqueue.queries.reader jobqueue.machine.rejections
+        jobqueue.machine.dispatch.wait_reasons jobqueue.queries.schedules replica.cluster_health""",
     "nobody in a simulation uses what it bounds: batches, tracebacks, calendars, more than two queues": """
-        jobqueue.machine.workflows.batches jobqueue.machine.store.TRACEBACKS_KEPT jobqueue.machine.workflows.cycles
-        jobqueue.commands.cron jobqueue.machine.dispatch.queues.MAX_SETTINGS replica.schedules.LOOK_AGAIN_S""",
+        jobqueue.machine.workflows.batches jobqueue.machine.store.MAX_TRACEBACKS_PER_JOB
+        jobqueue.machine.workflows.cycles jobqueue.commands.cron
+        jobqueue.machine.dispatch.queues.MAX_QUEUES_WITH_SETTINGS replica.schedules.MISSING_ZONE_RETRY_S""",
     "looking for jobs of two kinds of workers in two queues ends nowhere with fewer": """
-        jobqueue.machine.dispatch.matching.MOST_PLACES""",
+        jobqueue.machine.dispatch.matching.MAX_SCAN_CURSORS""",
     "a run is too short for so many sessions, finished jobs or days, which cluster settings allow": """
-        jobqueue.machine.jobs.bulk.RETENTION_MS jobqueue.machine.jobs.counts
-        jobqueue.machine.retention.pruning.QUEUES_LOOKED_AT
-        jobqueue.machine.retention.pruning.TOGETHER_MS jobqueue.machine.sessions.RESERVED_SHARE""",
-    "two queues differ only where a rule is broken, which is seen before": "replica.digests.PATIENCE_S",
+        jobqueue.machine.jobs.bulk.BULK_RETENTION_MS jobqueue.machine.jobs.counts
+        jobqueue.machine.retention.pruning.MAX_SURPLUS_QUEUES_CHECKED
+        jobqueue.machine.retention.pruning.SURPLUS_PRUNE_DELAY_MS
+        jobqueue.machine.sessions.RESERVED_SESSIONS_DIVISOR""",
+    "two queues differ only where a rule is broken, which is seen before": "replica.digests.MISMATCH_GRACE_S",
     "of threads, other processes, and the operating system's disk, which are not simulated": """
         replica.disk_space replica.low_disk replica.snapshots storage.queue_store
-        storage.raft_store.CHECKPOINT_PAGES storage.raft_store.CHECK_SIZE_LIMIT storage.snapshot_file""",
+        storage.raft_store.CHECKPOINT_PAGES storage.raft_store.MAX_INTEGRITY_CHECK_BYTES storage.snapshot_file""",
 }
 """Constants, or whole modules, that the simulator never overrides, keyed by the reason."""

@@ -17,38 +17,41 @@ from typing import Any, Final
 
 from glassraft.simulation.world.tunable_table import TUNABLES, Tunable
 
-Values = Mapping[str, float]
+TunableOverrides = Mapping[str, float]
 """Override values for production constants, keyed by their paths in `TUNABLES`."""
 
-SMALL: Final = 0.25
+SINGLE_ENTRY_RUN_PROBABILITY: Final = 0.25
 """Fraction of runs that override tunables and apply committed entries one at a time."""
 
-IN_PIECES: Final = 0.05
+PARTIAL_BATCH_RUN_PROBABILITY: Final = 0.05
 """Fraction of runs that override tunables but keep multi-entry batches, to test partly applied batches."""
 
-EACH: Final = 0.5
+OVERRIDE_PROBABILITY: Final = 0.5
 """Probability that a run with overrides includes a given tunable. Overriding all would let one mask another."""
 
 
-def draw(random: Random) -> Values:
+def draw_overrides(random: Random) -> TunableOverrides:
     """Return random tunable overrides for a run. For most runs the result is empty."""
-    fate = random.random()
-    if fate >= SMALL + IN_PIECES:
+    roll = random.random()
+    if roll >= SINGLE_ENTRY_RUN_PROBABILITY + PARTIAL_BATCH_RUN_PROBABILITY:
         return {}
-    kind = "one by one" if fate < SMALL else "in pieces"
-    drawn = [(path, random.choice(bound.small), random.random() < EACH) for path, bound in TUNABLES.items()]
+    kind = "one by one" if roll < SINGLE_ENTRY_RUN_PROBABILITY else "in pieces"
+    drawn = [
+        (path, random.choice(tunable.small_values), random.random() < OVERRIDE_PROBABILITY)
+        for path, tunable in TUNABLES.items()
+    ]
     values = {
         path: value
-        for path, value, is_taken in drawn
-        if TUNABLES[path].kind == kind or (is_taken and not TUNABLES[path].kind)
+        for path, value, is_chosen in drawn
+        if TUNABLES[path].run_kind == kind or (is_chosen and not TUNABLES[path].run_kind)
     }
     for path in tuple(values):
-        values.update(TUNABLES[path].along)
+        values.update(TUNABLES[path].implied_overrides)
     return values
 
 
 @contextmanager
-def in_force(values: Values) -> Iterator[Counter[str]]:
+def apply_overrides(values: TunableOverrides) -> Iterator[Counter[str]]:
     """Patch production constants within a `with` block, and yield a counter of how often each limit is reached.
 
     Every Glassraft module that has the constant under the same name and with the same value is patched. This
@@ -59,46 +62,48 @@ def in_force(values: Values) -> Iterator[Counter[str]]:
     with ExitStack() as undo:
         modules = [module for name, module in tuple(sys.modules.items()) if name.startswith("glassraft.")]
         for path, value in values.items():
-            for holder in _holders(TUNABLES[path], modules):
-                _put(undo, holder, TUNABLES[path].name, value)
+            for holder in _find_modules_to_patch(TUNABLES[path], modules):
+                _patch_attribute(undo, holder, TUNABLES[path].name, value)
         for path in values:
-            _watch(undo, TUNABLES[path], reached, modules)
+            _count_limit_hits(undo, TUNABLES[path], reached, modules)
         yield reached
 
 
-def _holders(bound: Tunable, modules: Iterable[ModuleType]) -> list[ModuleType]:
+def _find_modules_to_patch(tunable: Tunable, modules: Iterable[ModuleType]) -> list[ModuleType]:
     """Return the modules that have a copy of the tunable, excluding those that define another of the same name."""
-    usual = getattr(import_module(bound.module), bound.name)
-    others = {other.module for other in TUNABLES.values() if other.name == bound.name} - {bound.module}
+    default = getattr(import_module(tunable.module), tunable.name)
+    others = {other.module for other in TUNABLES.values() if other.name == tunable.name} - {tunable.module}
     return [
         module
         for module in modules
-        if module.__name__ not in others and vars(module).get(bound.name) == usual
+        if module.__name__ not in others and vars(module).get(tunable.name) == default
     ]
 
 
-def _watch(undo: ExitStack, bound: Tunable, reached: Counter[str], modules: Iterable[ModuleType]) -> None:
+def _count_limit_hits(
+    undo: ExitStack, tunable: Tunable, reached: Counter[str], modules: Iterable[ModuleType]
+) -> None:
     """Wrap the function that uses the tunable, so that each call that reaches the limit is counted in `reached`."""
-    place, _, path = bound.function.partition(":")
+    module_path, _, path = tunable.watched_function.partition(":")
     *owners, name = path.split(".")
-    module = import_module(f"glassraft.{place}")
+    module = import_module(f"glassraft.{module_path}")
     owner = getattr(module, owners[0]) if owners else module
     function = getattr(owner, name)
-    value = getattr(import_module(bound.module), bound.name)
-    before, after = bound.before, bound.after
+    value = getattr(import_module(tunable.module), tunable.name)
+    before, after = tunable.check_before, tunable.check_after
 
     @wraps(function)
     def watched(*arguments: Any, **named: Any) -> Any:
         is_reached = before is not None and before(value, *arguments, **named)
         result = function(*arguments, **named)
         if is_reached or (after is not None and after(value, result, *arguments, **named)):
-            reached[bound.path] += 1
+            reached[tunable.path] += 1
         return result
 
     for holder in [owner] if owners else [each for each in modules if vars(each).get(name) is function]:
-        _put(undo, holder, name, watched)
+        _patch_attribute(undo, holder, name, watched)
 
 
-def _put(undo: ExitStack, holder: Any, name: str, value: object) -> None:
+def _patch_attribute(undo: ExitStack, holder: Any, name: str, value: object) -> None:
     undo.callback(setattr, holder, name, getattr(holder, name))
     setattr(holder, name, value)

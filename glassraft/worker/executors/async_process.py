@@ -11,53 +11,59 @@ from multiprocessing.connection import Connection
 from multiprocessing.process import BaseProcess
 from typing import Any
 
-from glassraft.tasks.invocation import Done
+from glassraft.tasks.invocation import AttemptOutcome
 from glassraft.tasks.job import Progress
-from glassraft.worker.attempts import Attempt, Ending
+from glassraft.worker.attempts import AbortReason, Attempt
 from glassraft.worker.executors import child_main
-from glassraft.worker.executors.base import Outcomes, Setup
-from glassraft.worker.executors.process_slot import CLOSE_S, CannotStart, died, kill, started
+from glassraft.worker.executors.base import OutcomeListener, ProcessSetup
+from glassraft.worker.executors.process_slot import (
+    EXIT_TIMEOUT_S,
+    ProcessStartError,
+    build_process_died_error,
+    kill_process_group,
+    spawn_process,
+)
 from glassraft.worker.queue_protocol import LOG
 
 
-class LoopChild:
+class AsyncJobProcess:
     """The worker's thread-safe handle to the child process that runs async jobs."""
 
-    def __init__(self, setup: Setup, outcomes: Outcomes) -> None:
+    def __init__(self, setup: ProcessSetup, listener: OutcomeListener) -> None:
         self._setup = setup
-        self._outcomes = outcomes
+        self._listener = listener
         self._lock = threading.Lock()
-        self._sending = threading.Lock()
-        self._last = 0
+        self._send_lock = threading.Lock()
+        self._last_run_id = 0
         self._process: BaseProcess | None = None
         self._connection: Connection | None = None
         """The pipe to the child. Only the reader thread closes it, since a closed descriptor may be reused."""
         self._reader: threading.Thread | None = None
-        self._runs: dict[int, tuple[Attempt, _AsyncReins]] = {}
-        self._is_worn = False
+        self._runs: dict[int, tuple[Attempt, _AsyncJobHandle]] = {}
+        self._is_recycling = False
 
     @property
-    def is_over(self) -> bool:
+    def is_retired(self) -> bool:
         """Whether the process was due for recycling and has exited."""
-        return self._is_worn and self._process is None
+        return self._is_recycling and self._process is None
 
     def run(self, attempt: Attempt) -> bool:
         """Start an attempt. Return False if the process is being recycled and accepts no more jobs."""
         try:
             with self._lock:
-                if self._is_worn:
+                if self._is_recycling:
                     return False
-                self._start()
-                self._last += 1
-                reins = _AsyncReins(self, self._last)
-                self._runs[reins.n] = (attempt, reins)
-        except CannotStart as error:
-            self._outcomes.not_started(attempt, str(error))
+                self._ensure_started()
+                self._last_run_id += 1
+                handle = _AsyncJobHandle(self, self._last_run_id)
+                self._runs[handle.run_id] = (attempt, handle)
+        except ProcessStartError as error:
+            self._listener.not_started(attempt, str(error))
             return True
         # Send the job first, so that any later cancellation finds it in the child.
-        self.send(("run", reins.n, attempt.job))
-        if not attempt.begin(reins, time.monotonic()):
-            self.send(("cancel", reins.n))
+        self.send(("run", handle.run_id, attempt.job))
+        if not attempt.start(handle, time.monotonic()):
+            self.send(("cancel", handle.run_id))
         return True
 
     def close(self) -> None:
@@ -65,8 +71,8 @@ class LoopChild:
         with self._lock:
             process, reader = self._process, self._reader
         if process is not None and reader is not None:
-            kill(process)
-            reader.join(CLOSE_S)
+            kill_process_group(process)
+            reader.join(EXIT_TIMEOUT_S)
 
     def send(self, message: Any) -> None:
         """Send a message to the process. If the process has died, drop the message; the reader handles the death."""
@@ -74,90 +80,92 @@ class LoopChild:
         if connection is None:
             return
         try:
-            with self._sending:
+            with self._send_lock:
                 connection.send_bytes(pickle.dumps(message, pickle.HIGHEST_PROTOCOL))
         except OSError:
             return
 
-    def force(self, n: int) -> None:
+    def force_abort(self, run_id: int) -> None:
         """Kill the process to abort one job. The attempts of the other jobs in it do not count."""
         with self._lock:
             process = self._process
-            others = [attempt for number, (attempt, _) in self._runs.items() if number != n]
+            others = [attempt for number, (attempt, _) in self._runs.items() if number != run_id]
         for attempt in others:
-            attempt.mark(Ending.BESIDE_ANOTHER, time.monotonic())
+            attempt.mark_aborted(AbortReason.SHARED_PROCESS_KILLED, time.monotonic())
         if process is not None:
-            kill(process)
+            kill_process_group(process)
 
-    def _start(self) -> None:
+    def _ensure_started(self) -> None:
         if self._process is None:
-            self._process, self._connection = started(child_main.serve_loop, self._setup)
-            reading = (self._process, self._connection)
-            self._reader = threading.Thread(target=self._read, args=reading, name="async jobs", daemon=True)
+            self._process, self._connection = spawn_process(child_main.serve_async_jobs, self._setup)
+            reader_args = (self._process, self._connection)
+            self._reader = threading.Thread(
+                target=self._read_messages, args=reader_args, name="async jobs", daemon=True
+            )
             self._reader.start()
 
     # Called in the reader thread, of which there is one per process
 
-    def _read(self, process: BaseProcess, connection: Connection) -> None:
+    def _read_messages(self, process: BaseProcess, connection: Connection) -> None:
         try:
             while True:
-                what, n, value = pickle.loads(connection.recv_bytes())
-                if what == "told":
-                    self._told(n, *value)
-                elif what == "worn":
+                kind, run_id, value = pickle.loads(connection.recv_bytes())
+                if kind == "told":
+                    self._update_status(run_id, *value)
+                elif kind == "worn":
                     LOG.info("the process for async jobs is replaced: %s", value)
                     with self._lock:
-                        self._is_worn = True
+                        self._is_recycling = True
                 else:
-                    self._over(n, value)
+                    self._finish_run(run_id, value)
         except (EOFError, OSError):
             pass
-        done = Done(False, error=str(died(process)))
+        done = AttemptOutcome(False, error=str(build_process_died_error(process)))
         with self._lock:
             if self._process is process:
                 self._process = self._connection = None
-            left = tuple(self._runs)
-        with self._sending:
+            remaining = tuple(self._runs)
+        with self._send_lock:
             connection.close()
-        for n in left:
-            self._over(n, done)
+        for run_id in remaining:
+            self._finish_run(run_id, done)
 
-    def _told(self, n: int, progress: Progress | None, waits: bool) -> None:
+    def _update_status(self, run_id: int, progress: Progress | None, waiting: bool) -> None:
         with self._lock:
-            run = self._runs.get(n)
+            run = self._runs.get(run_id)
         if run is not None:
-            run[1].told, run[1].waits = progress, waits
+            run[1].latest_progress, run[1].waiting = progress, waiting
 
-    def _over(self, n: int, done: Done) -> None:
+    def _finish_run(self, run_id: int, done: AttemptOutcome) -> None:
         with self._lock:
-            run = self._runs.pop(n, None)
-            unwanted = self._process if self._is_worn and not self._runs else None
-        if run is not None and run[0].over():
-            self._outcomes.ended(run[0], done)
-        if unwanted is not None:
-            kill(unwanted)
+            run = self._runs.pop(run_id, None)
+            drained_process = self._process if self._is_recycling and not self._runs else None
+        if run is not None and run[0].mark_finished():
+            self._listener.ended(run[0], done)
+        if drained_process is not None:
+            kill_process_group(drained_process)
 
 
-class _AsyncReins:
+class _AsyncJobHandle:
     """The `ExecutionHandle` of one job in the process for async jobs."""
 
-    def __init__(self, child: LoopChild, n: int) -> None:
+    def __init__(self, child: AsyncJobProcess, run_id: int) -> None:
         self._child = child
-        self.n = n
-        self.told: Progress | None = None
-        self.waits = False
+        self.run_id = run_id
+        self.latest_progress: Progress | None = None
+        self.waiting = False
 
-    def tell_to_stop(self) -> None:
-        self._child.send(("cancel", self.n))
+    def request_stop(self) -> None:
+        self._child.send(("cancel", self.run_id))
 
-    def end(self) -> None:
-        self._child.send(("cancel", self.n))
+    def abort(self) -> None:
+        self._child.send(("cancel", self.run_id))
 
-    def force(self) -> None:
-        self._child.force(self.n)
+    def force_abort(self) -> None:
+        self._child.force_abort(self.run_id)
 
     def is_waiting(self) -> bool:
-        return self.waits
+        return self.waiting
 
     def progress(self) -> Progress | None:
-        return self.told
+        return self.latest_progress

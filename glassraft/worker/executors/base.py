@@ -16,27 +16,27 @@ from functools import cache, partial
 from importlib import import_module
 from typing import TYPE_CHECKING, Final, Protocol
 
-from glassraft.rpc.client_credentials import Cluster
+from glassraft.rpc.client_credentials import ClusterEndpoints
 from glassraft.tasks import registry
-from glassraft.tasks.default_queue import offer
+from glassraft.tasks.default_queue import set_fallback_factory
 from glassraft.tasks.hooks import NO_HOOKS, Hooks
-from glassraft.tasks.invocation import Done
+from glassraft.tasks.invocation import AttemptOutcome
 from glassraft.tasks.job import Progress
 from glassraft.worker.attempts import Attempt
-from glassraft.worker.executors.recycling import NO_WEAR, RecyclePolicy
-from glassraft.worker.main_module import serve_jobs
+from glassraft.worker.executors.recycling import NO_RECYCLING, RecyclePolicy
+from glassraft.worker.main_module import mark_as_job_process
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
 
 
-def has_set_django_up() -> bool:
+def is_django_set_up() -> bool:
     """Return True if this process has set up Django, which every process must do before it imports a model."""
     return bool(getattr(getattr(sys.modules.get("django.apps"), "apps", None), "ready", False))
 
 
 @dataclass(frozen=True, slots=True)
-class Setup:
+class ProcessSetup:
     """The settings that a process needs before it can run jobs."""
 
     modules: Sequence[str]
@@ -44,44 +44,44 @@ class Setup:
     hooks: Hooks = NO_HOOKS
     initializer: Callable[[], object] | None = None
     """A function called once in each process, after the tasks have been imported."""
-    cluster: Cluster | None = None
+    cluster: ClusterEndpoints | None = None
     """The worker's cluster, to which tasks submit jobs unless the application configures another queue."""
-    wear: RecyclePolicy = NO_WEAR
-    uses_django: bool = field(default_factory=has_set_django_up)
+    recycle_policy: RecyclePolicy = NO_RECYCLING
+    uses_django: bool = field(default_factory=is_django_set_up)
     worker_pid: int = field(default_factory=os.getpid)
     """The worker's process ID, used to detect an executor whose threads run in the worker's own process."""
 
-    def begin(self) -> None:
+    def initialise_process(self) -> None:
         """Prepare the current process for jobs: set up Django, import the tasks and call the initializer."""
         if os.getpid() != self.worker_pid:
-            serve_jobs()
+            mark_as_job_process()
             if self.uses_django:
                 import_module("django").setup()
         if self.cluster is not None:
-            offer(partial(_queue_of, self.cluster))
+            set_fallback_factory(partial(_get_cached_queue, self.cluster))
         registry.load(self.modules)
         if self.initializer is not None:
             self.initializer()
 
 
 @cache
-def _queue_of(cluster: Cluster) -> "JobQueue":
+def _get_cached_queue(cluster: ClusterEndpoints) -> "JobQueue":
     from glassraft.client.client import JobQueue  # imported only if a task submits a job
 
     return JobQueue(cluster)
 
 
-class Outcomes(Protocol):
+class OutcomeListener(Protocol):
     """The receiver of a runner's outcomes. Any thread may call it, once per attempt."""
 
-    def ended(self, attempt: Attempt, done: Done) -> None:
+    def ended(self, attempt: Attempt, done: AttemptOutcome) -> None:
         """Handle the outcome of an attempt that finished or was aborted."""
 
     def not_started(self, attempt: Attempt, why: str) -> None:
         """Handle an attempt that the executor could not start, through no fault of the job."""
 
 
-NOT_BEGUN: Final = Done(False, error="it was ended before it began")
+ABORTED_BEFORE_START: Final = AttemptOutcome(False, error="it was ended before it began")
 
 
 class Runner(Protocol):
@@ -98,23 +98,23 @@ class Runner(Protocol):
 
 
 class InProcessHandle:
-    """The `ExecutionHandle` and `Channel` of a job that runs in the current process."""
+    """The `ExecutionHandle` and `WorkerChannel` of a job that runs in the current process."""
 
-    def __init__(self, queue: "JobQueue | None" = None, end: Callable[[], None] | None = None) -> None:
+    def __init__(self, queue: "JobQueue | None" = None, cancel: Callable[[], None] | None = None) -> None:
         """Create a handle. `queue` is the worker's queue, and `cancel` aborts the task if that is possible."""
         self.queue = queue
-        self._end = end
-        self._is_to_stop = threading.Event()
+        self._cancel = cancel
+        self._stop_requested = threading.Event()
         self._progress: Progress | None = None
         self._is_waiting = False
 
-    def is_told_to_stop(self) -> bool:
-        return self._is_to_stop.is_set()
+    def is_stop_requested(self) -> bool:
+        return self._stop_requested.is_set()
 
-    def tell(self, progress: Progress) -> None:
+    def report_progress(self, progress: Progress) -> None:
         self._progress = progress
 
-    def wait(self, is_waiting: bool) -> None:
+    def set_waiting(self, is_waiting: bool) -> None:
         self._is_waiting = is_waiting
 
     def is_waiting(self) -> bool:
@@ -123,14 +123,14 @@ class InProcessHandle:
     def progress(self) -> Progress | None:
         return self._progress
 
-    def tell_to_stop(self) -> None:
-        self._is_to_stop.set()
-        if self._end is not None:
-            self._end()
+    def request_stop(self) -> None:
+        self._stop_requested.set()
+        if self._cancel is not None:
+            self._cancel()
 
-    def end(self) -> None:
+    def abort(self) -> None:
         """Ask the task to stop. A thread cannot be killed, so its slot is occupied until the task returns."""
-        self.tell_to_stop()
+        self.request_stop()
 
-    def force(self) -> None:
+    def force_abort(self) -> None:
         """Do nothing, because a task in this process cannot be killed."""

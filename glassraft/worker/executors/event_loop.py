@@ -6,31 +6,31 @@ from collections.abc import Callable, Mapping
 from typing import Any
 
 from glassraft.tasks import invocation
-from glassraft.tasks.current import Channel
+from glassraft.tasks.current import WorkerChannel
 from glassraft.tasks.hooks import Hooks
-from glassraft.tasks.invocation import Done
+from glassraft.tasks.invocation import AttemptOutcome
 
 
-class AsyncRuns:
+class EventLoopThread:
     """A thread that runs async jobs in one event loop. Methods are thread-safe.
 
     `on_finished` is called in the loop's thread once per job, and must not block.
     """
 
-    def __init__(self, hooks: Hooks, ended: Callable[[int, Done], None]) -> None:
+    def __init__(self, hooks: Hooks, on_finished: Callable[[int, AttemptOutcome], None]) -> None:
         self._hooks = hooks
-        self._ended = ended
-        self._tasks: dict[int, asyncio.Task[Done]] = {}
+        self._on_finished = on_finished
+        self._tasks: dict[int, asyncio.Task[AttemptOutcome]] = {}
         self._loop = asyncio.new_event_loop()
         threading.Thread(target=self._loop.run_forever, name="async tasks", daemon=True).start()
 
-    def run(self, n: int, job: Mapping[str, Any], channel: Channel) -> None:
+    def run(self, run_id: int, job: Mapping[str, Any], channel: WorkerChannel) -> None:
         """Start a job under the unique number `run_id`."""
-        self._loop.call_soon_threadsafe(self._start, n, job, channel)
+        self._loop.call_soon_threadsafe(self._start, run_id, job, channel)
 
-    def cancel(self, n: int) -> None:
+    def cancel(self, run_id: int) -> None:
         """Cancel a job's asyncio task if it is still running. The task may catch this and return a result."""
-        self._loop.call_soon_threadsafe(self._cancel, n)
+        self._loop.call_soon_threadsafe(self._cancel, run_id)
 
     def close(self) -> None:
         """Stop the event loop without waiting for running jobs."""
@@ -38,16 +38,18 @@ class AsyncRuns:
 
     # Called in the loop's thread
 
-    def _start(self, n: int, job: Mapping[str, Any], channel: Channel) -> None:
-        task = self._loop.create_task(invocation.call_async(job, channel, self._hooks))
-        self._tasks[n] = task
-        task.add_done_callback(lambda task: self._finish(n, task))
+    def _start(self, run_id: int, job: Mapping[str, Any], channel: WorkerChannel) -> None:
+        task = self._loop.create_task(invocation.run_task_async(job, channel, self._hooks))
+        self._tasks[run_id] = task
+        task.add_done_callback(lambda task: self._finish(run_id, task))
 
-    def _cancel(self, n: int) -> None:
-        if n in self._tasks:
-            self._tasks[n].cancel()
+    def _cancel(self, run_id: int) -> None:
+        if run_id in self._tasks:
+            self._tasks[run_id].cancel()
 
-    def _finish(self, n: int, task: "asyncio.Task[Done]") -> None:
-        del self._tasks[n]
+    def _finish(self, run_id: int, task: "asyncio.Task[AttemptOutcome]") -> None:
+        del self._tasks[run_id]
         # A task that is cancelled before its first step produces no outcome.
-        self._ended(n, Done(False, error="cancelled") if task.cancelled() else task.result())
+        self._on_finished(
+            run_id, AttemptOutcome(False, error="cancelled") if task.cancelled() else task.result()
+        )

@@ -15,108 +15,120 @@ from uuid import uuid4
 
 from glassraft.errors import BadArgument
 from glassraft.tasks import invocation
-from glassraft.tasks.current import NO_CHANNEL
-from glassraft.tasks.invocation import Done
-from glassraft.util.dask_cluster import SCHEME, begins_first, dask_client, forget_run
+from glassraft.tasks.current import NULL_CHANNEL
+from glassraft.tasks.invocation import AttemptOutcome
+from glassraft.util.dask_cluster import SCHEME, clear_run_marker, connect_to_dask, try_mark_run_started
 from glassraft.worker.attempts import Attempt
-from glassraft.worker.executors.base import InProcessHandle, Outcomes, Setup
+from glassraft.worker.executors.base import InProcessHandle, OutcomeListener, ProcessSetup
 
 if TYPE_CHECKING:
     from glassraft.client.client import JobQueue
 
-DIED: Final = "the process that ran it died: it crashed, was killed, or was out of memory"
+PROCESS_DIED_MESSAGE: Final = "the process that ran it died: it crashed, was killed, or was out of memory"
 
-_channels: Final[dict[str, InProcessHandle]] = {}
+_handles_by_run_id: Final[dict[str, InProcessHandle]] = {}
 """The handles of running jobs, by run ID. A job finds its handle only if it runs in the worker's process."""
-_begun: Final[set[str]] = set()
-_beginning: Final = threading.Lock()
+_initialised_runners: Final[set[str]] = set()
+_initialisation_lock: Final = threading.Lock()
 
 
-def _call(worker: str, run: str, setup: Setup, job: Mapping[str, Any]) -> Done:
+def _run_job(runner_id: str, run_id: str, setup: ProcessSetup, job: Mapping[str, Any]) -> AttemptOutcome:
     """Run a job inside the executor, first initialising the process if this worker has not used it before."""
-    with _beginning:
-        if worker not in _begun:
-            setup.begin()
-            _begun.add(worker)
-    return invocation.call(job, _channels.get(run, NO_CHANNEL), setup.hooks)
+    with _initialisation_lock:
+        if runner_id not in _initialised_runners:
+            setup.initialise_process()
+            _initialised_runners.add(runner_id)
+    return invocation.run_task(job, _handles_by_run_id.get(run_id, NULL_CHANNEL), setup.hooks)
 
 
-def _call_in_process(worker: str, run: str, setup: Setup, job: Mapping[str, Any]) -> Done:
+def _run_job_in_process_pool(
+    runner_id: str, run_id: str, setup: ProcessSetup, job: Mapping[str, Any]
+) -> AttemptOutcome:
     """Run a job in a `ProcessPoolExecutor`, which would treat an unpicklable outcome as a retryable failure."""
-    return invocation.sendable(_call(worker, run, setup, job))
+    return invocation.ensure_picklable(_run_job(runner_id, run_id, setup, job))
 
 
-def _call_once(worker: str, run: str, setup: Setup, job: Mapping[str, Any]) -> Done:
+def _run_job_at_most_once(
+    runner_id: str, run_id: str, setup: ProcessSetup, job: Mapping[str, Any]
+) -> AttemptOutcome:
     """Run a job on a Dask worker at most once. Dask would run a crashing job four times in one attempt."""
-    if not begins_first(run):
-        return Done(False, error=DIED)
-    return _call(worker, run, setup, job)
+    if not try_mark_run_started(run_id):
+        return AttemptOutcome(False, error=PROCESS_DIED_MESSAGE)
+    return _run_job(runner_id, run_id, setup, job)
 
 
 class ExecutorRunner:
     """A runner for an executor that the caller creates and shuts down."""
 
-    _call = staticmethod(_call)
+    _job_function = staticmethod(_run_job)
 
     def __init__(
-        self, executor: Executor, setup: Setup, outcomes: Outcomes, queue: "JobQueue | None" = None
+        self,
+        executor: Executor,
+        setup: ProcessSetup,
+        listener: OutcomeListener,
+        queue: "JobQueue | None" = None,
     ) -> None:
         self._queue = queue
         from concurrent.futures import ProcessPoolExecutor  # slow to import, and rarely needed
 
         self._executor = executor
         if isinstance(executor, ProcessPoolExecutor):
-            self._call = _call_in_process
+            self._job_function = _run_job_in_process_pool
         self._setup = setup
-        self._outcomes = outcomes
-        self._name = uuid4().hex
+        self._listener = listener
+        self._runner_id = uuid4().hex
 
     def start(self) -> None:
         """Do nothing, because the executor is already running."""
 
     def run(self, attempt: Attempt) -> None:
-        run = uuid4().hex
-        here = _channels[run] = InProcessHandle(self._queue)
-        attempt.begin(here, time.monotonic())
+        run_id = uuid4().hex
+        handle = _handles_by_run_id[run_id] = InProcessHandle(self._queue)
+        attempt.start(handle, time.monotonic())
         try:
-            future = self._executor.submit(self._call, self._name, run, self._setup, attempt.job)
+            future = self._executor.submit(
+                self._job_function, self._runner_id, run_id, self._setup, attempt.job
+            )
         except Exception as error:  # the executor is shut down or broken; the exception type varies
-            del _channels[run]
-            attempt.over()
-            self._outcomes.not_started(
+            del _handles_by_run_id[run_id]
+            attempt.mark_finished()
+            self._listener.not_started(
                 attempt, f"the executor takes no jobs: {type(error).__name__}: {error}"
             )
         else:
-            future.add_done_callback(partial(self._ended, attempt, run))
+            future.add_done_callback(partial(self._on_future_done, attempt, run_id))
 
     def close(self) -> None:
         """Do nothing, because the caller owns the executor."""
 
-    def _ended(self, attempt: Attempt, run: str, future: "Future[Done]") -> None:
-        _channels.pop(run, None)
-        if not attempt.over():
+    def _on_future_done(self, attempt: Attempt, run_id: str, future: "Future[AttemptOutcome]") -> None:
+        _handles_by_run_id.pop(run_id, None)
+        if not attempt.mark_finished():
             return
         if future.cancelled():
-            done = Done(False, error="the executor cancelled it")
+            done = AttemptOutcome(False, error="the executor cancelled it")
         elif (error := future.exception()) is not None:
-            done = Done(False, error=f"the executor could not run it: {type(error).__name__}: {error}")
+            done = AttemptOutcome(
+                False, error=f"the executor could not run it: {type(error).__name__}: {error}"
+            )
         else:
             done = future.result()
-        self._outcomes.ended(attempt, done)
+        self._listener.ended(attempt, done)
 
 
 class DaskRunner(ExecutorRunner):
-    """A runner for the workers of a Dask cluster. The constructor raises `NoDask` if it cannot connect."""
+    """A runner for the workers of a Dask cluster. The constructor raises `DaskUnavailable` if it cannot connect."""
 
-    _call = staticmethod(_call_once)
+    _job_function = staticmethod(_run_job_at_most_once)
 
-    def __init__(self, address: str, setup: Setup, outcomes: Outcomes) -> None:
-        self._client = dask_client(address)
-        super().__init__(self._client.get_executor(pure=False), setup, outcomes)
+    def __init__(self, address: str, setup: ProcessSetup, listener: OutcomeListener) -> None:
+        self._client = connect_to_dask(address)
+        super().__init__(self._client.get_executor(pure=False), setup, listener)
 
-    def _ended(self, attempt: Attempt, run: str, future: "Future[Done]") -> None:
-        forget_run(self._client, run)
-        super()._ended(attempt, run, future)
+    def _on_future_done(self, attempt: Attempt, run_id: str, future: "Future[AttemptOutcome]") -> None:
+        clear_run_marker(self._client, run_id)
+        super()._on_future_done(attempt, run_id, future)
 
     def close(self) -> None:
         self._client.close()

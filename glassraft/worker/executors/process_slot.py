@@ -18,21 +18,21 @@ from multiprocessing.process import BaseProcess
 from typing import Any, Final
 
 from glassraft.errors import GlassraftError
-from glassraft.tasks.invocation import Done
+from glassraft.tasks.invocation import AttemptOutcome
 from glassraft.tasks.job import Progress
 from glassraft.worker.executors import child_main
-from glassraft.worker.executors.base import Setup
-from glassraft.worker.executors.shared_state import JobMemory
+from glassraft.worker.executors.base import ProcessSetup
+from glassraft.worker.executors.shared_state import SharedJobState
 
-SPAWN: Final = multiprocessing.get_context("spawn")
-LOOK_EVERY_S: Final = 1.0
+SPAWN_CONTEXT: Final = multiprocessing.get_context("spawn")
+LIVENESS_CHECK_INTERVAL_S: Final = 1.0
 """Seconds between checks that the child is alive, needed if one of its descendants holds the pipe open."""
-CLOSE_S: Final = 1.0
+EXIT_TIMEOUT_S: Final = 1.0
 
-_starting: Final = threading.Lock()
+_spawn_lock: Final = threading.Lock()
 
 
-class CannotStart(GlassraftError):
+class ProcessStartError(GlassraftError):
     """A child process could not be started. The cause appears on the worker's standard error."""
 
 
@@ -40,70 +40,72 @@ class ProcessDied(GlassraftError):
     """A child process exited while it was running a job."""
 
 
-def started(target: Any, *args: Any) -> tuple[BaseProcess, Connection]:
+def spawn_process(target: Any, *args: Any) -> tuple[BaseProcess, Connection]:
     """Spawn a process that calls `target(connection, *args)`, and wait until it is ready.
 
     Return the process and the parent's end of the pipe, or raise `ProcessStartError`.
     """
-    ours, theirs = SPAWN.Pipe()
+    parent_end, child_end = SPAWN_CONTEXT.Pipe()
     try:
-        process = SPAWN.Process(target=target, args=(theirs, *args))
-        with _without_this_folder(), _undisturbed():
+        process = SPAWN_CONTEXT.Process(target=target, args=(child_end, *args))
+        with _enable_safe_path(), _block_sigint():
             process.start()
     except OSError as error:
-        ours.close()
-        raise CannotStart(f"no process for jobs could be started ({error})") from error
+        parent_end.close()
+        raise ProcessStartError(f"no process for jobs could be started ({error})") from error
     finally:
-        theirs.close()
+        child_end.close()
     try:
-        ours.recv_bytes()
+        parent_end.recv_bytes()
     except (EOFError, OSError):
-        ours.close()
-        process.join(CLOSE_S)
-        raise CannotStart(f"a process for jobs ended before it was ready ({how_it_ended(process)})") from None
-    return process, ours
+        parent_end.close()
+        process.join(EXIT_TIMEOUT_S)
+        raise ProcessStartError(
+            f"a process for jobs ended before it was ready ({describe_exit(process)})"
+        ) from None
+    return process, parent_end
 
 
 @contextmanager
-def _undisturbed() -> Iterator[None]:
+def _block_sigint() -> Iterator[None]:
     """Block SIGINT while spawning, so that Ctrl-C cannot interrupt the child's imports. The child unblocks it."""
     if sys.platform == "win32":
         yield
         return
-    before = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+    previous = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
     try:
         yield
     finally:
-        signal.pthread_sigmask(signal.SIG_SETMASK, before)
+        signal.pthread_sigmask(signal.SIG_SETMASK, previous)
 
 
 @contextmanager
-def _without_this_folder() -> Iterator[None]:
+def _enable_safe_path() -> Iterator[None]:
     """Set PYTHONSAFEPATH for child processes started within the block.
 
     Otherwise a queue.py or signal.py in the working directory would shadow the standard library at startup.
     """
-    with _starting:
-        before = os.environ.get(child_main.SAFE_PATH)
-        if before is None:
-            os.environ[child_main.SAFE_PATH] = child_main.FOR_ITSELF
+    with _spawn_lock:
+        previous = os.environ.get(child_main.SAFE_PATH_VARIABLE)
+        if previous is None:
+            os.environ[child_main.SAFE_PATH_VARIABLE] = child_main.SAFE_PATH_MARKER
         try:
             yield
         finally:
-            if before is None:
-                del os.environ[child_main.SAFE_PATH]
+            if previous is None:
+                del os.environ[child_main.SAFE_PATH_VARIABLE]
 
 
-def closed(process: BaseProcess, connection: Connection) -> None:
+def stop_process(process: BaseProcess, connection: Connection) -> None:
     """Close a child's pipe, and kill the child if it does not exit in time."""
     connection.close()  # an idle child exits now
-    process.join(CLOSE_S)
+    process.join(EXIT_TIMEOUT_S)
     if process.is_alive():
-        kill(process)
-        process.join(CLOSE_S)
+        kill_process_group(process)
+        process.join(EXIT_TIMEOUT_S)
 
 
-def kill(process: BaseProcess) -> None:
+def kill_process_group(process: BaseProcess) -> None:
     """Kill a child and the processes that its tasks started, which would otherwise overlap the next attempt."""
     with suppress(OSError):
         if sys.platform != "win32" and process.pid is not None:
@@ -112,9 +114,9 @@ def kill(process: BaseProcess) -> None:
         process.kill()
 
 
-def how_it_ended(process: BaseProcess) -> str:
+def describe_exit(process: BaseProcess) -> str:
     """Describe how a process exited, such as "SIGSEGV" or "exit status 7". Return "killed" if it has not yet."""
-    process.join(CLOSE_S)
+    process.join(EXIT_TIMEOUT_S)
     code = process.exitcode
     if code is None:
         return "killed"
@@ -125,49 +127,51 @@ def how_it_ended(process: BaseProcess) -> str:
     return f"signal {-code}"
 
 
-def died(process: BaseProcess) -> ProcessDied:
+def build_process_died_error(process: BaseProcess) -> ProcessDied:
     """Build the error for a job whose process died."""
     return ProcessDied(
-        f"the process that ran it died ({how_it_ended(process)}): it crashed, was killed, or was out of memory"
+        f"the process that ran it died ({describe_exit(process)}): it crashed, was killed, or was out of memory"
     )
 
 
-class Slot:
+class ProcessSlot:
     """A child process for sync jobs, and the `ExecutionHandle` of its current job.
 
     Only one thread may run jobs, but any thread may call the handle's methods.
     """
 
-    def __init__(self, setup: Setup) -> None:
+    def __init__(self, setup: ProcessSetup) -> None:
         self._setup = setup
-        self._memory = JobMemory()
+        self._shared_state = SharedJobState()
         self._process: BaseProcess | None = None
         self._connection: Connection | None = None
-        self.worn = ""
+        self.recycle_reason = ""
         """The reason to replace the process before the next job, or "" if there is none."""
 
     def start(self) -> None:
         """Clear the previous job's state and start a process if there is none. May raise `ProcessStartError`."""
-        self._memory.clear()
+        self._shared_state.clear()
         if self._process is None:
-            self._process, self._connection = started(child_main.serve_slot, self._memory, self._setup)
+            self._process, self._connection = spawn_process(
+                child_main.serve_sync_jobs, self._shared_state, self._setup
+            )
 
-    def run(self, job: Mapping[str, Any]) -> Done:
+    def run(self, job: Mapping[str, Any]) -> AttemptOutcome:
         """Run a job and return its outcome. If the process dies, raise `ProcessDied`; the slot remains usable."""
         process, connection = self._process, self._connection
         assert process is not None, "start comes first"
         assert connection is not None
         try:
             connection.send_bytes(pickle.dumps(job, pickle.HIGHEST_PROTOCOL))
-            while not connection.poll(LOOK_EVERY_S):
+            while not connection.poll(LIVENESS_CHECK_INTERVAL_S):
                 if not process.is_alive():
                     raise EOFError
-            done: Done
-            done, self.worn = pickle.loads(connection.recv_bytes())
+            done: AttemptOutcome
+            done, self.recycle_reason = pickle.loads(connection.recv_bytes())
             return done
         except (EOFError, OSError):
-            error = died(process)
-            kill(process)  # the job's subprocesses may have survived
+            error = build_process_died_error(process)
+            kill_process_group(process)  # the job's subprocesses may have survived
             self.close()
             raise error from None
 
@@ -175,26 +179,26 @@ class Slot:
         """Stop the process. The next call to `start` creates a new one."""
         process, connection = self._process, self._connection
         self._process = self._connection = None
-        self.worn = ""
+        self.recycle_reason = ""
         if process is not None and connection is not None:
-            closed(process, connection)
+            stop_process(process, connection)
 
     # ExecutionHandle
 
-    def tell_to_stop(self) -> None:
-        self._memory.tell_to_stop()
+    def request_stop(self) -> None:
+        self._shared_state.request_stop()
 
-    def end(self) -> None:
+    def abort(self) -> None:
         """Kill the slot's process."""
         process = self._process
         if process is not None:
-            kill(process)
+            kill_process_group(process)
 
-    def force(self) -> None:
-        self.end()
+    def force_abort(self) -> None:
+        self.abort()
 
     def is_waiting(self) -> bool:
-        return self._memory.is_waiting()
+        return self._shared_state.is_waiting()
 
     def progress(self) -> Progress | None:
-        return self._memory.progress()
+        return self._shared_state.progress()

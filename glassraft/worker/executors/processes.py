@@ -4,11 +4,11 @@ import os
 import time
 from contextlib import suppress
 
-from glassraft.tasks.invocation import Done
+from glassraft.tasks.invocation import AttemptOutcome
 from glassraft.worker.attempts import Attempt
-from glassraft.worker.executors.async_process import LoopChild
-from glassraft.worker.executors.base import NOT_BEGUN, Outcomes, Setup
-from glassraft.worker.executors.process_slot import CannotStart, ProcessDied, Slot
+from glassraft.worker.executors.async_process import AsyncJobProcess
+from glassraft.worker.executors.base import ABORTED_BEFORE_START, OutcomeListener, ProcessSetup
+from glassraft.worker.executors.process_slot import ProcessDied, ProcessSlot, ProcessStartError
 from glassraft.worker.executors.thread_pool import RunnerThreads
 from glassraft.worker.main_module import check_main_guard
 from glassraft.worker.queue_protocol import LOG
@@ -17,73 +17,75 @@ from glassraft.worker.queue_protocol import LOG
 class ProcessRunner:
     """A runner with one child process per concurrent sync job, each managed by its own thread."""
 
-    def __init__(self, slots: int, setup: Setup, is_async: dict[str, bool], outcomes: Outcomes) -> None:
+    def __init__(
+        self, slots: int, setup: ProcessSetup, is_async: dict[str, bool], listener: OutcomeListener
+    ) -> None:
         self._slots = slots
         self._setup = setup
         self._is_async = is_async
-        self._outcomes = outcomes
-        self._loops = [LoopChild(setup, outcomes)]
+        self._listener = listener
+        self._async_processes = [AsyncJobProcess(setup, listener)]
         """The processes for async jobs. The last accepts new jobs, and the others exit when their jobs finish."""
-        self._crew = RunnerThreads(slots, self._serve)
+        self._threads = RunnerThreads(slots, self._run_slot_thread)
 
     def start(self) -> None:
         """Start up to one process per CPU; more start on demand. Raise `BadArgument` if the main guard is missing."""
         check_main_guard()
         if not all(self._is_async.values()):
-            self._crew.start(min(self._slots, os.cpu_count() or 1))
+            self._threads.start(min(self._slots, os.cpu_count() or 1))
 
     def run(self, attempt: Attempt) -> None:
         if self._is_async[attempt.job["task"]]:
             self._run_async(attempt)
         else:
-            self._crew.run(attempt)
+            self._threads.run(attempt)
 
     def close(self) -> None:
-        for loop in self._loops:
-            loop.close()
-        self._crew.close(1.0)
+        for process in self._async_processes:
+            process.close()
+        self._threads.close(1.0)
 
     def _run_async(self, attempt: Attempt) -> None:
-        if not self._loops[-1].run(attempt):
-            left = [loop for loop in self._loops if not loop.is_over]
-            self._loops = [*left, LoopChild(self._setup, self._outcomes)]
-            self._loops[-1].run(attempt)
+        if not self._async_processes[-1].run(attempt):
+            remaining = [process for process in self._async_processes if not process.is_retired]
+            self._async_processes = [*remaining, AsyncJobProcess(self._setup, self._listener)]
+            self._async_processes[-1].run(attempt)
 
     # Called in a slot's thread
 
-    def _serve(self) -> None:
-        slot = Slot(self._setup)
-        with suppress(CannotStart):  # the error is reported with the first job
+    def _run_slot_thread(self) -> None:
+        slot = ProcessSlot(self._setup)
+        with suppress(ProcessStartError):  # the error is reported with the first job
             slot.start()
-        while (attempt := self._crew.next()) is not None:
+        while (attempt := self._threads.next_attempt()) is not None:
             try:
                 slot.start()
-            except CannotStart as error:
-                self._crew.free()
-                self._outcomes.not_started(attempt, str(error))
+            except ProcessStartError as error:
+                self._threads.mark_idle()
+                self._listener.not_started(attempt, str(error))
             else:
-                self._run(slot, attempt)
-                if slot.worn:
-                    self._replace(slot)
+                self._run_in_slot(slot, attempt)
+                if slot.recycle_reason:
+                    self._recycle_process(slot)
         slot.close()
 
-    def _replace(self, slot: Slot) -> None:
-        LOG.info("a process for jobs is replaced: %s", slot.worn)
+    def _recycle_process(self, slot: ProcessSlot) -> None:
+        LOG.info("a process for jobs is replaced: %s", slot.recycle_reason)
         slot.close()
-        with suppress(CannotStart):
+        with suppress(ProcessStartError):
             slot.start()
 
-    def _run(self, slot: Slot, attempt: Attempt) -> None:
-        done = NOT_BEGUN
-        has_begun = attempt.begin(slot, time.monotonic())
-        if has_begun:  # from here on, an abort has a process to kill
+    def _run_in_slot(self, slot: ProcessSlot, attempt: Attempt) -> None:
+        done = ABORTED_BEFORE_START
+        has_started = attempt.start(slot, time.monotonic())
+        if has_started:  # from here on, an abort has a process to kill
             try:
                 done = slot.run(attempt.job)
             except ProcessDied as error:
-                done = Done(False, error=str(error))
-        is_new = attempt.over()
-        if has_begun and attempt.ended_because is not None:
+                done = AttemptOutcome(False, error=str(error))
+        should_report = attempt.mark_finished()
+        if has_started and attempt.abort_reason is not None:
             slot.close()  # the process was killed, possibly just after the job finished
-        self._crew.free()
-        if is_new:
-            self._outcomes.ended(attempt, done)
+        self._threads.mark_idle()
+        if should_report:
+            self._listener.ended(attempt, done)

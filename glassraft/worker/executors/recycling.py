@@ -11,9 +11,9 @@ from typing import Final
 
 from glassraft.errors import BadArgument
 
-LEAST_MEMORY: Final = 1024 * 1024
+MIN_MEMORY_LIMIT_BYTES: Final = 1024 * 1024
 """Smallest valid `max_memory`. A lower value was probably meant as KiB or MiB."""
-_OF_THIS_PROCESS: Final = Path("/proc/self/statm")
+_STATM_PATH: Final = Path("/proc/self/statm")
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,34 +28,34 @@ class RecyclePolicy:
         """Raise `BadArgument` if the limits are invalid or cannot be enforced."""
         if self.max_jobs < 0:
             raise BadArgument(f"max_jobs_per_process must be 0 (no limit) or more, not {self.max_jobs}")
-        if self.max_memory and self.max_memory < LEAST_MEMORY:
+        if self.max_memory and self.max_memory < MIN_MEMORY_LIMIT_BYTES:
             raise BadArgument(
                 f"max_memory is bytes, such as 500_000_000 or 500MiB, not {self.max_memory}: no process has so little"
             )
         if self.max_memory and sys.platform == "win32":
             raise BadArgument("max_memory cannot be kept on Windows: use max_jobs_per_process")
-        if not has_processes and self != NO_WEAR:
+        if not has_processes and self != NO_RECYCLING:
             raise BadArgument(
                 "max_jobs_per_process and max_memory replace processes for jobs, and here jobs run elsewhere: "
                 'use executor="processes", or have the whole worker restarted'
             )
 
-    def worn(self, jobs: int) -> str:
+    def recycle_reason(self, jobs: int) -> str:
         """Return the reason to replace this process after it has run `jobs` jobs, or "" if there is none."""
         if self.max_jobs and jobs >= self.max_jobs:
             return f"it ran {jobs} jobs"
-        if self.max_memory and (held := _memory()) > self.max_memory:
-            return f"it holds {held / 1024**2:.0f} MiB"
+        if self.max_memory and (resident_bytes := _resident_memory_bytes()) > self.max_memory:
+            return f"it holds {resident_bytes / 1024**2:.0f} MiB"
         return ""
 
 
-NO_WEAR: Final = RecyclePolicy()
+NO_RECYCLING: Final = RecyclePolicy()
 
 
-def _memory() -> int:
+def _resident_memory_bytes() -> int:
     """Return this process's resident memory in bytes, or its peak on systems that report only that."""
-    if _OF_THIS_PROCESS.exists():
-        return int(_OF_THIS_PROCESS.read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
+    if _STATM_PATH.exists():
+        return int(_STATM_PATH.read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE")
     import resource  # not available on Windows
 
     return resource.getrusage(resource.RUSAGE_SELF).ru_maxrss * (1 if sys.platform == "darwin" else 1024)

@@ -8,32 +8,32 @@ import multiprocessing
 from ctypes import Structure, c_byte, c_char, c_double, c_uint32
 from typing import Any, Final
 
-from glassraft.jobqueue.fields import MAX_NOTE
+from glassraft.jobqueue.fields import MAX_PROGRESS_NOTE_LENGTH
 from glassraft.tasks.job import Progress
 
-_NOTE_BYTES: Final = 4 * MAX_NOTE
+_MAX_NOTE_BYTES: Final = 4 * MAX_PROGRESS_NOTE_LENGTH
 _NO_FRACTION: Final = -1.0
-_TRIES: Final = 5
+_MAX_READ_ATTEMPTS: Final = 5
 
 
-class _Shared(Structure):
+class _JobStateStruct(Structure):
     _fields_ = (
-        ("is_to_stop", c_byte),
+        ("should_stop", c_byte),
         ("is_waiting", c_byte),
         ("written", c_uint32),
         ("fraction", c_double),
-        ("note", c_char * (_NOTE_BYTES + 1)),
+        ("note", c_char * (_MAX_NOTE_BYTES + 1)),
     )
 
 
-class JobMemory:
+class SharedJobState:
     """The state of one job, shared between the worker and the child process that runs it.
 
-    The worker calls `clear`, `request_stop`, `is_waiting` and `progress`. The child uses it as a `Channel`.
+    The worker calls `clear`, `request_stop`, `is_waiting` and `progress`. The child uses it as a `WorkerChannel`.
     """
 
     def __init__(self) -> None:
-        self._shared: Any = multiprocessing.get_context("spawn").RawValue(_Shared)
+        self._shared: Any = multiprocessing.get_context("spawn").RawValue(_JobStateStruct)
 
     @property
     def queue(self) -> None:
@@ -42,12 +42,12 @@ class JobMemory:
 
     def clear(self) -> None:
         """Reset the state for the next job. Call this only while no job is running."""
-        self._shared.is_to_stop = 0
+        self._shared.should_stop = 0
         self._shared.is_waiting = 0
         self._shared.written = 0
 
-    def tell_to_stop(self) -> None:
-        self._shared.is_to_stop = 1
+    def request_stop(self) -> None:
+        self._shared.should_stop = 1
 
     def is_waiting(self) -> bool:
         return bool(self._shared.is_waiting)
@@ -55,26 +55,26 @@ class JobMemory:
     def progress(self) -> Progress | None:
         """Return the job's latest progress, or None if there is none or every read overlapped a write."""
         shared = self._shared
-        for _ in range(_TRIES):
-            before = shared.written
+        for _ in range(_MAX_READ_ATTEMPTS):
+            sequence = shared.written
             fraction, note = shared.fraction, shared.note
-            if before == shared.written and before % 2 == 0:
+            if sequence == shared.written and sequence % 2 == 0:
                 break
         else:
             return None
-        if not before:
+        if not sequence:
             return None
         return Progress(None if fraction == _NO_FRACTION else fraction, note.decode("utf-8", "replace"))
 
-    def is_told_to_stop(self) -> bool:
-        return bool(self._shared.is_to_stop)
+    def is_stop_requested(self) -> bool:
+        return bool(self._shared.should_stop)
 
-    def wait(self, is_waiting: bool) -> None:
+    def set_waiting(self, is_waiting: bool) -> None:
         self._shared.is_waiting = is_waiting
 
-    def tell(self, progress: Progress) -> None:
+    def report_progress(self, progress: Progress) -> None:
         shared = self._shared
         shared.written += 1
         shared.fraction = _NO_FRACTION if progress.fraction is None else progress.fraction
-        shared.note = progress.note.replace("\0", " ").encode("utf-8", "replace")[:_NOTE_BYTES]
+        shared.note = progress.note.replace("\0", " ").encode("utf-8", "replace")[:_MAX_NOTE_BYTES]
         shared.written += 1

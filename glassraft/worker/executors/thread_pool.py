@@ -11,7 +11,7 @@ from typing import Final
 
 from glassraft.worker.attempts import Attempt
 
-SURPLUS_S: Final = 10.0
+SURPLUS_IDLE_TIMEOUT_S: Final = 10.0
 """Idle seconds before a surplus thread exits. Starting a new process takes longer than most jobs."""
 
 
@@ -20,56 +20,56 @@ class RunnerThreads:
 
     def __init__(self, slots: int, serve: Callable[[], None]) -> None:
         self._slots = slots
-        self._serve = serve
-        self._waiting: SimpleQueue[Attempt | None] = SimpleQueue()
+        self._thread_target = serve
+        self._pending: SimpleQueue[Attempt | None] = SimpleQueue()
         self._lock = threading.Lock()
         self._threads: list[threading.Thread] = []
-        self._serving = 0
-        self._running = 0
+        self._thread_count = 0
+        self._job_count = 0
 
     def start(self, count: int) -> None:
         """Start `count` threads in advance."""
         with self._lock:
             for _ in range(count):
-                self._add()
+                self._add_thread()
 
     def run(self, attempt: Attempt) -> None:
         """Enqueue an attempt for the next idle thread, adding a thread if all are busy. Does not block."""
         with self._lock:
-            self._running += 1
-            if self._running > self._serving:
-                self._add()
-        self._waiting.put(attempt)
+            self._job_count += 1
+            if self._job_count > self._thread_count:
+                self._add_thread()
+        self._pending.put(attempt)
 
-    def next(self) -> Attempt | None:
+    def next_attempt(self) -> Attempt | None:
         """Wait for the next attempt to run. Return None if the calling thread should exit."""
         while True:
-            is_surplus = self._serving > self._slots
+            is_surplus = self._thread_count > self._slots
             try:
-                return self._waiting.get(timeout=SURPLUS_S if is_surplus else None)
+                return self._pending.get(timeout=SURPLUS_IDLE_TIMEOUT_S if is_surplus else None)
             except Empty:
                 with self._lock:
-                    if self._serving > max(self._slots, self._running):
-                        self._serving -= 1
+                    if self._thread_count > max(self._slots, self._job_count):
+                        self._thread_count -= 1
                         return None
 
-    def free(self) -> None:
+    def mark_idle(self) -> None:
         """Record that the calling thread has finished its job."""
         with self._lock:
-            self._running -= 1
+            self._job_count -= 1
 
     def close(self, join_s: float = 0.0) -> None:
         """Ask all threads to exit, and wait up to `join_s` seconds for each."""
         with self._lock:
             threads = tuple(self._threads)
         for _ in threads:
-            self._waiting.put(None)
+            self._pending.put(None)
         for thread in threads:
             thread.join(join_s)
 
-    def _add(self) -> None:
-        self._serving += 1
+    def _add_thread(self) -> None:
+        self._thread_count += 1
         # Daemon threads, unlike those of `concurrent.futures`, do not delay interpreter exit.
-        thread = threading.Thread(target=self._serve, name=f"slot-{self._serving}", daemon=True)
+        thread = threading.Thread(target=self._thread_target, name=f"slot-{self._thread_count}", daemon=True)
         self._threads = [*(each for each in self._threads if each.is_alive()), thread]
         thread.start()

@@ -10,10 +10,15 @@ import time
 from typing import TYPE_CHECKING
 
 from glassraft.tasks import invocation
-from glassraft.tasks.invocation import Done
+from glassraft.tasks.invocation import AttemptOutcome
 from glassraft.worker.attempts import Attempt
-from glassraft.worker.executors.base import NOT_BEGUN, InProcessHandle, Outcomes, Setup
-from glassraft.worker.executors.event_loop import AsyncRuns
+from glassraft.worker.executors.base import (
+    ABORTED_BEFORE_START,
+    InProcessHandle,
+    OutcomeListener,
+    ProcessSetup,
+)
+from glassraft.worker.executors.event_loop import EventLoopThread
 from glassraft.worker.executors.thread_pool import RunnerThreads
 
 if TYPE_CHECKING:
@@ -26,62 +31,62 @@ class ThreadRunner:
     def __init__(
         self,
         slots: int,
-        setup: Setup,
+        setup: ProcessSetup,
         is_async: dict[str, bool],
-        outcomes: Outcomes,
+        listener: OutcomeListener,
         queue: "JobQueue | None" = None,
     ) -> None:
         self._queue = queue
         self._setup = setup
         self._is_async = is_async
-        self._outcomes = outcomes
-        self._crew = RunnerThreads(slots, self._serve)
+        self._listener = listener
+        self._threads = RunnerThreads(slots, self._run_slot_thread)
         self._lock = threading.Lock()
-        self._loop: AsyncRuns | None = None
-        self._in_loop: dict[int, Attempt] = {}
-        self._last = 0
+        self._loop: EventLoopThread | None = None
+        self._async_attempts: dict[int, Attempt] = {}
+        self._last_run_id = 0
 
     def start(self) -> None:
         if self._setup.initializer is not None:
             self._setup.initializer()
         if any(self._is_async.values()):
-            self._loop = AsyncRuns(self._setup.hooks, self._async_ended)
+            self._loop = EventLoopThread(self._setup.hooks, self._on_async_finished)
 
     def run(self, attempt: Attempt) -> None:
         if self._is_async[attempt.job["task"]]:
             self._run_async(attempt)
         else:
-            self._crew.run(attempt)
+            self._threads.run(attempt)
 
     def close(self) -> None:
-        self._crew.close()
+        self._threads.close()
         if self._loop is not None:
             self._loop.close()
 
-    def _serve(self) -> None:
-        while (attempt := self._crew.next()) is not None:
-            here = InProcessHandle(self._queue)
-            done = NOT_BEGUN
-            if attempt.begin(here, time.monotonic()):
-                done = invocation.call(attempt.job, here, self._setup.hooks)
-            self._crew.free()
-            if attempt.over():
-                self._outcomes.ended(attempt, done)
+    def _run_slot_thread(self) -> None:
+        while (attempt := self._threads.next_attempt()) is not None:
+            handle = InProcessHandle(self._queue)
+            done = ABORTED_BEFORE_START
+            if attempt.start(handle, time.monotonic()):
+                done = invocation.run_task(attempt.job, handle, self._setup.hooks)
+            self._threads.mark_idle()
+            if attempt.mark_finished():
+                self._listener.ended(attempt, done)
 
     def _run_async(self, attempt: Attempt) -> None:
         loop = self._loop
         assert loop is not None, "start comes first"
         with self._lock:
-            self._last += 1
-            n = self._last
-            self._in_loop[n] = attempt
-        here = InProcessHandle(self._queue, lambda: loop.cancel(n))
-        loop.run(n, attempt.job, here)
-        if not attempt.begin(here, time.monotonic()):
-            loop.cancel(n)
+            self._last_run_id += 1
+            run_id = self._last_run_id
+            self._async_attempts[run_id] = attempt
+        handle = InProcessHandle(self._queue, lambda: loop.cancel(run_id))
+        loop.run(run_id, attempt.job, handle)
+        if not attempt.start(handle, time.monotonic()):
+            loop.cancel(run_id)
 
-    def _async_ended(self, n: int, done: Done) -> None:
+    def _on_async_finished(self, run_id: int, done: AttemptOutcome) -> None:
         with self._lock:
-            attempt = self._in_loop.pop(n)
-        if attempt.over():
-            self._outcomes.ended(attempt, done)
+            attempt = self._async_attempts.pop(run_id)
+        if attempt.mark_finished():
+            self._listener.ended(attempt, done)

@@ -4,13 +4,13 @@ from collections.abc import Sequence
 from random import Random
 
 from glassraft.evaluation.power_loss.disk_model import (
-    ABOVE,
-    FIRST_FILES,
-    NAMES,
-    Appear,
+    INITIAL_FILE_NUMBER,
+    NODE_DIRECTORY,
+    PARENT_DIRECTORY,
     Change,
+    CreateDirectory,
+    CreateFile,
     Disk,
-    Link,
     Remove,
     Rename,
     Resize,
@@ -18,7 +18,7 @@ from glassraft.evaluation.power_loss.disk_model import (
     Write,
 )
 
-OLD = FIRST_FILES
+OLD = INITIAL_FILE_NUMBER
 TRIES = 300
 
 
@@ -29,8 +29,8 @@ def ways(files: dict[str, bytes], *steps: Change | Sync) -> set[tuple[tuple[str,
         if isinstance(step, Sync):
             disk.sync(step)
         else:
-            disk.change(moment, step)
-    return {tuple(disk.left(Random(seed)).items()) for seed in range(TRIES)}
+            disk.apply_change(moment, step)
+    return {tuple(disk.sample_after_power_loss(Random(seed)).items()) for seed in range(TRIES)}
 
 
 def contents(files: dict[str, bytes], *steps: Change | Sync) -> set[bytes]:
@@ -44,13 +44,13 @@ def sectors(text: str) -> bytes:
 
 
 def test_what_was_synced_is_there_and_the_rest_may_be() -> None:
-    written = Write(OLD, 0, b"new"), Sync(OLD, since=1), Write(OLD, 3, b"er")
+    written = Write(OLD, 0, b"new"), Sync(OLD, started_at=1), Write(OLD, 3, b"er")
     assert contents({"a": b"old"}, *written) == {b"new", b"newer"}
 
 
 def test_what_was_written_after_a_sync_began_is_not_synced_by_it() -> None:
     written = Write(OLD, 0, b"1"), Write(OLD, 1, b"2")
-    assert contents({"a": b"--"}, *written, Sync(OLD, since=1)) == {b"1-", b"12"}
+    assert contents({"a": b"--"}, *written, Sync(OLD, started_at=1)) == {b"1-", b"12"}
 
 
 def test_sectors_reach_the_disk_in_any_order() -> None:
@@ -80,9 +80,9 @@ def names(files: Sequence[str], *steps: Change | Sync) -> set[str]:
 
 
 def test_a_new_file_may_have_no_name_though_its_content_is_synced() -> None:
-    made = Link("new", 1), Write(1, 0, b"x"), Sync(1, since=2)
+    made = CreateFile("new", 1), Write(1, 0, b"x"), Sync(1, started_at=2)
     assert ways({}, *made) == {(), (("new", b"x"),)}
-    assert ways({}, *made, Sync(NAMES, since=3)) == {(("new", b"x"),)}
+    assert ways({}, *made, Sync(NODE_DIRECTORY, started_at=3)) == {(("new", b"x"),)}
 
 
 def test_a_file_has_its_old_name_or_its_new_one() -> None:
@@ -94,20 +94,22 @@ def test_names_reach_the_disk_in_any_order() -> None:
 
 
 def test_a_new_folder_may_be_gone_with_all_that_is_in_it() -> None:
-    made = Appear(), Link("new", 1), Sync(NAMES, since=2)
+    made = CreateDirectory(), CreateFile("new", 1), Sync(NODE_DIRECTORY, started_at=2)
     assert ways({}, *made) == {(), (("new", b""),)}
-    assert ways({}, *made, Sync(ABOVE, since=3)) == {(("new", b""),)}
+    assert ways({}, *made, Sync(PARENT_DIRECTORY, started_at=3)) == {(("new", b""),)}
 
 
 def test_the_next_process_sees_what_may_still_be_lost() -> None:
     disk = Disk({"a": b"old"})
-    disk.change(5, Write(OLD, 0, b"new"))
-    disk.change(6, Rename("a", "b", OLD))
+    disk.apply_change(5, Write(OLD, 0, b"new"))
+    disk.apply_change(6, Rename("a", "b", OLD))
     copy = disk.copy()
-    assert copy.seen() == {"b": b"new"}
-    assert {tuple(copy.left(Random(seed)).items()) for seed in range(TRIES)} == {
+    assert copy.visible_files() == {"b": b"new"}
+    assert {tuple(copy.sample_after_power_loss(Random(seed)).items()) for seed in range(TRIES)} == {
         ((name, content),) for name in ("a", "b") for content in (b"old", b"new")
     }
-    copy.sync(Sync(OLD, since=0))
-    copy.sync(Sync(NAMES, since=0))
-    assert {tuple(copy.left(Random(seed)).items()) for seed in range(TRIES)} == {(("b", b"new"),)}
+    copy.sync(Sync(OLD, started_at=0))
+    copy.sync(Sync(NODE_DIRECTORY, started_at=0))
+    assert {tuple(copy.sample_after_power_loss(Random(seed)).items()) for seed in range(TRIES)} == {
+        (("b", b"new"),)
+    }

@@ -11,7 +11,7 @@ import pytest
 
 from glassraft.evaluation.__main__ import main
 from glassraft.evaluation.power_loss import durability_checks, trials
-from glassraft.evaluation.power_loss.disk_model import NAMES, Link, Sync
+from glassraft.evaluation.power_loss.disk_model import NODE_DIRECTORY, CreateFile, Sync
 from glassraft.evaluation.power_loss.strace import Recording
 from glassraft.evaluation.power_loss.trials import Recordings
 from glassraft.simulation.world import sqlite_disks
@@ -30,12 +30,12 @@ pytestmark = pytest.mark.skipif(not may_trace(), reason="needs strace, and the r
 @pytest.fixture(scope="module")
 def folder() -> Iterator[Path]:
     """In memory, where there is such a place."""
-    made = sqlite_disks.run_folder()
+    made = sqlite_disks.create_run_directory()
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(raft_store, "CHECKPOINT_PAGES", durability_checks.CHECKPOINT_PAGES)
         patch.setattr(queue_store, "CHECKPOINT_PAGES", durability_checks.CHECKPOINT_PAGES)
         yield made
-    sqlite_disks.remove(made)
+    sqlite_disks.remove_run_directory(made)
 
 
 @pytest.fixture(scope="module")
@@ -45,19 +45,23 @@ def cluster(folder: Path) -> Recordings:
 
 
 def test_nodes_go_on_as_promised_wherever_the_power_fails(cluster: Recordings, folder: Path) -> None:
-    tried = list(trials.try_out(cluster, folder / "left", Random(1), 0.04))
+    tried = list(trials.run_trials(cluster, folder / "left", Random(1), 0.04))
     assert len(tried) > 100
-    assert [str(trial) for trial in tried if trial.broke] == []
+    assert [str(trial) for trial in tried if trial.violation] == []
 
 
 def without_syncs(recording: Recording, ending: str) -> Recording:
     """As if the files whose first name ends so were never synced; "": the folder's names."""
     lost = {
-        step.what.file
+        step.operation.file
         for step in recording.steps
-        if isinstance(step.what, Link) and ending and step.what.name.endswith(ending)
-    } or {NAMES}
-    steps = [step for step in recording.steps if not (isinstance(step.what, Sync) and step.what.file in lost)]
+        if isinstance(step.operation, CreateFile) and ending and step.operation.name.endswith(ending)
+    } or {NODE_DIRECTORY}
+    steps = [
+        step
+        for step in recording.steps
+        if not (isinstance(step.operation, Sync) and step.operation.file in lost)
+    ]
     return replace(recording, steps=steps)
 
 
@@ -72,8 +76,8 @@ def without_syncs(recording: Recording, ending: str) -> Recording:
 )
 def test_a_missing_sync_is_noticed(cluster: Recordings, folder: Path, ending: str, seen: str) -> None:
     broken = {name: without_syncs(recording, ending) for name, recording in cluster.items()}
-    tried = trials.try_out(broken, folder / "left", Random(1), 0.2)
-    assert any(seen in trial.broke for trial in tried)
+    tried = trials.run_trials(broken, folder / "left", Random(1), 0.2)
+    assert any(seen in trial.violation for trial in tried)
 
 
 @pytest.mark.lengthy
@@ -81,21 +85,23 @@ def test_what_a_node_finds_after_a_kill_is_there_after_a_power_failure(
     cluster: Recordings, folder: Path
 ) -> None:
     """A killed process may have written what it had not synced, and the next one goes by it."""
-    lives = trials.record_lives(folder / "lives", cluster, Random(1))
+    lives = trials.record_restarts(folder / "lives", cluster, Random(1))
     again = {name: life for name, life in lives.items() if name.startswith("starts again")}
     assert len(again) > 2
     for name, life in again.items():
-        tried = trials.try_out({name: life}, folder / "left", Random(1), 2.0)
-        assert [str(trial) for trial in tried if trial.broke] == []
+        tried = trials.run_trials({name: life}, folder / "left", Random(1), 2.0)
+        assert [str(trial) for trial in tried if trial.violation] == []
 
 
 @pytest.mark.lengthy
 def test_jobs_that_a_real_node_acknowledged_are_there_and_a_missing_sync_loses_them(folder: Path) -> None:
     node = trials.record_node(folder / "node")
-    assert not [str(trial) for trial in trials.try_out(node, folder / "left", Random(1), 0.5) if trial.broke]
+    assert not [
+        str(trial) for trial in trials.run_trials(node, folder / "left", Random(1), 0.5) if trial.violation
+    ]
     broken = {"n1": without_syncs(node["n1"], "raft.db-wal")}
-    tried = trials.try_out(broken, folder / "left", Random(1))
-    assert any("acknowledged jobs are lost" in trial.broke for trial in tried)
+    tried = trials.run_trials(broken, folder / "left", Random(1))
+    assert any("acknowledged jobs are lost" in trial.violation for trial in tried)
 
 
 @pytest.mark.lengthy

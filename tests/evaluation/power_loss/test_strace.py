@@ -6,21 +6,21 @@ from pathlib import Path
 import pytest
 
 from glassraft.evaluation.power_loss.disk_model import (
-    ABOVE,
-    FIRST_FILES,
-    NAMES,
-    Appear,
+    INITIAL_FILE_NUMBER,
+    NODE_DIRECTORY,
+    PARENT_DIRECTORY,
+    CreateDirectory,
+    CreateFile,
     Disk,
-    Link,
     Remove,
     Rename,
     Resize,
     Sync,
     Write,
 )
-from glassraft.evaluation.power_loss.strace import NotRecorded, Said, read, record
+from glassraft.evaluation.power_loss.strace import Guarantee, RecordingError, parse_trace, record_process
 
-OLD = FIRST_FILES
+OLD = INITIAL_FILE_NUMBER
 
 
 def quoted(text: str) -> str:
@@ -30,9 +30,9 @@ def quoted(text: str) -> str:
 
 def steps(*lines: str) -> list[object]:
     """What these lines say of the folder /run/n1, in which there is a file `old`."""
-    found = read(lines, Path("/run"), {"n1": Disk({"old": b"as it was"})})
+    found = parse_trace(lines, Path("/run"), {"n1": Disk({"old": b"as it was"})})
     assert set(found) == {"n1"}
-    return [step.what for step in found["n1"].steps]
+    return [step.operation for step in found["n1"].steps]
 
 
 def opened(name: str, descriptor: int, flags: str = "O_RDWR|O_CREAT") -> str:
@@ -51,7 +51,7 @@ def test_writes_go_to_the_file_that_the_descriptor_is_of() -> None:
         "7 close(3)                        = 0",
         f"7 write(3, {quoted('elsewhere')}, 9) = 9",
     ) == [
-        Link("new", 1),
+        CreateFile("new", 1),
         Write(1, 10, b"abc"),
         Write(1, 0, b"de"),
         Write(1, 2, b"f"),
@@ -79,7 +79,7 @@ def test_a_sync_counts_from_when_it_began() -> None:
         "7 <... fdatasync resumed>)        = 0",
         f"7 openat(AT_FDCWD, {quoted('/run/n1')}, O_RDONLY) = 4",
         "7 fsync(4)                        = 0",
-    ) == [Write(OLD, 0, b"x"), Sync(OLD, since=1), Sync(NAMES, since=5)]
+    ) == [Write(OLD, 0, b"x"), Sync(OLD, started_at=1), Sync(NODE_DIRECTORY, started_at=5)]
 
 
 def test_a_descriptor_is_free_once_its_closing_began() -> None:
@@ -89,7 +89,7 @@ def test_a_descriptor_is_free_once_its_closing_began() -> None:
         opened("new", 3).replace("7 ", "8 ", 1),
         "7 <... close resumed>)            = 0",
         f"8 write(3, {quoted('x')}, 1)      = 1",
-    ) == [Link("new", 1), Write(1, 0, b"x")]
+    ) == [CreateFile("new", 1), Write(1, 0, b"x")]
 
 
 def test_what_the_program_says_stands_where_it_said_it() -> None:
@@ -97,13 +97,13 @@ def test_what_the_program_says_stands_where_it_said_it() -> None:
     assert steps(
         opened("../n1.said", 3), opened("old", 4), f"7 write(3, {line}, 8) = 8", "7 fsync(4) = 0"
     ) == [
-        Said({"a": 1}),
-        Sync(OLD, since=3),
+        Guarantee({"a": 1}),
+        Sync(OLD, started_at=3),
     ]
 
 
 def test_a_folder_is_durable_once_the_one_above_is_synced() -> None:
-    found = read(
+    found = parse_trace(
         [
             f"7 mkdir({quoted('/run/n2')}, 0777)  = 0",
             f"7 openat(AT_FDCWD, {quoted('/run')}, O_RDONLY) = 4",
@@ -111,15 +111,18 @@ def test_a_folder_is_durable_once_the_one_above_is_synced() -> None:
         ],
         Path("/run"),
     )
-    assert [step.what for step in found["n2"].steps] == [Appear(), Sync(ABOVE, since=2)]
+    assert [step.operation for step in found["n2"].steps] == [
+        CreateDirectory(),
+        Sync(PARENT_DIRECTORY, started_at=2),
+    ]
 
 
 def test_a_call_that_is_not_understood_is_refused() -> None:
-    with pytest.raises(NotRecorded, match="by writev"):
+    with pytest.raises(RecordingError, match="by writev"):
         steps(opened("old", 3), "7 writev(3, [], 0) = 0")
 
 
 def test_a_system_without_strace_is_told_so(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> None:
     monkeypatch.setenv("PATH", "")
-    with pytest.raises(NotRecorded, match="needs strace"):
-        record([], tmp_path / "new")
+    with pytest.raises(RecordingError, match="needs strace"):
+        record_process([], tmp_path / "new")

@@ -15,25 +15,25 @@ from glassraft.jobqueue import fields, ids
 from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.commands import commands, job_options
 
-JOB = ids.to_text(ids.number(5, 0))
+JOB = ids.to_text(ids.make_id(5, 0))
 SESSION = "ab" * 16
 
 
 def test_the_head_of_a_command_is_read_without_parsing_it() -> None:
     arguments = commands.check_submit([{"task": "primes"}])
-    text = commands.envelope("Submit", arguments, 1_700_000_000_123, SESSION, 7, 3)
-    assert commands.op_of(text) == "Submit"
-    assert commands.stamp_of(text) == 1_700_000_000_123
+    text = commands.encode_command("Submit", arguments, 1_700_000_000_123, SESSION, 7, 3)
+    assert commands.parse_operation(text) == "Submit"
+    assert commands.parse_timestamp_ms(text) == 1_700_000_000_123
     parsed = json.loads(text)
     assert list(parsed) == ["op", "t", "v", "s", "n", "low", "a"]
     assert (parsed["s"], parsed["n"], parsed["low"]) == (SESSION, 7, 3)
 
 
 def test_the_entry_that_begins_a_term_has_a_stamp_too() -> None:
-    assert commands.op_of(commands.opening(17)) == "Noop"
-    assert commands.stamp_of(commands.opening(17)) == 17
-    assert commands.op_of("") == ""
-    assert commands.stamp_of("") == 0
+    assert commands.parse_operation(commands.encode_noop(17)) == "Noop"
+    assert commands.parse_timestamp_ms(commands.encode_noop(17)) == 17
+    assert commands.parse_operation("") == ""
+    assert commands.parse_timestamp_ms("") == 0
 
 
 def test_a_job_is_put_into_the_command_with_its_defaults_left_out() -> None:
@@ -208,10 +208,10 @@ def test_long_texts_are_cut() -> None:
 
 @given(st.text(st.characters(), max_size=50), st.integers(1, 40))
 def test_a_cut_text_is_part_of_the_text_and_fits(text: str, limit: int) -> None:
-    clean = fields.storable(text)
-    assert clean.startswith(fields.cut_end(text, limit))
-    assert clean.endswith(fields.cut_start(text, limit))
-    for cut in (fields.cut_end(text, limit), fields.cut_start(text, limit)):
+    clean = fields.replace_surrogates(text)
+    assert clean.startswith(fields.truncate_end(text, limit))
+    assert clean.endswith(fields.truncate_start(text, limit))
+    for cut in (fields.truncate_end(text, limit), fields.truncate_start(text, limit)):
         assert len(cut.encode()) <= limit
 
 

@@ -8,7 +8,7 @@ import pytest
 from hypothesis import example, given, settings
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.commands.cron import Cron, check_cron, instant, parse_cron
+from glassraft.jobqueue.commands.cron import Cron, check_cron, local_to_utc, parse_cron
 
 BERLIN = ZoneInfo("Europe/Berlin")
 MINUTE_MS = 60_000
@@ -145,7 +145,7 @@ def model(cron: Cron, start: datetime, zone: ZoneInfo, minutes: int) -> list[dat
             if means(cron, wall):
                 found.append(at)
             continue
-        walls = [wall] if cron.steps or not here.fold else []
+        walls = [wall] if cron.has_hour_step or not here.fold else []
         skipped = before + timedelta(minutes=1)
         while skipped < wall:
             walls.append(skipped)
@@ -158,7 +158,7 @@ def model(cron: Cron, start: datetime, zone: ZoneInfo, minutes: int) -> list[dat
 def means(cron: Cron, wall: datetime) -> bool:
     by_date = wall.day in cron.days
     by_weekday = wall.isoweekday() % 7 in cron.weekdays
-    day = by_date or by_weekday if cron.either else by_date and by_weekday
+    day = by_date or by_weekday if cron.matches_either_day_field else by_date and by_weekday
     return day and wall.minute in cron.minutes and wall.hour in cron.hours and wall.month in cron.months
 
 
@@ -214,7 +214,7 @@ def test_every_minute_is_as_the_model_has_it(line: str, zone: str, start: dateti
 def test_later_on_the_clock_is_never_earlier(wall: datetime, later: timedelta, zone: str) -> None:
     wall, tz = wall.replace(second=0, microsecond=0), ZoneInfo(zone)
     then = (wall + later).replace(second=0, microsecond=0)
-    assert instant(wall, tz) <= instant(then, tz)
+    assert local_to_utc(wall, tz) <= local_to_utc(then, tz)
 
 
 @pytest.mark.parametrize(
@@ -265,7 +265,7 @@ def test_a_step_as_long_as_its_field_is_its_first_number() -> None:
 
 def test_a_day_that_comes_seldom_is_found() -> None:
     cron = parse_cron("0 0 29 2 */7")  # both a star and a step: a Sunday, 29 February
-    assert not cron.either
+    assert not cron.matches_either_day_field
     start = ms(datetime(2032, 3, 1, tzinfo=UTC))
     found = cron.next_after(start, UTC)
     assert found == ms(datetime(2060, 2, 29, tzinfo=UTC))

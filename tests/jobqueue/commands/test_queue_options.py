@@ -7,12 +7,12 @@ from typing import Any
 import pytest
 
 from glassraft.errors import BadArgument
-from glassraft.jobqueue.commands.queue_options import in_drawn_order
+from glassraft.jobqueue.commands.queue_options import weighted_shuffle
 
 
 def test_a_queue_is_first_as_often_as_its_weight_says() -> None:
     draw = random.Random(7).random
-    orders = [in_drawn_order({"a": 3, "b": 1, "c": 4}, draw) for _ in range(20_000)]
+    orders = [weighted_shuffle({"a": 3, "b": 1, "c": 4}, draw) for _ in range(20_000)]
     assert all(sorted(order) == ["a", "b", "c"] for order in orders)
     first = Counter(order[0] for order in orders)
     assert [round(first[name] / 2_500) for name in "abc"] == [3, 1, 4]
@@ -23,4 +23,4 @@ def test_a_queue_is_first_as_often_as_its_weight_says() -> None:
 @pytest.mark.parametrize("wrong", [{"a": 0}, {"a": 1.5}, {"a": True}, {"": 1}, {"a": 10**7}])
 def test_wrong_weights_are_refused(wrong: Any) -> None:
     with pytest.raises(BadArgument):
-        in_drawn_order(wrong, random.random)
+        weighted_shuffle(wrong, random.random)

@@ -3,8 +3,8 @@
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.machine import Outcome
 from glassraft.jobqueue.states import READY
-from glassraft.simulation.queue_model.limits import TOKEN, Bucket
-from glassraft.simulation.queue_model.model import QueueModel, is_answered
+from glassraft.simulation.queue_model.limits import UNITS_PER_TOKEN, TokenBucket
+from glassraft.simulation.queue_model.model import QueueModel, outcome_matches
 from tests.support.queue_driver import QueueDriver
 
 
@@ -18,10 +18,10 @@ class ModelDriver(QueueDriver):
     def apply(self, kind: str, command: str) -> Outcome:
         outcome = super().apply(kind, command)
         jobs = self.model.jobs
-        answer = outcome.answer or {}
+        answer = outcome.response or {}
         taken = [jobs[ids.from_text(each[0])] for each in answer.get("jobs", ()) if '"op":"Take"' in command]
         expected = self.model.apply(self.machine.applied_index, 1, kind, command, taken)
-        assert is_answered(outcome, expected), (command, outcome.refusal or outcome.answer, expected)
+        assert outcome_matches(outcome, expected), (command, outcome.rejection or outcome.response, expected)
         if kind == "command":
             self.settled_ms = self.model.now_ms
         return outcome
@@ -29,19 +29,21 @@ class ModelDriver(QueueDriver):
     def next_due_ms(self) -> int | None:
         """When something comes due, or a rate allows the next start, as the model has it."""
         model, limits = self.model, self.model.limits
-        times = [at_ms for at_ms, _, _ in model.due()]
+        times = [at_ms for at_ms, _, _ in model.all_timers()]
         times += [_token_comes_ms(rate, model.now_ms) for rate in limits.rates.values()]
         ready = {(job.queue, job.partition) for job in model.jobs.values() if job.state == READY}
         for where in ready:
-            bucket = limits.bucket(where, self.settled_ms)
-            if bucket is not None and not limits.is_full(where, model.running(where[0])[where[1]]):
+            bucket = limits.partition_bucket(where, self.settled_ms)
+            if bucket is not None and not limits.is_partition_full(
+                where, model.count_running(where[0])[where[1]]
+            ):
                 times.append(_token_comes_ms(bucket, self.settled_ms))
         return min((at_ms for at_ms in times if at_ms), default=None)
 
 
-def _token_comes_ms(bucket: Bucket, now_ms: int) -> int:
+def _token_comes_ms(bucket: TokenBucket, now_ms: int) -> int:
     """0 where one is there."""
     at_ms = now_ms
-    while bucket.holds(at_ms) < TOKEN:
+    while bucket.level_at(at_ms) < UNITS_PER_TOKEN:
         at_ms += 1
     return at_ms if at_ms > now_ms else 0

@@ -184,7 +184,7 @@ def test_under_a_session_a_retry_is_done_once(queue: QueueDriver) -> None:
     arguments = commands.check_retry([job])
     first = queue.command("Retry", arguments, SESSION, 1, 1)
     queue.fail(*queue.take_one(), retry=False)
-    assert queue.command("Retry", arguments, SESSION, 1, 1).answer == first.answer
+    assert queue.command("Retry", arguments, SESSION, 1, 1).response == first.response
     assert queue.state(job) == "dead"
 
 

@@ -26,13 +26,13 @@ def close_batch(queue: QueueDriver, name: str = "b") -> dict[str, int]:
 
 
 def counts(queue: QueueDriver, name: str = "b") -> dict[str, int]:
-    found = queue.reader.batch(name)
+    found = queue.reader.get_batch(name)
     assert found is not None
     return {state: n for state, n in found["counts"].items() if n}
 
 
 def refused(queue: QueueDriver, op: str, arguments: str) -> Rejection:
-    refusal = queue.command(op, arguments).refusal
+    refusal = queue.command(op, arguments).rejection
     assert refusal is not None
     return refusal
 
@@ -243,17 +243,17 @@ def test_a_batch_is_forgotten_a_week_after_it_is_over_once_its_jobs_are_gone(que
     close_batch(queue)
     run(queue)
     queue.tick(8 * DAY_MS)
-    assert queue.reader.batch("b") is not None
+    assert queue.reader.get_batch("b") is not None
     queue.purge(job)
     queue.resolve()
-    assert queue.reader.batch("b") is None
+    assert queue.reader.get_batch("b") is None
     open_batch(queue)
     close_batch(queue)
     queue.tick(7 * DAY_MS - 1)
     queue.resolve()
-    assert queue.reader.batch("b") is not None
+    assert queue.reader.get_batch("b") is not None
     queue.tick(1)
-    assert queue.reader.batch("b") is None
+    assert queue.reader.get_batch("b") is None
     assert queue.connection.execute("SELECT count(*) FROM due").fetchone() == (0,)
 
 
@@ -263,10 +263,10 @@ def test_a_batch_is_kept_while_an_unfinished_job_comes_after_it(queue: QueueDriv
     total = queue.submit(after=[batch], delay_ms=30 * DAY_MS)
     queue.tick(8 * DAY_MS)
     queue.resolve()
-    assert queue.reader.batch("b") is not None
+    assert queue.reader.get_batch("b") is not None
     queue.cancel(total)
     queue.resolve()
-    assert queue.reader.batch("b") is None
+    assert queue.reader.get_batch("b") is None
 
 
 def test_a_schedule_fires_into_an_open_batch_and_is_refused_by_a_closed_one(queue: QueueDriver) -> None:
@@ -326,7 +326,7 @@ def test_the_counts_equal_a_scan_whatever_happens(steps: list[tuple[str, Any]]) 
                 delay = {"delay_ms": 1_000} if len(jobs) % 3 else {}
                 item = {"task": "t", "batch": what, **delay}
                 outcome = queue.command("Submit", commands.check_submit([item]))
-                jobs += outcome.answer["jobs"] if outcome.answer else []
+                jobs += outcome.response["jobs"] if outcome.response else []
             elif step == "close":
                 close_batch(queue, what)
             elif step == "tick":
@@ -342,7 +342,7 @@ def test_the_counts_equal_a_scan_whatever_happens(steps: list[tuple[str, Any]]) 
                 if before is not None and queue.reader.get(job) is None:
                     gone[before["batch"]].append(before["state"])
             for name in ("a", "b"):
-                found = queue.reader.batch(name)
+                found = queue.reader.get_batch(name)
                 assert found is not None
                 states = [job["state"] for job in queue.reader.list(batch=name)["jobs"]] + gone[name]
                 assert found["counts"] == {state: states.count(state) for state in STATES}

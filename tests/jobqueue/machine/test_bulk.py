@@ -19,7 +19,7 @@ def begin(queue: QueueDriver, op: str, /, **wanted: Any) -> str:
 
 
 def progress(queue: QueueDriver, operation: str) -> dict[str, Any]:
-    found = queue.reader.bulk(operation)
+    found = queue.reader.get_bulk_progress(operation)
     assert found is not None
     return found
 
@@ -132,7 +132,7 @@ def test_progress_counts_jobs_however_far_apart_their_ids_are(
 def test_a_step_looks_at_few_rows_also_where_it_finds_nothing(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(bulk, "LOOKED_AT_ONCE", 100)
+    monkeypatch.setattr(bulk, "MAX_SCANNED_PER_STEP", 100)
     for _ in range(5):
         queue.submit_many([{"task": "task", "partition": "ada"}] * 100)
     operation = begin(queue, "Cancel", partition="ada", task="other")
@@ -179,7 +179,7 @@ def test_an_operation_is_known_for_a_day_once_it_is_done(queue: QueueDriver) -> 
     queue.tick(86_399_999)
     assert progress(queue, operation)["is_done"]
     queue.tick(1)
-    assert queue.reader.bulk(operation) is None
+    assert queue.reader.get_bulk_progress(operation) is None
     assert queue.connection.execute("SELECT count(*) FROM due").fetchone() == (0,)
 
 
@@ -193,9 +193,9 @@ def test_a_filter_says_something_and_only_what_can_be(queue: QueueDriver) -> Non
 
 
 def test_operations_at_a_time_are_bounded(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(bulk, "MAX_BULK", 1)
+    monkeypatch.setattr(bulk, "MAX_BULK_OPERATIONS", 1)
     begin(queue, "Cancel", queue="a")
-    refusal = queue.command("Cancel", commands.check_cancel({"queue": "a"})).refusal
+    refusal = queue.command("Cancel", commands.check_cancel({"queue": "a"})).rejection
     assert refusal is not None
     assert refusal.code_name == "full"
 

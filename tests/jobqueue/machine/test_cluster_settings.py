@@ -7,8 +7,13 @@ import pytest
 
 from glassraft.errors import BadArgument
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.commands.cluster_settings import DEFAULTS, RANGES, ClusterSettings, check_set_cluster
-from glassraft.jobqueue.fields import DAY_MS, MAX_PAYLOAD_BYTES, WIDEST, Limits, TooLarge
+from glassraft.jobqueue.commands.cluster_settings import (
+    DEFAULTS,
+    SETTING_RANGES,
+    ClusterSettings,
+    check_set_cluster,
+)
+from glassraft.jobqueue.fields import DAY_MS, MAX_LIMITS, MAX_PAYLOAD_BYTES, Limits, TooLarge
 from tests.support.queue_driver import QueueDriver
 
 MINUTE_MS = 60_000
@@ -16,7 +21,7 @@ MINUTE_MS = 60_000
 
 def refused(driver: QueueDriver, queue: str) -> str:
     outcome = driver.command("Submit", commands.check_submit([{"task": "t", "queue": queue}]))
-    return outcome.refusal.code_name if outcome.refusal else ""
+    return outcome.rejection.code_name if outcome.rejection else ""
 
 
 def test_settings_are_changed_one_by_one_and_go_back_to_their_defaults(queue: QueueDriver) -> None:
@@ -42,8 +47,8 @@ def test_settings_are_in_the_digest(queue: QueueDriver) -> None:
 
 def test_every_setting_has_a_range_that_holds_its_default() -> None:
     defaults = asdict(DEFAULTS)
-    assert defaults.keys() == RANGES.keys()
-    for name, (least, most) in RANGES.items():
+    assert defaults.keys() == SETTING_RANGES.keys()
+    for name, (least, most) in SETTING_RANGES.items():
         assert least <= defaults[name] <= most
         check_set_cluster({name: least})
         check_set_cluster({name: most})
@@ -109,10 +114,10 @@ def test_payloads_are_checked_by_the_limit_that_is_given() -> None:
 
 def test_the_largest_payload_that_a_cluster_can_allow_fits_a_command() -> None:
     worst = '"' * ((MAX_PAYLOAD_BYTES - 4) // 2)  # each is escaped twice
-    commands.check_submit([{"task": "t", "args": [worst]}], WIDEST)
-    commands.check_complete([["c16j00", 1, worst]], WIDEST)
+    commands.check_submit([{"task": "t", "args": [worst]}], MAX_LIMITS)
+    commands.check_complete([["c16j00", 1, worst]], MAX_LIMITS)
     with pytest.raises(TooLarge, match="262,144, or what the cluster allows, up to 1,048,576"):
-        commands.check_submit([{"task": "t", "args": [worst + "xx"]}], WIDEST)
+        commands.check_submit([{"task": "t", "args": [worst + "xx"]}], MAX_LIMITS)
 
 
 # Tasks that no worker knows

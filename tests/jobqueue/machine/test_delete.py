@@ -31,7 +31,7 @@ def test_those_and_no_others_go(share: float) -> None:
         fill(tables, jobs)
         gone = [job for job in jobs if chance.random() < share] or jobs[:1]
         chance.shuffle(gone)
-        tables.remove([*gone, gone[0], 10_001])  # one twice, and one that is not there
+        tables.delete_jobs([*gone, gone[0], 10_001])  # one twice, and one that is not there
         for table, column in TABLES.items():
             left = [job for (job,) in connection.execute(f"SELECT {column} FROM {table} ORDER BY 1")]
             assert left == [job for job in jobs if job not in gone], table
@@ -42,7 +42,7 @@ def test_a_range_ends_only_where_a_job_stays() -> None:
         schema.create(connection)
         tables = WriteBehind(connection)
         fill(tables, [1, 2, 1024, 1025, 2048, 3072, 4096])
-        assert tables.remove([2, 1, 1024, 2048, 4096]) == [(1, 1024), (2048, 2048), (4096, 4096)]
+        assert tables.delete_jobs([2, 1, 1024, 2048, 4096]) == [(1, 1024), (2048, 2048), (4096, 4096)]
 
 
 def test_what_lies_between_two_is_not_read_however_much_that_is() -> None:
@@ -59,7 +59,7 @@ def test_what_lies_between_two_is_not_read_however_much_that_is() -> None:
 
         tables.drain()
         connection.set_progress_handler(count, 1)
-        tables.remove([0, 4_999])
+        tables.delete_jobs([0, 4_999])
         connection.set_progress_handler(None, 1)
         assert steps < 1_000
         assert connection.execute("SELECT count(*) FROM jobs").fetchone() == (4_998,)

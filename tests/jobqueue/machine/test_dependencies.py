@@ -96,7 +96,7 @@ def test_on_dependency_run_waits_for_any_end(queue: QueueDriver) -> None:
     end(queue)
     assert queue.state(cleanup) == "ready"
     job, _ = queue.take_one()
-    [details] = queue.reader.details([ids.from_text(job)])
+    [details] = queue.reader.get_claimed_jobs([ids.from_text(job)])
     assert details["after"] == [first, second]
     assert states(queue, first, second) == ["dead", "succeeded"]
 
@@ -113,7 +113,7 @@ def test_what_has_ended_already_counts_at_once(queue: QueueDriver) -> None:
 
 def test_a_job_that_is_not_there_is_refused_by_name(queue: QueueDriver) -> None:
     arguments = commands.check_submit([{"task": "t"}, {"task": "t", "after": ["c16j00"]}])
-    refusal = queue.command("Submit", arguments).refusal
+    refusal = queue.command("Submit", arguments).rejection
     assert refusal is not None
     assert (refusal.code_name, refusal.detail) == ("not_found", {"item": 1, "after": "c16j00"})
     assert queue.machine.counts()["ready"] == 0
@@ -138,12 +138,12 @@ def test_wrong_dependencies_are_refused(items: list[dict[str, Any]]) -> None:
 
 
 def test_a_cascade_goes_in_bounded_steps(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(timers, "DUE_BUDGET", 10)
+    monkeypatch.setattr(timers, "MAX_TIMERS_PER_COMMAND", 10)
     first = queue.submit()
     queue.submit_many([{"task": "t", "after": [first]}] * 35)
     queue.complete(*queue.take_one())
     moved = []
-    while queue.machine.wants_tick(queue.now_ms):
+    while queue.machine.needs_tick(queue.now_ms):
         moved.append(len(queue.tick().transitions))
     assert moved == [10, 10, 10, 5]
     assert queue.machine.counts()["ready"] == 35
@@ -152,7 +152,7 @@ def test_a_cascade_goes_in_bounded_steps(queue: QueueDriver, monkeypatch: pytest
 def test_what_comes_due_is_not_held_up_by_a_cascade(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(timers, "DUE_BUDGET", 10)
+    monkeypatch.setattr(timers, "MAX_TIMERS_PER_COMMAND", 10)
     first = queue.submit()
     queue.submit_many([{"task": "t", "after": [first]}] * 100)
     delayed = queue.submit(delay_ms=50)
@@ -246,7 +246,7 @@ def test_a_late_completion_submits_nothing(queue: QueueDriver) -> None:
 @pytest.fixture
 def cancelled(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> list[str]:
     """Six jobs that came after five others each; a command brings back ten links."""
-    monkeypatch.setattr(dependencies, "RELINKED_AT_ONCE", 10)
+    monkeypatch.setattr(dependencies, "MAX_LINK_CHANGES_PER_COMMAND", 10)
     earlier = queue.submit_many([{"task": "t"}] * 5)
     jobs = queue.submit_many([{"task": "t", "after": earlier, "tags": ["x"]}] * 6)
     queue.cancel(earlier[0])

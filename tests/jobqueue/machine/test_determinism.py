@@ -17,7 +17,7 @@ from hypothesis import given, settings
 from glassraft.jobqueue.commands import commands, schedule_options
 from glassraft.jobqueue.machine import schema
 from glassraft.jobqueue.machine.machine import StateMachine
-from glassraft.jobqueue.machine.write_behind import ONLY_ADDED
+from glassraft.jobqueue.machine.write_behind import BUFFERED_INSERTS
 from tests.support.queue_driver import SESSION, START_MS, QueueDriver, all_rows, empty_queue, new_queue
 
 Entry = tuple[int, int, str, str]
@@ -95,9 +95,9 @@ def a_day_at_the_queue(queue: QueueDriver) -> list[Entry]:
         queue.fire(f"s{round_ % 2}")
         queue.fire(f"s{round_ % 2}", version=1)
         queue.fire(f"s{round_ % 2}", for_ms=None)
-        queue.command("RunSchedule", schedule_options.check_named(f"s{round_ % 3}"))
+        queue.command("RunSchedule", schedule_options.check_schedule_name(f"s{round_ % 3}"))
         if round_ == 9:
-            queue.command("DropSchedule", schedule_options.check_named("s0"))
+            queue.command("DropSchedule", schedule_options.check_schedule_name("s0"))
         queue.tick(700)
         if round_ % 4 == 3:
             queue.new_leader(10_000)
@@ -246,8 +246,8 @@ def test_every_write_of_a_command_is_in_the_digest(
     queue.connection.set_trace_callback(statements.append)
     a_day_at_the_queue(queue)
     queue.connection.set_trace_callback(None)
-    known = [*schema.WRITES.values(), *schema.REMOVALS.values()]
-    known += [schema.of_many(name, 1) for name in ONLY_ADDED]
+    known = [*schema.WRITES.values(), *schema.JOB_DELETIONS.values()]
+    known += [schema.multi_row_insert(name, 1) for name in BUFFERED_INSERTS]
     heads = {sql.split("(")[0].split(" SET ")[0].split(" WHERE ")[0].strip() for sql in known}
     written = {sql.split("(")[0].split(" SET ")[0].split(" WHERE ")[0].strip() for sql in statements}
     derived = {"UPDATE applied", "REPLACE INTO counts", "DELETE FROM counts"}

@@ -5,7 +5,7 @@ import sqlite3
 import pytest
 
 from glassraft.jobqueue.machine import schema
-from glassraft.jobqueue.machine.cluster_settings import machine_version
+from glassraft.jobqueue.machine.cluster_settings import encode_version_arguments
 from glassraft.jobqueue.machine.jobs import history
 from glassraft.jobqueue.machine.versions import V2, V3
 from tests.support import queue_driver
@@ -33,7 +33,7 @@ def shown(life, raised_at):
     with new_queue() as queue:
         for number, step in enumerate(life.split()):
             queue.pass_time(7)
-            queue.told("SetMachineVersion", machine_version(V3 if number == raised_at else V2))
+            queue.told("SetMachineVersion", encode_version_arguments(V3 if number == raised_at else V2))
             answer = None
             if step in ("submit", "delay"):
                 job = queue.submit(delay_ms=1_000 if step == "delay" else 0)
@@ -57,7 +57,7 @@ def shown(life, raised_at):
 @pytest.mark.parametrize("life", LIVES)
 def test_a_history_is_as_in_the_release_whenever_the_machine_is_raised(monkeypatch, life, kept):
     monkeypatch.setattr(queue_driver, "empty_queue", tables_of_the_release)
-    monkeypatch.setattr(history, "HISTORY_KEPT", kept)
+    monkeypatch.setattr(history, "MAX_JOB_HISTORY", kept)
     with_all_rows = shown(life, raised_at=None)
     for step in range(len(life.split())):
         assert shown(life, raised_at=step) == with_all_rows

@@ -60,9 +60,9 @@ def test_whatever_happens_to_some_each_goes_when_the_model_says(monkeypatch, see
     chance = Random(seed)
     settings = ClusterSettings(kept_succeeded=(5, 1_000)[seed % 2], retention_succeeded_ms=25 * MINUTE_MS)
     monkeypatch.setattr(cluster_settings, "DEFAULTS", settings)
-    monkeypatch.setattr(counts, "LARGE", 1)
-    monkeypatch.setattr(pruning, "PRUNE_BUDGET", (3, 7, 1_024)[seed % 3])
-    monkeypatch.setattr(id_ranges, "LONGEST", chance.choice((4, 32)))
+    monkeypatch.setattr(counts, "LARGE_COUNT", 1)
+    monkeypatch.setattr(pruning, "PRUNE_BATCH_SIZE", (3, 7, 1_024)[seed % 3])
+    monkeypatch.setattr(id_ranges, "MAX_ID_RANGE_LENGTH", chance.choice((4, 32)))
     in_runs = set()
     with closing(ModelDriver()) as queue:
         for step in range(150):

@@ -24,11 +24,11 @@ NEXT = Capabilities(
 
 
 def greeting(queue: QueueDriver) -> str:
-    return commands.envelope("Greet", "{}", queue.now_ms, version=LATER)
+    return commands.encode_command("Greet", "{}", queue.now_ms, version=LATER)
 
 
 def raise_to(queue: QueueDriver, version: int) -> int:
-    answer = queue.told("SetMachineVersion", cluster_settings.machine_version(version))
+    answer = queue.told("SetMachineVersion", cluster_settings.encode_version_arguments(version))
     return int(answer["version"])
 
 
@@ -45,7 +45,7 @@ def test_a_version_is_used_after_a_command_raised_the_machine_to_it(queue: Queue
     be_next(queue)
     assert queue.machine.version == LATER
     outcome = queue.apply("command", greeting(queue))
-    assert outcome.answer == {"hello": 2}
+    assert outcome.response == {"hello": 2}
     assert queue.told("Tick", "{}") == {}  # operations of earlier versions go on
     assert raise_to(queue, 1) == LATER  # it never falls
 
@@ -76,7 +76,7 @@ def test_a_queue_of_a_newer_version_is_not_opened(queue: QueueDriver) -> None:
 
 @pytest.mark.parametrize("version", [0, -1, "1", None, LATER + 1])
 def test_no_other_version_is_applied(queue: QueueDriver, version: object) -> None:
-    command = json.loads(commands.envelope("Tick", "{}", queue.now_ms)) | {"v": version}
+    command = json.loads(commands.encode_command("Tick", "{}", queue.now_ms)) | {"v": version}
     be_next(queue)
     with pytest.raises(UnknownCommand):
         queue.apply("command", json.dumps(command))
@@ -109,4 +109,4 @@ RELEASED = [
 
 def test_an_operation_that_the_first_release_lacks_says_which_version_it_needs() -> None:
     """Nodes that do not know it would stop at it."""
-    assert {op for op in CAPABILITIES.operations if CAPABILITIES.needs(op) == 1} == set(RELEASED)
+    assert {op for op in CAPABILITIES.operations if CAPABILITIES.required_version(op) == 1} == set(RELEASED)

@@ -15,7 +15,7 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical import canonical
 from glassraft.jobqueue.commands import cluster_settings, commands, schedule_options
 from glassraft.jobqueue.commands.cluster_settings import ClusterSettings
-from glassraft.jobqueue.commands.filters import STATES_OF
+from glassraft.jobqueue.commands.filters import STATES_BY_OPERATION
 from glassraft.jobqueue.machine import schedules
 from glassraft.jobqueue.machine import timers as due
 from glassraft.jobqueue.machine.jobs import attempts, bulk, counts, history
@@ -107,12 +107,12 @@ sessions = st.sampled_from(["", "aaaa", "bbbb"])
 
 
 SMALL: list[tuple[Any, str, Any]] = [
-    (due, "DUE_BUDGET", 3),
+    (due, "MAX_TIMERS_PER_COMMAND", 3),
     (attempts, "MAX_NEVER_STARTED", 3),
     (attempts, "MAX_RELEASES", 4),
-    (attempts, "MAX_TAKEN_BYTES", 50),
-    (history, "HISTORY_KEPT", 8),
-    (dependencies, "RELINKED_AT_ONCE", 4),
+    (attempts, "MAX_TAKE_BYTES", 50),
+    (history, "MAX_JOB_HISTORY", 8),
+    (dependencies, "MAX_LINK_CHANGES_PER_COMMAND", 4),
     (
         cluster_settings,
         "DEFAULTS",
@@ -127,17 +127,17 @@ SMALL: list[tuple[Any, str, Any]] = [
             kept_cancelled=3,
         ),
     ),
-    (pruning, "LEAST_RETENTION_MS", 1_000),
-    (sweeping, "LEAST_RETENTION_MS", 1_000),
-    (pruning, "PRUNE_BUDGET", 2),
-    (pruning, "PRUNE_EVERY", 2),
-    (counts, "LARGE", 1),
-    (schedules, "HISTORY_KEPT", 3),
-    (batches, "RETENTION_MS", 3_000),
-    (bulk, "RETENTION_MS", 2_000),
-    (bulk, "CHANGED_AT_ONCE", 2),
-    (bulk, "LOOKED_AT_ONCE", 5),
-    (bulk, "ROWS_PER_CHANGE", 2),
+    (pruning, "MIN_RETENTION_MS", 1_000),
+    (sweeping, "MIN_RETENTION_MS", 1_000),
+    (pruning, "PRUNE_BATCH_SIZE", 2),
+    (pruning, "PRUNE_INTERVAL_COMMANDS", 2),
+    (counts, "LARGE_COUNT", 1),
+    (schedules, "MAX_FIRING_HISTORY", 3),
+    (batches, "BATCH_RETENTION_MS", 3_000),
+    (bulk, "BULK_RETENTION_MS", 2_000),
+    (bulk, "MAX_CHANGES_PER_STEP", 2),
+    (bulk, "MAX_SCANNED_PER_STEP", 5),
+    (bulk, "SCANNED_ROWS_PER_CHANGE", 2),
 ]
 """Bounds and settings that a short test reaches."""
 
@@ -179,7 +179,7 @@ class QueueAgainstModel(RuleBasedStateMachine):
         low = min(number, max(self.lows.get(session, 1), number - 3 + forget))
         self.lows[session] = low
         outcome = self.queue.command(op, arguments, session, number, low)
-        self.expired += outcome.refusal is not None and outcome.refusal.code_name == "session_expired"
+        self.expired += outcome.rejection is not None and outcome.rejection.code_name == "session_expired"
         return outcome
 
     @rule(
@@ -218,7 +218,7 @@ class QueueAgainstModel(RuleBasedStateMachine):
     def take(self, queues: list[str], count: int, lease_ms: int, session: str, again: bool) -> None:
         arguments = commands.check_take("w", queues, count, lease_ms)
         outcome = self.under_session("Take", arguments, session, again, 0)
-        self.leased += [(id, token) for id, token in (outcome.answer or {}).get("jobs", ())]
+        self.leased += [(id, token) for id, token in (outcome.response or {}).get("jobs", ())]
 
     @precondition(lambda self: self.leased)
     @rule(data=st.data(), lease_ms=leases)
@@ -272,7 +272,9 @@ class QueueAgainstModel(RuleBasedStateMachine):
         picked: Any = wanted
         if wanted is None:
             picked = data.draw(st.lists(st.sampled_from(self.known), min_size=1, max_size=3))
-        elif state := data.draw(st.sampled_from([*STATES_OF[op], None] if wanted else STATES_OF[op])):
+        elif state := data.draw(
+            st.sampled_from([*STATES_BY_OPERATION[op], None] if wanted else STATES_BY_OPERATION[op])
+        ):
             picked = {**wanted, "state": state}
         if op == "Retry":
             self.queue.command(op, commands.check_retry(picked, attempts, dependents))
@@ -346,7 +348,7 @@ class QueueAgainstModel(RuleBasedStateMachine):
 
     @rule(name=st.sampled_from(SCHEDULES), how=st.sampled_from(["Drop", "Run", "Run", "Run"]))
     def schedule_by_hand(self, name: str, how: str) -> None:
-        self.queue.command(f"{how}Schedule", schedule_options.check_named(name))
+        self.queue.command(f"{how}Schedule", schedule_options.check_schedule_name(name))
 
     @precondition(lambda self: self.model.schedules)
     @rule(data=st.data(), stale=st.sampled_from([0, 0, 0, 1]), skip=st.sampled_from([False, False, True]))
@@ -356,7 +358,9 @@ class QueueAgainstModel(RuleBasedStateMachine):
         old = data.draw(st.sampled_from([0, 0, 0, 1]))
         meant = (name, schedule.version - old, schedule.due_ms - stale)
         for_ms = None if skip else schedule.due_ms
-        self.queue.command("FireSchedule", schedule_options.fire(*meant, schedule.due_ms + 1_000, for_ms))
+        self.queue.command(
+            "FireSchedule", schedule_options.encode_fire_schedule(*meant, schedule.due_ms + 1_000, for_ms)
+        )
 
     @rule(ms=times)
     def tick(self, ms: int) -> None:
@@ -396,9 +400,9 @@ class QueueAgainstModel(RuleBasedStateMachine):
                     job.token,
                     job.attempt,
                     job.failures,
-                    job.never_started,
+                    job.unextended_leases,
                     job.releases,
-                    job.at_ms,
+                    job.ready_at_ms,
                 ),
                 *(job.lease_until_ms if job.state == RUNNING else None, job.tags),
             )
@@ -419,18 +423,18 @@ class QueueAgainstModel(RuleBasedStateMachine):
     @invariant()
     def keys_agree(self) -> None:
         held = self.rows("SELECT queue, key, job, free_ms FROM keys")
-        assert {(queue, key): (job, free_ms) for queue, key, job, free_ms in held} == self.model.keys
+        assert {(queue, key): (job, free_ms) for queue, key, job, free_ms in held} == self.model.key_holders
 
     @invariant()
     def links_agree(self) -> None:
         model = self.model
         links = {row[:2]: row[2:] for row in self.rows("SELECT after, job, status, held FROM dependencies")}
         gone = {link for link in links if link[1] not in model.jobs}
-        assert gone == {link for link in model.held if link[1] not in model.jobs}
+        assert gone == {link for link in model.active_links if link[1] not in model.jobs}
         assert {link: of for link, of in links.items() if link not in gone} == {
-            (earlier, number): (status, int((earlier, number) in model.held))
+            (earlier, number): (status, int((earlier, number) in model.active_links))
             for number, job in model.jobs.items()
-            for earlier, status in job.after.items()
+            for earlier, status in job.dependencies.items()
         }
 
     @invariant()
@@ -438,7 +442,7 @@ class QueueAgainstModel(RuleBasedStateMachine):
         schedules = self.model.schedules
         found = self.rows("SELECT name, version, due_ms, last_job FROM schedules")
         assert {name: tuple(row) for name, *row in found} == {
-            name: (each.version, each.due_ms, each.last) for name, each in schedules.items()
+            name: (each.version, each.due_ms, each.last_job_id) for name, each in schedules.items()
         }
         first_ms = min((each.due_ms for each in schedules.values()), default=None)
         assert self.queue.machine.next_firing_ms() == first_ms
@@ -450,28 +454,29 @@ class QueueAgainstModel(RuleBasedStateMachine):
     @invariant()
     def batches_agree(self) -> None:
         model = self.model
-        found = {ids.from_text(each["id"]): each for each in self.queue.reader.batches()["batches"]}
+        found = {ids.from_text(each["id"]): each for each in self.queue.reader.list_batches()["batches"]}
         assert found.keys() == model.batches.keys()
         for number, each in found.items():
-            states = model.states(number)
+            states = model.all_batch_states(number)
             assert {state: n for state, n in each["counts"].items() if n} == {
                 state: states.count(state) for state in set(states)
             }
-            is_over, finished_ms = model.is_over(number), model.batches[number].finished_ms
+            is_over, finished_ms = model.is_batch_finished(number), model.batches[number].finished_ms
             assert (each["is_finished"], each.get("finished_ms")) == (is_over, finished_ms)
 
     @invariant()
     def operations_agree(self) -> None:
         rows = self.rows("SELECT id, changed, refused, finished_ms IS NOT NULL FROM bulk")
         assert {number: tuple(row) for number, *row in rows} == {
-            number: (each.changed, each.refused, each.is_done) for number, each in self.model.bulk.items()
+            number: (each.changed, each.rejected, each.is_done)
+            for number, each in self.model.bulk_operations.items()
         }
 
     @invariant()
     def what_is_due_is_what_is_scheduled(self) -> None:
         scheduled = self.rows("SELECT at_ms, id FROM jobs WHERE state = 'scheduled'")
         assert sorted(self.rows("SELECT at_ms, id FROM due WHERE kind = 2")) == sorted(scheduled)
-        watched = [job.number for job in self.model.jobs.values() if job.watched_ms is not None]
+        watched = [job.number for job in self.model.jobs.values() if job.pending_deadline_ms is not None]
         assert sorted(number for (number,) in self.rows("SELECT id FROM due WHERE kind = 1")) == sorted(
             watched
         )

@@ -117,16 +117,16 @@ def test_ids_are_enough_where_a_thousand_jobs_die_in_one_command_and_more_by_tim
         "SELECT count(*), count(DISTINCT id) FROM jobs WHERE task = 'alert'"
     ).fetchone()
     assert alerts == (queue.machine.counts()["dead"],) * 2
-    assert ids.POSITIONS - 1_000 < timers.DUE_BUDGET  # so that the bound was needed
+    assert ids.IDS_PER_ENTRY - 1_000 < timers.MAX_TIMERS_PER_COMMAND  # so that the bound was needed
 
 
 def test_a_submission_by_an_attempt_counts_only_while_its_token_is_valid(queue: QueueDriver) -> None:
     job = queue.submit()
     _, token = queue.take_one()
     by = commands.check_submit([{"task": "next"}], by=(job, token))
-    assert queue.command("Submit", by).refusal is None
+    assert queue.command("Submit", by).rejection is None
     queue.fail(job, token)
-    refusal = queue.command("Submit", by).refusal
+    refusal = queue.command("Submit", by).rejection
     assert refusal is not None
     assert (refusal.code_name, refusal.detail) == ("stale_token", {"state": "scheduled"})
     assert len(queue.reader.list(task="next")["jobs"]) == 1

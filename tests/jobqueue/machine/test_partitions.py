@@ -75,7 +75,7 @@ def test_a_partition_s_rate_is_a_bucket_of_its_own(queue: QueueDriver) -> None:
     queue.pass_time(499)
     assert served(queue, 100) == []
     queue.pass_time(1)
-    assert queue.machine.wants_tick(queue.now_ms)
+    assert queue.machine.needs_tick(queue.now_ms)
     queue.tick()
     assert queue.machine.ready_count(["default"]) == 1
     queue.restart()
@@ -134,7 +134,7 @@ def test_limits_are_never_exceeded_by_valid_tokens(
 def test_changed_limits_hold_at_once_and_open_partitions_in_steps(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(partitions, "SWEPT_AT_ONCE", 2)
+    monkeypatch.setattr(partitions, "PARTITION_SWEEP_BATCH_SIZE", 2)
     names = [f"p{n}" for n in range(9)]
     queue.submit_many([{"task": "t", "partition": name} for name in names] * 4)
     queue.set_queue(partition_max_running=1)
@@ -142,23 +142,23 @@ def test_changed_limits_hold_at_once_and_open_partitions_in_steps(
     queue.resolve()
     queue.set_queue(partition_max_running=2)
     assert len(queue.take(count=100)) == 4  # two that SetQueue looked at, and two more
-    assert queue.machine.wants_tick(queue.now_ms)
+    assert queue.machine.needs_tick(queue.now_ms)
     queue.restart()
     queue.resolve()
     assert len(queue.take(count=100)) == 5
-    assert not queue.machine.wants_tick(queue.now_ms)
+    assert not queue.machine.needs_tick(queue.now_ms)
     assert queue.take(count=100) == []
 
 
 def test_exceptions_are_bounded(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(partition_settings, "MAX_EXCEPTIONS", 2)
+    monkeypatch.setattr(partition_settings, "MAX_PARTITION_OVERRIDES", 2)
     one = {"max_running": 1}
     queue.set_queue(partitions={"a": one, "b": one})
     outcome = queue.command("SetQueue", commands.check_set_queue("default", {"partitions": {"c": one}}))
-    assert outcome.refusal is not None
-    assert outcome.refusal.code_name == "full"
+    assert outcome.rejection is not None
+    assert outcome.rejection.code_name == "full"
     queue.set_queue(partitions={"a": None, "c": one})
-    found = queue.reader.queue("default")
+    found = queue.reader.get_queue("default")
     assert found is not None
     assert found["exceptions"] == {"b": one, "c": one}
 
@@ -243,8 +243,8 @@ def steps_of(queue: QueueDriver, count: int) -> tuple[list[list[Any]], int, int]
     queue.connection.set_progress_handler(step, 1)
     outcome = queue.command("Take", commands.check_take("w", ["default"], count, 30_000))
     queue.connection.set_progress_handler(None, 0)
-    assert outcome.answer is not None
-    return outcome.answer["jobs"], outcome.rows_read, taken
+    assert outcome.response is not None
+    return outcome.response["jobs"], outcome.rows_read, taken
 
 
 @pytest.mark.thorough
@@ -310,7 +310,7 @@ def test_a_partition_that_was_forgotten_is_not_always_first(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """It brings one job after each Take; the others get their turns all the same."""
-    monkeypatch.setattr(partitions, "IDLE_REMEMBERED", 0)
+    monkeypatch.setattr(partitions, "MAX_IDLE_FAIR_PARTITIONS", 0)
     queue.set_queue(fair=True)
     submit(queue, "patient", 3)
     got = []
@@ -324,7 +324,7 @@ def test_a_partition_that_was_forgotten_is_not_always_first(
 
 
 def test_a_fair_queue_remembers_the_latest_turns(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(partitions, "IDLE_REMEMBERED", 3)
+    monkeypatch.setattr(partitions, "MAX_IDLE_FAIR_PARTITIONS", 3)
     queue.set_queue(fair=True)
     for n in range(20):
         submit(queue, f"p{n}")
@@ -339,7 +339,7 @@ def test_a_fair_queue_remembers_the_latest_turns(queue: QueueDriver, monkeypatch
 def test_where_too_many_buckets_are_not_full_nothing_starts_until_one_is(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(partition_cache, "MAX_BUCKETS", 3)
+    monkeypatch.setattr(partition_cache, "MAX_IDLE_BUCKETS", 3)
     queue.set_queue(partition_rate=[1, 1_000])
     for name in ("a", "b", "c"):
         submit(queue, name)
@@ -357,7 +357,7 @@ def test_a_node_that_began_anew_forgets_the_same_buckets_at_the_same_command(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     """Else the others would look for the first full one too late."""
-    monkeypatch.setattr(partition_cache, "MAX_BUCKETS", 2)
+    monkeypatch.setattr(partition_cache, "MAX_IDLE_BUCKETS", 2)
     digests = set()
     for restarts in (False, True):
         with new_queue() as queue:
@@ -381,7 +381,7 @@ def test_only_a_queue_without_jobs_is_dropped_and_the_refusal_names_what_is_ther
     done = queue.submit(queue="q", partition="ada")
     queue.submit(queue="q", delay_ms=9)
     queue.complete(*queue.take_one(queues=["q"]))
-    refusal = queue.command("DropQueue", drop).refusal
+    refusal = queue.command("DropQueue", drop).rejection
     assert refusal is not None
     assert refusal.code_name == "not_empty"
     assert "1 scheduled, 1 succeeded" in refusal.message
@@ -389,10 +389,10 @@ def test_only_a_queue_without_jobs_is_dropped_and_the_refusal_names_what_is_ther
     queue.cancel(*(job["id"] for job in queue.reader.list(queue="q", state="scheduled")["jobs"]))
     queue.purge(*(job["id"] for job in queue.reader.list(queue="q")["jobs"]))
     assert queue.told("DropQueue", drop) == {}
-    assert queue.reader.queue("q") is None
+    assert queue.reader.get_queue("q") is None
     assert "q" not in queue.reader.stats()["queues"]
     assert remembered(queue) == 0
-    refusal = queue.command("DropQueue", drop).refusal
+    refusal = queue.command("DropQueue", drop).rejection
     assert refusal is not None
     assert refusal.code_name == "not_found"
     assert queue.set_queue("q") == {
@@ -407,7 +407,7 @@ def test_a_queue_is_shown_with_its_partitions(queue: QueueDriver) -> None:
     submit(queue, "ada", 3)
     queue.submit()
     queue.take_one()
-    shown = queue.reader.queue("default")
+    shown = queue.reader.get_queue("default")
     assert shown == {
         "queue": "default",
         "jobs": {"ready": 3, "running": 1, "submitted": 4},

@@ -13,7 +13,7 @@ from hypothesis.stateful import RuleBasedStateMachine, initialize, invariant, pr
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.machine.dispatch import matching
-from glassraft.jobqueue.machine.dispatch.matching import Knows
+from glassraft.jobqueue.machine.dispatch.matching import SupportedTasks
 from glassraft.jobqueue.states import READY
 from glassraft.simulation.queue_model.job import Job
 from tests.jobqueue.machine.model_driver import ModelDriver
@@ -53,7 +53,10 @@ class PartitionsAgainstModel(RuleBasedStateMachine):
         self.queue = ModelDriver()
         self.model = self.queue.model
         self.leased: list[tuple[str, int]] = []
-        self.patches = [patch.object(matching, "LOOKED_AT", 4), patch.object(matching, "WORTH_KEEPING", 2)]
+        self.patches = [
+            patch.object(matching, "MAX_ROWS_PER_TASK_SCAN", 4),
+            patch.object(matching, "MIN_ROWS_TO_SAVE_CURSOR", 2),
+        ]
         for each in self.patches:
             each.start()
 
@@ -82,8 +85,8 @@ class PartitionsAgainstModel(RuleBasedStateMachine):
     def take(self, queues: list[str], count: int, ms: int) -> None:
         self.queue.pass_time(ms)
         outcome = self.queue.command("Take", commands.check_take("w", queues, count, 30_000))
-        answer = outcome.answer["jobs"]
-        late = sum(map(self.model.is_too_late, self.ready(*QUEUES)))
+        answer = outcome.response["jobs"]
+        late = sum(map(self.model.would_miss_deadline, self.ready(*QUEUES)))
         assert outcome.rows_read <= 3 * len(answer) + 2 * len(queues) + late
         self.leased += [(id, token) for id, token in answer]
 
@@ -100,10 +103,10 @@ class PartitionsAgainstModel(RuleBasedStateMachine):
         """The leader finds jobs for a worker that knows some tasks, and the Take names them."""
         self.queue.tick()
         leader = self.queue.machine.matching
-        knows = Knows(frozenset(known), lambda queue: None)
+        knows = SupportedTasks(frozenset(known), lambda queue: None)
         while (
-            not (found := leader.find(queues, count, knows, (), 0, self.queue.machine.now_ms))
-            and leader.goes_on
+            not (found := leader.find_jobs(queues, count, knows, (), 0, self.queue.machine.now_ms))
+            and leader.is_search_incomplete
         ):
             pass
         if not found:
@@ -111,18 +114,20 @@ class PartitionsAgainstModel(RuleBasedStateMachine):
             assert not could_start
             return
         arguments = commands.check_take("w", queues, count, 30_000)
-        outcome = self.queue.command("Take", commands.with_chosen(arguments, found))
-        self.leased += [(id, token) for id, token in outcome.answer["jobs"]]
-        assert outcome.answer["jobs"]
+        outcome = self.queue.command("Take", commands.add_chosen_jobs(arguments, found))
+        self.leased += [(id, token) for id, token in outcome.response["jobs"]]
+        assert outcome.response["jobs"]
 
     def startable(self, queue: str, known: str = "tu") -> list[Job]:
         """What a Take would get that asks for all."""
-        line = [job for job in self.ready(queue) if job.task in known and not self.model.is_too_late(job)]
-        limits, runs, now_ms = self.model.limits, self.model.running(queue), self.model.now_ms
-        most = min(len(line), limits.may_start(queue, runs.total(), now_ms))
+        line = [
+            job for job in self.ready(queue) if job.task in known and not self.model.would_miss_deadline(job)
+        ]
+        limits, runs, now_ms = self.model.limits, self.model.count_running(queue), self.model.now_ms
+        most = min(len(line), limits.queue_capacity(queue, runs.total(), now_ms))
         return (
-            limits.next_jobs(queue, line, runs, most, now_ms, ())
-            if limits.tells_apart(queue)
+            limits.select_jobs(queue, line, runs, most, now_ms, ())
+            if limits.has_partition_rules(queue)
             else line[:most]
         )
 
@@ -160,7 +165,7 @@ class PartitionsAgainstModel(RuleBasedStateMachine):
         for queue, partition, running in self.queue.connection.execute(
             "SELECT queue, partition, running FROM partitions"
         ):
-            assert running == self.model.running(queue)[partition]
+            assert running == self.model.count_running(queue)[partition]
 
     @invariant()
     def a_row_counts_the_ready_jobs_of_its_partition_and_knows_the_best(self) -> None:

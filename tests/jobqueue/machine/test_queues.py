@@ -75,7 +75,7 @@ def test_a_rate_lets_so_many_start_and_then_one_after_another(queue: QueueDriver
     queue.pass_time(999)
     assert queue.take() == []
     queue.pass_time(1)
-    assert queue.machine.wants_tick(queue.now_ms)
+    assert queue.machine.needs_tick(queue.now_ms)
     queue.tick()
     assert queue.machine.ready_count(["default"]) == 1
     assert len(queue.take(count=10)) == 1
@@ -106,14 +106,14 @@ def test_more_than_the_rate_never_starts(starts: int, per_ms: int, steps: list[t
     now_ms = began = 0
     for passed_ms, wanted in steps:
         now_ms += passed_ms
-        may = min(wanted, settings.may_start(0, now_ms))
-        settings = settings.started(may, now_ms) if may else settings
+        may = min(wanted, settings.count_startable(0, now_ms))
+        settings = settings.after_starts(may, now_ms) if may else settings
         began += may
         assert began <= starts + now_ms * starts / per_ms
-        comes_ms = settings.token_comes_ms(now_ms)
+        comes_ms = settings.next_token_ms(now_ms)
         if comes_ms is not None:
-            assert settings.may_start(0, comes_ms - 1) == 0
-            assert settings.may_start(0, comes_ms) >= 1
+            assert settings.count_startable(0, comes_ms - 1) == 0
+            assert settings.count_startable(0, comes_ms) >= 1
 
 
 def test_settings_are_shown(queue: QueueDriver) -> None:
@@ -126,16 +126,16 @@ def test_settings_are_shown(queue: QueueDriver) -> None:
 
 
 def test_settings_are_bounded(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(queues, "MAX_SETTINGS", 1)
+    monkeypatch.setattr(queues, "MAX_QUEUES_WITH_SETTINGS", 1)
     queue.set_queue(queue="a", paused=True)
     outcome = queue.command("SetQueue", commands.check_set_queue("b", {"paused": True}))
-    assert outcome.refusal is not None
-    assert outcome.refusal.code_name == "full"
+    assert outcome.rejection is not None
+    assert outcome.rejection.code_name == "full"
     assert not queue.set_queue(queue="a", paused=False)["paused"]
 
 
 def test_settings_that_were_taken_back_make_room(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(queues, "MAX_SETTINGS", 2)
+    monkeypatch.setattr(queues, "MAX_QUEUES_WITH_SETTINGS", 2)
     for name in ("a", "b"):
         queue.set_queue(queue=name, paused=True, fair=True, max_running=1, rate=[1, 1_000])
     queue.set_queue(queue="a", paused=False, fair=False, max_running=None, rate=None)

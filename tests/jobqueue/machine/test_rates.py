@@ -4,19 +4,19 @@ import hypothesis.strategies as st
 import pytest
 from hypothesis import given
 
-from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS, Recent
+from glassraft.jobqueue.machine.jobs.counts import MINUTE_MS, RateCounter
 from tests.support.queue_driver import QueueDriver, all_rows, new_queue
 
 
 def test_a_rate_is_that_of_the_last_minute() -> None:
-    recent = Recent()
+    recent = RateCounter()
     start_ms = 1_000 * MINUTE_MS
     for _ in range(60):
         recent.add(30, 1_000)
-    assert recent.a_second(start_ms + 59_999) == 30
-    assert recent.a_second(start_ms + MINUTE_MS) == 30
-    assert recent.a_second(start_ms + MINUTE_MS + 45_000) == pytest.approx(7.5)
-    assert recent.a_second(start_ms + 2 * MINUTE_MS) == 0
+    assert recent.per_second(start_ms + 59_999) == 30
+    assert recent.per_second(start_ms + MINUTE_MS) == 30
+    assert recent.per_second(start_ms + MINUTE_MS + 45_000) == pytest.approx(7.5)
+    assert recent.per_second(start_ms + 2 * MINUTE_MS) == 0
 
 
 @given(
@@ -27,13 +27,13 @@ def test_it_is_between_half_and_twice_what_it_counts(steps: list[tuple[int, int]
     """No more than what came in two minutes, and no less than what came since the minute began."""
     now_ms = 5 * MINUTE_MS
     came: list[tuple[int, int]] = []
-    recent = Recent()
+    recent = RateCounter()
     for passed_ms, jobs in steps:
         now_ms += passed_ms
         recent.add(jobs, now_ms // MINUTE_MS)
         came.append((now_ms, jobs))
     now_ms += later_ms
-    counted = recent.a_second(now_ms) * MINUTE_MS / 1_000
+    counted = recent.per_second(now_ms) * MINUTE_MS / 1_000
     minute = now_ms // MINUTE_MS
     assert counted <= sum(jobs for ms, jobs in came if ms // MINUTE_MS >= minute - 1) + 1e-6
     assert counted >= sum(jobs for ms, jobs in came if ms // MINUTE_MS == minute) - 1e-6
@@ -72,4 +72,4 @@ def test_rates_are_the_same_however_commands_are_batched() -> None:
             other.machine.apply(index, term, kind, command)
         other.machine.flush()
         assert all_rows(one.connection) == all_rows(other.connection)
-        assert Recent(*one.connection.execute("SELECT minute, recent, before FROM counts").fetchone())
+        assert RateCounter(*one.connection.execute("SELECT minute, recent, before FROM counts").fetchone())

@@ -6,12 +6,12 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
 from glassraft.jobqueue.fields import DAY_MS
 from glassraft.jobqueue.machine.initial_state import (
-    first_entry,
-    first_version,
+    initial_version,
+    job_id_offset,
     new_cluster_id,
     restored_cluster_id,
 )
-from glassraft.jobqueue.machine.restoring import Beginning, begin_anew, first_index
+from glassraft.jobqueue.machine.restoring import RestoreParameters, adopt_backup_queue, restored_start_index
 from glassraft.jobqueue.machine.versions import VERSION
 from tests.jobqueue.machine.test_wait_reasons import ask, reason
 from tests.support.queue_driver import SESSION, START_MS, QueueDriver
@@ -23,9 +23,9 @@ def restore(queue: QueueDriver, after_ms: int) -> None:
     """So long after the backup, the queue begins in another cluster, and a leader begins its term."""
     queue.pass_time(after_ms)
     old = queue.connection.execute("SELECT cluster_id FROM applied").fetchone()[0]
-    beginning = Beginning(restored_cluster_id(old, "", "5eed"), "{}", queue.now_ms)
+    beginning = RestoreParameters(restored_cluster_id(old, "", "5eed"), "{}", queue.now_ms)
     queue.connection.execute("BEGIN")
-    begin_anew(queue.connection, beginning, node_id=2)
+    adopt_backup_queue(queue.connection, beginning, node_id=2)
     queue.connection.execute("COMMIT")
     queue.restart()
     queue.new_leader(0)
@@ -33,19 +33,21 @@ def restore(queue: QueueDriver, after_ms: int) -> None:
 
 def test_the_log_begins_far_behind_all_that_was() -> None:
     second = 1_700_000_000
-    assert first_index(1_000, second * 1_000 + 999) == 1_782_579_200_000_000  # 1.7e9 * 2^20
-    assert first_index(1_782_579_200_000_000, second * 1_000) == 1_782_583_494_967_296  # 2^32 more
-    assert first_index(5, 0) == 4_294_967_301
+    assert restored_start_index(1_000, second * 1_000 + 999) == 1_782_579_200_000_000  # 1.7e9 * 2^20
+    assert restored_start_index(1_782_579_200_000_000, second * 1_000) == 1_782_583_494_967_296  # 2^32 more
+    assert restored_start_index(5, 0) == 4_294_967_301
 
 
 @pytest.mark.parametrize("old", [new_cluster_id("orders"), "c0ffee"], ids=["of today", "of ef30842"])
 def test_ids_count_on_over_any_number_of_restores(old: str) -> None:
     once = restored_cluster_id(old, "", "5eed")
     twice = restored_cluster_id(once, "a-drill", "5eed2")
-    assert first_entry(old) == first_entry(once) == first_entry(twice)
-    assert first_version(twice) == VERSION
+    assert job_id_offset(old) == job_id_offset(once) == job_id_offset(twice)
+    assert initial_version(twice) == VERSION
     assert len({old, once, twice}) == 3
-    assert first_entry(old) + first_index(0, 4_000_000_000_000) <= ids.MAX_INDEX  # in the year 2096
+    assert (
+        job_id_offset(old) + restored_start_index(0, 4_000_000_000_000) <= ids.MAX_INDEX
+    )  # in the year 2096
 
 
 def test_what_ran_was_lost_with_its_worker(queue: QueueDriver) -> None:
@@ -66,14 +68,14 @@ def test_what_ran_was_lost_with_its_worker(queue: QueueDriver) -> None:
     queue.set_cluster(paused=0)
     job, token = queue.take_one()
     assert job == silent
-    assert token > first_index(0, START_MS) > max(tokens.values())
+    assert token > restored_start_index(0, START_MS) > max(tokens.values())
 
 
 def test_sessions_are_over_and_clients_learn_of_it(queue: QueueDriver) -> None:
     submit = commands.check_submit([{"task": "t"}])
     queue.command("Submit", submit, SESSION, 1, 1)
     restore(queue, 0)
-    refusal = queue.command("Submit", submit, SESSION, 2, 2).refusal
+    refusal = queue.command("Submit", submit, SESSION, 2, 2).rejection
     assert refusal is not None
     assert refusal.code_name == "session_expired"
 
@@ -120,4 +122,4 @@ def test_a_pause_passes_over_a_schedule(queue: QueueDriver) -> None:
     queue.set_schedule(due_ms=queue.now_ms + MINUTE_MS)
     restore(queue, 5 * MINUTE_MS)
     assert queue.fire(for_ms=None, next_ms=queue.now_ms + MINUTE_MS)["reason"] == "the cluster was paused"
-    assert queue.reader.schedule("s")["due_ms"] == START_MS + 6 * MINUTE_MS
+    assert queue.reader.get_schedule("s")["due_ms"] == START_MS + 6 * MINUTE_MS

@@ -23,7 +23,7 @@ def finished(queue: QueueDriver, /, **options: object) -> str:
 
 def pruned(queue: QueueDriver, *jobs: str) -> list[str]:
     """Those of the jobs that are gone once the next few commands have been applied."""
-    for _ in range(pruning.PRUNE_EVERY):
+    for _ in range(pruning.PRUNE_INTERVAL_COMMANDS):
         queue.tick()
     return [job for job in jobs if queue.reader.get(job) is None]
 
@@ -121,7 +121,7 @@ def test_a_queue_keeps_so_many_in_each_finished_state(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(cluster_settings, "DEFAULTS", ClusterSettings(kept_succeeded=3))
-    monkeypatch.setattr(counts, "LARGE", 2)
+    monkeypatch.setattr(counts, "LARGE_COUNT", 2)
     queue.restart()
     jobs = []
     for _ in range(5):
@@ -142,14 +142,18 @@ def test_a_command_prunes_a_bounded_number(queue: QueueDriver) -> None:
         queue.pass_time(10 * MINUTE_MS)
 
     cancel_2_000()
-    while queue.machine.applied_index % pruning.PRUNE_EVERY != pruning.PRUNE_EVERY - 1:
+    while (
+        queue.machine.applied_index % pruning.PRUNE_INTERVAL_COMMANDS != pruning.PRUNE_INTERVAL_COMMANDS - 1
+    ):
         queue.pass_time(-1)
         queue.tick()
         queue.pass_time(1)
     before = queue.machine.counts()["cancelled"]
     outcome = queue.tick()
-    assert [(state, len(jobs)) for state, jobs in outcome.removed] == [("cancelled", pruning.PRUNE_BUDGET)]
-    assert queue.machine.counts()["cancelled"] == before - pruning.PRUNE_BUDGET
+    assert [(state, len(jobs)) for state, jobs in outcome.removed] == [
+        ("cancelled", pruning.PRUNE_BATCH_SIZE)
+    ]
+    assert queue.machine.counts()["cancelled"] == before - pruning.PRUNE_BATCH_SIZE
     cancel_2_000()
     outcome = queue.command("Submit", commands.check_submit([{"task": "t"}] * 600))
     assert sum(len(jobs) for _, jobs in outcome.removed) == 1_200
@@ -161,7 +165,7 @@ def test_jobs_that_a_queue_has_too_many_of_go_together(
 ) -> None:
     """Since the third version of the machine. The first to go decides when, by what the tables hold by then."""
     monkeypatch.setattr(cluster_settings, "DEFAULTS", ClusterSettings(kept_succeeded=1))
-    monkeypatch.setattr(counts, "LARGE", 1)
+    monkeypatch.setattr(counts, "LARGE_COUNT", 1)
     queue.connection.execute("UPDATE applied SET machine_version = ?", (version,))
     queue.restart()
     first = finished(queue)
@@ -181,11 +185,11 @@ def test_what_is_remembered_of_the_oldest_is_what_a_node_reads_that_has_just_sta
 ) -> None:
     """An unfinished job needed it, and lets it go: else one node would prune at another command than the others."""
     monkeypatch.setattr(cluster_settings, "DEFAULTS", ClusterSettings(kept_succeeded=1))
-    monkeypatch.setattr(counts, "LARGE", 1)
+    monkeypatch.setattr(counts, "LARGE_COUNT", 1)
     queue.restart()
 
     def oldest_ms() -> int | None:
-        return pruning._first_surplus_ms(queue.machine._store, ("default", "succeeded"))
+        return pruning._oldest_finished_ms(queue.machine._store, ("default", "succeeded"))
 
     oldest = finished(queue)
     queue.submit(after=[oldest], queue="later")
@@ -194,7 +198,7 @@ def test_what_is_remembered_of_the_oldest_is_what_a_node_reads_that_has_just_sta
     queue.pass_time(10 * MINUTE_MS)
     assert pruned(queue, oldest, *others) == others[:1]
     before = oldest_ms()
-    monkeypatch.setattr(pruning, "PRUNE_EVERY", 1_000)  # nothing is pruned now
+    monkeypatch.setattr(pruning, "PRUNE_INTERVAL_COMMANDS", 1_000)  # nothing is pruned now
     queue.complete(*queue.take_one(queues=["later"]))
     queue.submit()
     known = oldest_ms()
@@ -219,7 +223,7 @@ def test_a_take_stays_within_what_an_answer_can_hold(queue: QueueDriver) -> None
 
 
 def test_a_take_gives_one_job_however_large(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr("glassraft.jobqueue.machine.jobs.attempts.MAX_TAKEN_BYTES", 10)
+    monkeypatch.setattr("glassraft.jobqueue.machine.jobs.attempts.MAX_TAKE_BYTES", 10)
     first, second = queue.submit_many([{"task": "t", "args": ["x" * 100]}, {"task": "t"}])
     assert [job for job, _ in queue.take(count=2)] == [first]
     assert [job for job, _ in queue.take(count=2)] == [second]
@@ -236,9 +240,9 @@ def test_what_may_go_is_pruned_though_nobody_asks_for_anything(queue: QueueDrive
     """A full disk refuses submissions, and with nothing submitted nothing else would prune."""
     job = queue.submit(retention_ms=600_000)
     queue.complete(*queue.take_one())
-    assert queue.machine.next_tick_ms() == queue.now_ms + 600_000 + pruning.PRUNED_WITHIN_MS
-    queue.pass_time(600_000 + pruning.PRUNED_WITHIN_MS)
-    while queue.machine.wants_tick(queue.now_ms):
+    assert queue.machine.next_tick_ms() == queue.now_ms + 600_000 + pruning.MAX_PRUNE_DELAY_MS
+    queue.pass_time(600_000 + pruning.MAX_PRUNE_DELAY_MS)
+    while queue.machine.needs_tick(queue.now_ms):
         queue.tick()
     assert queue.reader.get(job) is None
     assert queue.machine.next_tick_ms() is None
@@ -247,16 +251,16 @@ def test_what_may_go_is_pruned_though_nobody_asks_for_anything(queue: QueueDrive
 def test_what_a_queue_has_too_many_of_is_pruned_though_nobody_asks_for_anything(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(counts, "LARGE", 1)
+    monkeypatch.setattr(counts, "LARGE_COUNT", 1)
     for _ in range(2):
         queue.submit_many([{"task": "t"}] * 505)
         ended = [[job, token, None] for job, token in queue.take(count=1_000)]
         queue.answer("Complete", commands.check_complete(ended))
     queue.set_cluster(kept_succeeded=1_000)
     wanted_ms = queue.machine.next_tick_ms()
-    assert wanted_ms == queue.now_ms + fields.LEAST_RETENTION_MS + pruning.PRUNED_WITHIN_MS
+    assert wanted_ms == queue.now_ms + fields.MIN_RETENTION_MS + pruning.MAX_PRUNE_DELAY_MS
     queue.pass_time(wanted_ms - queue.now_ms)
-    while queue.machine.wants_tick(queue.now_ms):
+    while queue.machine.needs_tick(queue.now_ms):
         queue.tick()
     assert queue.machine.counts()["succeeded"] == 1_000
 

@@ -12,19 +12,19 @@ from tests.support.queue_driver import QueueDriver
 
 def history(queue: QueueDriver, name: str = "s") -> list[tuple[str, str]]:
     """The events of a schedule, with their reasons."""
-    shown = queue.reader.schedule(name)
+    shown = queue.reader.get_schedule(name)
     assert shown is not None
     return [(row["event"], row.get("reason", "")) for row in shown["history"]]
 
 
 def shown(queue: QueueDriver, name: str = "s") -> dict[str, Any]:
-    found = queue.reader.schedule(name)
+    found = queue.reader.get_schedule(name)
     assert found is not None
     return found
 
 
 def run(queue: QueueDriver, name: str = "s") -> dict[str, Any]:
-    return queue.told("RunSchedule", schedule_options.check_named(name))
+    return queue.told("RunSchedule", schedule_options.check_schedule_name(name))
 
 
 def test_a_due_time_submits_its_job(queue: QueueDriver) -> None:
@@ -60,7 +60,7 @@ def test_each_due_time_fires_once(queue: QueueDriver) -> None:
     queue.set_schedule(overlap="allow")
     assert shown(queue)["version"] > version
     assert queue.fire(version=version) == {"event": ""}
-    queue.told("DropSchedule", schedule_options.check_named("s"))
+    queue.told("DropSchedule", schedule_options.check_schedule_name("s"))
     queue.set_schedule(overlap="allow", due_ms=due_ms)
     assert queue.fire(version=version) == {"event": ""}
     assert len(queue.reader.list()["jobs"]) == 1
@@ -174,12 +174,12 @@ def test_the_last_fifty_firings_are_kept(queue: QueueDriver) -> None:
 def test_what_is_dropped_is_gone_and_its_jobs_stay(queue: QueueDriver) -> None:
     queue.set_schedule()
     job = queue.fire()["job"]
-    assert queue.told("DropSchedule", schedule_options.check_named("s")) == {}
-    assert (queue.reader.schedule("s"), queue.state(job)) == (None, "ready")
+    assert queue.told("DropSchedule", schedule_options.check_schedule_name("s")) == {}
+    assert (queue.reader.get_schedule("s"), queue.state(job)) == (None, "ready")
     assert queue.machine.next_firing_ms() is None
     assert queue.connection.execute("SELECT count(*) FROM firings").fetchone() == (0,)
     for op in ("DropSchedule", "RunSchedule"):
-        refusal = queue.command(op, schedule_options.check_named("s")).refusal
+        refusal = queue.command(op, schedule_options.check_schedule_name("s")).rejection
         assert refusal is not None
         assert refusal.code_name == "not_found"
 
@@ -187,7 +187,10 @@ def test_what_is_dropped_is_gone_and_its_jobs_stay(queue: QueueDriver) -> None:
 def test_a_schedule_whose_times_are_over_stays(queue: QueueDriver) -> None:
     queue.set_schedule(cron="0 0 * * *", due_ms=queue.now_ms)
     due_ms = shown(queue)["due_ms"]
-    queue.told("FireSchedule", schedule_options.fire("s", shown(queue)["version"], due_ms, None, due_ms))
+    queue.told(
+        "FireSchedule",
+        schedule_options.encode_fire_schedule("s", shown(queue)["version"], due_ms, None, due_ms),
+    )
     assert "due_ms" not in shown(queue)
     assert (queue.machine.next_firing_ms(), queue.machine.due_schedules(2**60, 9)) == (None, [])
     queue.cancel(shown(queue)["last_job"])
@@ -201,10 +204,10 @@ def test_schedules_outlive_a_restart_and_fire_in_order(queue: QueueDriver) -> No
     assert queue.machine.next_firing_ms() == queue.now_ms + 20
     assert [each.name for each in queue.machine.due_schedules(queue.now_ms + 30, 9)] == ["a", "b", "c"]
     assert [each.name for each in queue.machine.due_schedules(queue.now_ms + 30, 2)] == ["a", "b"]
-    listed = queue.reader.schedules()
+    listed = queue.reader.list_schedules()
     assert ([each["name"] for each in listed["schedules"]], listed["next"]) == (["a", "b", "c"], "")
     assert listed["schedules"][0]["task"] == "t"
-    assert [each["name"] for each in queue.reader.schedules("b")["schedules"]] == ["c"]
+    assert [each["name"] for each in queue.reader.list_schedules("b")["schedules"]] == ["c"]
 
 
 def test_schedules_are_bounded(queue: QueueDriver, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -212,7 +215,7 @@ def test_schedules_are_bounded(queue: QueueDriver, monkeypatch: pytest.MonkeyPat
     queue.set_schedule("a")
     refusal = queue.command(
         "SetSchedule", schedule_options.check_set_schedule("b", {"every_ms": 1_000, "job": {"task": "t"}})
-    ).refusal
+    ).rejection
     assert refusal is not None
     assert refusal.code_name == "full"
     queue.set_schedule("a", every_ms=9_000)
@@ -220,9 +223,9 @@ def test_schedules_are_bounded(queue: QueueDriver, monkeypatch: pytest.MonkeyPat
 
 def test_what_became_of_schedules_is_told(queue: QueueDriver) -> None:
     queue.set_schedule()
-    outcome = queue.command("RunSchedule", schedule_options.check_named("s"))
-    assert outcome.answer is not None
-    assert outcome.schedule_events == [("s", None, "fired", outcome.answer["job"], "")]
+    outcome = queue.command("RunSchedule", schedule_options.check_schedule_name("s"))
+    assert outcome.response is not None
+    assert outcome.schedule_events == [("s", None, "fired", outcome.response["job"], "")]
     assert queue.tick().schedule_events == []
 
 
@@ -260,4 +263,4 @@ def test_wrong_names_are_refused(name: Any) -> None:
     with pytest.raises(BadArgument):
         schedule_options.check_set_schedule(name, GOOD)
     with pytest.raises(BadArgument):
-        schedule_options.check_named(name)
+        schedule_options.check_schedule_name(name)

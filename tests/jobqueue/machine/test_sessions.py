@@ -17,9 +17,9 @@ def submit(queue: QueueDriver, number: int, low: int, session: str = SESSION) ->
 
 
 def refusal_of(outcome: Outcome) -> str:
-    assert outcome.refusal is not None
-    assert outcome.answer is None
-    return outcome.refusal.code_name
+    assert outcome.rejection is not None
+    assert outcome.response is None
+    return outcome.rejection.code_name
 
 
 def jobs_in(queue: QueueDriver) -> int:
@@ -29,7 +29,7 @@ def jobs_in(queue: QueueDriver) -> int:
 def test_a_number_already_answered_gets_the_same_answer_and_runs_once(queue: QueueDriver) -> None:
     first = submit(queue, 1, 1)
     again = submit(queue, 1, 1)
-    assert again.answer == first.answer
+    assert again.response == first.response
     assert again.transitions == []
     assert jobs_in(queue) == 1
 
@@ -37,7 +37,7 @@ def test_a_number_already_answered_gets_the_same_answer_and_runs_once(queue: Que
 def test_the_answer_is_remembered_over_a_restart(queue: QueueDriver) -> None:
     first = submit(queue, 1, 1)
     queue.restart()
-    assert submit(queue, 1, 1).answer == first.answer
+    assert submit(queue, 1, 1).response == first.response
 
 
 def test_a_number_used_for_another_operation_is_refused(queue: QueueDriver) -> None:
@@ -49,14 +49,14 @@ def test_a_number_used_for_another_operation_is_refused(queue: QueueDriver) -> N
 
 def test_sessions_are_apart_from_each_other(queue: QueueDriver) -> None:
     one, other = submit(queue, 1, 1), submit(queue, 1, 1, "0f" * 16)
-    assert one.answer != other.answer
+    assert one.response != other.response
 
 
 def test_numbers_may_come_in_any_order(queue: QueueDriver) -> None:
     submit(queue, 1, 1)
     late = submit(queue, 3, 1)
     submit(queue, 2, 1)
-    assert submit(queue, 3, 1).answer == late.answer
+    assert submit(queue, 3, 1).response == late.response
     assert jobs_in(queue) == 3
 
 
@@ -65,7 +65,7 @@ def test_a_number_below_the_lowest_awaited_is_refused_and_never_run(queue: Queue
         submit(queue, number, number)
     assert refusal_of(submit(queue, 2, 2)) == "stale_number"
     assert jobs_in(queue) == 3
-    assert queue.machine.was_answered(SESSION, 2)
+    assert queue.machine.has_session_response(SESSION, 2)
 
 
 def test_the_lowest_awaited_never_goes_down(queue: QueueDriver) -> None:
@@ -93,20 +93,20 @@ def test_a_take_asked_again_gets_the_same_jobs(queue: QueueDriver) -> None:
     first = queue.command("Take", TAKE, SESSION, 1, 1)
     queue.submit()
     again = queue.command("Take", TAKE, SESSION, 1, 1)
-    assert again.answer == first.answer
+    assert again.response == first.response
     assert queue.machine.ready_count(["default"]) == 1
 
 
 def test_a_take_asked_again_leaves_out_jobs_whose_token_is_no_longer_valid(queue: QueueDriver) -> None:
     jobs = queue.submit_many([{"task": "t"}] * 3)
     outcome = queue.command("Take", TAKE, SESSION, 1, 1)
-    assert outcome.answer is not None
-    token = outcome.answer["jobs"][0][1]
+    assert outcome.response is not None
+    token = outcome.response["jobs"][0][1]
     queue.complete(jobs[0], token)
     queue.release(jobs[1], token)
     queue.take(worker="w2")
     again = queue.command("Take", TAKE, SESSION, 1, 1)
-    assert again.answer == {"jobs": [[jobs[2], token]]}
+    assert again.response == {"jobs": [[jobs[2], token]]}
 
 
 def test_a_take_whose_leases_are_over_is_refused_and_not_told_that_there_is_nothing(
@@ -117,14 +117,18 @@ def test_a_take_whose_leases_are_over_is_refused_and_not_told_that_there_is_noth
     queue.tick(30_000)
     assert queue.state(job) == "ready"
     assert refusal_of(queue.command("Take", TAKE, SESSION, 1, 1)) == "stale_number"
-    assert queue.command("Take", TAKE, SESSION, 2, 2).answer == {"jobs": [[job, queue.machine.applied_index]]}
+    assert queue.command("Take", TAKE, SESSION, 2, 2).response == {
+        "jobs": [[job, queue.machine.applied_index]]
+    }
 
 
 def test_a_take_that_found_nothing_has_not_used_its_number(queue: QueueDriver) -> None:
-    assert queue.command("Take", TAKE, SESSION, 1, 1).answer == {"jobs": []}
-    assert not queue.machine.was_answered(SESSION, 1)
+    assert queue.command("Take", TAKE, SESSION, 1, 1).response == {"jobs": []}
+    assert not queue.machine.has_session_response(SESSION, 1)
     job = queue.submit()
-    assert queue.command("Take", TAKE, SESSION, 1, 1).answer == {"jobs": [[job, queue.machine.applied_index]]}
+    assert queue.command("Take", TAKE, SESSION, 1, 1).response == {
+        "jobs": [[job, queue.machine.applied_index]]
+    }
 
 
 def test_a_number_used_for_another_job_is_refused(queue: QueueDriver) -> None:
@@ -138,20 +142,20 @@ def test_a_repeated_command_tells_the_index_of_the_first(queue: QueueDriver) -> 
     first = submit(queue, 1, 1)
     queue.tick()
     again = submit(queue, 1, 1)
-    assert (first.done_at, again.done_at) == (1, 1)
-    assert queue.tick().done_at == 4
+    assert (first.executed_index, again.executed_index) == (1, 1)
+    assert queue.tick().executed_index == 4
 
 
 def test_a_session_is_the_same_in_capitals(queue: QueueDriver) -> None:
     first = submit(queue, 1, 1)
-    assert submit(queue, 1, 1, SESSION.upper()).answer == first.answer
+    assert submit(queue, 1, 1, SESSION.upper()).response == first.response
 
 
 def test_a_new_session_that_begins_with_2_is_told_what_is_wrong(queue: QueueDriver) -> None:
     outcome = submit(queue, 2, 2)
     assert refusal_of(outcome) == "session_expired"
-    assert outcome.refusal is not None
-    assert "begin a new one with number 1" in outcome.refusal.message
+    assert outcome.rejection is not None
+    assert "begin a new one with number 1" in outcome.rejection.message
 
 
 def test_a_refused_command_advances_time_and_stores_its_answer(queue: QueueDriver) -> None:
@@ -172,8 +176,8 @@ def test_submit_is_all_or_none(queue: QueueDriver) -> None:
     both = commands.check_submit([{"task": "t", "queue": "a"}] + [{"task": "t", "queue": "b"}] * 3)
     outcome = queue.command("Submit", both)
     assert refusal_of(outcome) == "full"
-    assert outcome.refusal is not None
-    assert outcome.refusal.detail == {"queue": "b", "unfinished": 0}
+    assert outcome.rejection is not None
+    assert outcome.rejection.detail == {"queue": "b", "unfinished": 0}
     assert jobs_in(queue) == 0
 
 
@@ -187,17 +191,17 @@ def test_queues_are_bounded(queue: QueueDriver) -> None:
 def test_a_session_unused_for_its_ttl_expires(queue: QueueDriver) -> None:
     submit(queue, 1, 1)
     queue.tick(HOUR_MS - 1)
-    assert submit(queue, 2, 2).refusal is None
+    assert submit(queue, 2, 2).rejection is None
     queue.tick(HOUR_MS)
     assert refusal_of(submit(queue, 3, 3)) == "session_expired"
     assert jobs_in(queue) == 2
-    assert queue.machine.was_answered(SESSION, 3)
+    assert queue.machine.has_session_response(SESSION, 3)
     assert queue.connection.execute("SELECT count(*) FROM answers").fetchone() == (0,)
 
 
 def test_using_a_session_keeps_it(queue: QueueDriver) -> None:
     for number in range(1, 20):
-        assert submit(queue, number, number).refusal is None
+        assert submit(queue, number, number).rejection is None
         queue.tick(HOUR_MS - 1)
 
 
@@ -207,7 +211,7 @@ def test_a_session_may_have_a_shorter_ttl(queue: QueueDriver) -> None:
     submit(queue, 1, 1)
     queue.tick(600_000)
     assert refusal_of(submit(queue, 2, 2, session)) == "session_expired"
-    assert submit(queue, 2, 2).refusal is None
+    assert submit(queue, 2, 2).rejection is None
 
 
 def test_sessions_expire_in_bounded_steps(queue: QueueDriver) -> None:
@@ -230,15 +234,15 @@ def test_sessions_are_bounded_and_none_is_dropped_early(queue: QueueDriver) -> N
     submit(queue, 1, 1)
     queue.set_cluster(max_sessions=1)
     assert refusal_of(submit(queue, 1, 1, "0f" * 16)) == "full"
-    assert submit(queue, 2, 2).refusal is None
+    assert submit(queue, 2, 2).rejection is None
     queue.tick(HOUR_MS)
-    assert submit(queue, 1, 1, "0f" * 16).refusal is None
+    assert submit(queue, 1, 1, "0f" * 16).rejection is None
 
 
 def test_a_session_that_is_no_longer_in_memory_is_found_in_the_tables(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(sessions, "MARKS_KEPT", 1)
+    monkeypatch.setattr(sessions, "MAX_CACHED_SESSIONS", 1)
     others = ["7d" * 16, "8e" * 16]
     first = submit(queue, 1, 1)
     for other in others:
@@ -246,7 +250,7 @@ def test_a_session_that_is_no_longer_in_memory_is_found_in_the_tables(
     queue.restart()
     for session in (*others, SESSION):
         submit(queue, 2, 1, session)
-    assert submit(queue, 1, 1).answer == first.answer
+    assert submit(queue, 1, 1).response == first.response
     assert jobs_in(queue) == 6
 
 
@@ -259,8 +263,8 @@ def test_stored_answers_hold_no_payload(queue: QueueDriver) -> None:
 
 
 def test_whether_a_number_was_answered_is_known_without_running_it(queue: QueueDriver) -> None:
-    assert not queue.machine.was_answered("", 5)
-    assert not queue.machine.was_answered(SESSION, 1)
+    assert not queue.machine.has_session_response("", 5)
+    assert not queue.machine.has_session_response(SESSION, 1)
     submit(queue, 1, 1)
-    assert queue.machine.was_answered(SESSION, 1)
-    assert not queue.machine.was_answered(SESSION, 2)
+    assert queue.machine.has_session_response(SESSION, 1)
+    assert not queue.machine.has_session_response(SESSION, 2)

@@ -46,7 +46,7 @@ def test_an_age_ends_the_list_and_begins_it_without_a_look_at_what_is_newer(queu
 def test_a_page_looks_at_few_rows_and_may_be_short_with_a_next(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(reader, "ROWS_LOOKED_AT", 4)
+    monkeypatch.setattr(reader, "MAX_ROWS_SCANNED", 4)
     wanted = queue.submit("other", tags=["a"])
     queue.submit_many([{"task": "t", "tags": ["a"]}] * 6)
     page = queue.reader.list(tag="a", task="other")
@@ -71,15 +71,15 @@ def test_wrong_tags_are_refused(wrong: object) -> None:
 @pytest.mark.parametrize(
     ("query", "values"),
     [
-        (reader.BY_TAG, ("a", 1, 1)),
-        (reader.BY_BATCH, (1, 1, 1)),
-        (reader.BY_TASK, ("a", 1, 1)),
-        (batches.AT_OR_BELOW, (1,)),
-        (bulk.BY_BATCH, ("a", 1, 1, 1)),
-        (bulk.BY_TAG, ("a", 1, 1, 1)),
-        (bulk.BY_STATE, ("dead", "a", 1, 1, 1)),
-        (bulk.BY_TASK, ("a", 1, 1, 1)),
-        (bulk.BY_ID, (1, 1, 1)),
+        (reader.SELECT_BY_TAG, ("a", 1, 1)),
+        (reader.SELECT_BY_BATCH, (1, 1, 1)),
+        (reader.SELECT_BY_TASK, ("a", 1, 1)),
+        (batches.SELECT_JOB_AT_OR_BELOW_ID, (1,)),
+        (bulk.SCAN_BY_BATCH, ("a", 1, 1, 1)),
+        (bulk.SCAN_BY_TAG, ("a", 1, 1, 1)),
+        (bulk.SCAN_BY_STATE, ("dead", "a", 1, 1, 1)),
+        (bulk.SCAN_BY_TASK, ("a", 1, 1, 1)),
+        (bulk.SCAN_BY_ID, (1, 1, 1)),
     ],
 )
 def test_no_list_and_no_filter_scans_or_sorts(

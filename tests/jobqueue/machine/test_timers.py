@@ -6,8 +6,8 @@ import pytest
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
-from glassraft.jobqueue.machine.machine import UnknownCommand, WrongOrder
-from glassraft.jobqueue.machine.store import BrokenQueue
+from glassraft.jobqueue.machine.machine import OutOfOrderEntry, UnknownCommand
+from glassraft.jobqueue.machine.store import CorruptQueue
 from glassraft.jobqueue.machine.versions import VERSION
 from glassraft.raft.configuration import Configuration, encode_configuration
 from tests.support.queue_driver import START_MS, QueueDriver
@@ -72,7 +72,7 @@ def test_delays_go_on_through_an_outage(queue: QueueDriver) -> None:
     job = queue.submit(delay_ms=1_000)
     queue.new_leader(5_000)
     assert queue.state(job) == "scheduled"
-    assert queue.machine.wants_tick(queue.now_ms)
+    assert queue.machine.needs_tick(queue.now_ms)
     queue.tick()
     assert queue.state(job) == "ready"
 
@@ -81,10 +81,10 @@ def test_a_command_handles_at_most_256_rows_that_are_due(queue: QueueDriver) -> 
     queue.submit_many([{"task": "t", "delay_ms": 100}] * 600)
     queue.pass_time(100)
     for ready in (256, 512, 600):
-        assert queue.machine.wants_tick(queue.now_ms)
+        assert queue.machine.needs_tick(queue.now_ms)
         queue.tick()
         assert queue.machine.ready_count(["default"]) == ready
-    assert not queue.machine.wants_tick(queue.now_ms)
+    assert not queue.machine.needs_tick(queue.now_ms)
 
 
 def test_rows_are_handled_in_the_order_of_time_kind_and_id(queue: QueueDriver) -> None:
@@ -244,13 +244,13 @@ def test_a_row_of_an_unknown_kind_stops_the_machine(queue: QueueDriver) -> None:
     queue.submit(delay_ms=100)
     queue.connection.execute("UPDATE due SET kind = 99")
     queue.restart()
-    with pytest.raises(BrokenQueue, match="kind 99 is due"):
+    with pytest.raises(CorruptQueue, match="kind 99 is due"):
         queue.tick(100)
 
 
 def test_a_queue_that_does_not_say_what_was_applied_stops_the_machine(queue: QueueDriver) -> None:
     queue.connection.execute("DELETE FROM applied")
-    with pytest.raises(BrokenQueue, match="`applied` is empty"):
+    with pytest.raises(CorruptQueue, match="`applied` is empty"):
         queue.restart()
 
 
@@ -262,15 +262,15 @@ def test_a_configuration_is_kept_for_snapshots_and_moves_time(queue: QueueDriver
 
 
 def test_a_newer_version_of_a_command_stops_the_machine(queue: QueueDriver) -> None:
-    command = commands.envelope("Tick", "{}", 5, version=VERSION + 1)
+    command = commands.encode_command("Tick", "{}", 5, version=VERSION + 1)
     with pytest.raises(UnknownCommand, match=f"'Tick' version {VERSION + 1}"):
         queue.machine.apply(1, 1, "command", command)
 
 
 @pytest.mark.parametrize("index", [0, 2])
 def test_entries_are_applied_in_order(queue: QueueDriver, index: int) -> None:
-    with pytest.raises(WrongOrder, match="the last one applied is 0"):
-        queue.machine.apply(index, 1, "noop", commands.opening(1))
+    with pytest.raises(OutOfOrderEntry, match="the last one applied is 0"):
+        queue.machine.apply(index, 1, "noop", commands.encode_noop(1))
 
 
 def test_an_unknown_kind_of_entry_stops_the_machine(queue: QueueDriver) -> None:

@@ -13,8 +13,8 @@ from tests.support.queue_driver import SESSION, QueueDriver
 
 def submitted(queue: QueueDriver, *items: dict[str, Any]) -> dict[str, Any]:
     outcome = queue.command("Submit", commands.check_submit([{"task": "t", **item} for item in items]))
-    assert outcome.answer is not None
-    return outcome.answer
+    assert outcome.response is not None
+    return outcome.response
 
 
 def test_a_key_is_held_until_its_job_is_finished(queue: QueueDriver) -> None:
@@ -112,9 +112,9 @@ def test_refuse_refuses_the_whole_command(queue: QueueDriver) -> None:
     job = queue.submit(key="k")
     items = [{"task": "t"}, {"task": "t", "key": "k", "on_conflict": "refuse"}]
     outcome = queue.command("Submit", commands.check_submit(items), SESSION, 1, 1)
-    assert outcome.refusal is not None
-    assert outcome.refusal.code_name == "key_held"
-    assert outcome.refusal.detail == {"item": 1, "key": "k", "holder": job}
+    assert outcome.rejection is not None
+    assert outcome.rejection.code_name == "key_held"
+    assert outcome.rejection.detail == {"item": 1, "key": "k", "holder": job}
     assert queue.machine.counts()["ready"] == 1
 
 
@@ -286,7 +286,7 @@ def test_replace_leaves_another_tasks_job_alone(queue: QueueDriver) -> None:
     """A reminder's arguments would be charged."""
     charge = queue.submit("charge", key="invoice 17", args=[17, 100], delay_ms=5_000)
     items = [{"task": "remind", "key": "invoice 17", "args": [17, "ada"], "on_conflict": "replace"}]
-    refusal = queue.command("Submit", commands.check_submit(items)).refusal
+    refusal = queue.command("Submit", commands.check_submit(items)).rejection
     assert refusal is not None
     assert (refusal.code_name, refusal.detail["holder"]) == ("key_held", charge)
     assert queue.get(charge)["args"] == [17, 100]

@@ -41,7 +41,7 @@ def test_whoever_does_not_submit_has_sessions_left(queue: QueueDriver) -> None:
 
     def begins(number: int, op: str, arguments: str) -> bool:
         outcome = queue.command(op, arguments, f"{number:032x}", 1, 1)
-        return outcome.refusal is None
+        return outcome.rejection is None
 
     submission = commands.check_submit([{"task": "t"}])
     taken = [begins(number, "Submit", submission) for number in range(12)]
@@ -53,14 +53,14 @@ def test_old_batches_make_way_for_new_ones(queue: QueueDriver, monkeypatch: pyte
     monkeypatch.setattr(batches, "MAX_BATCHES", 2)
 
     def opens(name: str) -> bool:
-        return queue.command("OpenBatch", commands.check_open_batch(name)).refusal is None
+        return queue.command("OpenBatch", commands.check_open_batch(name)).rejection is None
 
     assert opens("a")
     assert opens("b")
     assert not opens("c")  # both are open
     queue.command("CloseBatch", commands.check_close_batch("a"))
     assert opens("c")
-    assert [each["name"] for each in queue.reader.batches()["batches"]] == ["c", "b"]
+    assert [each["name"] for each in queue.reader.list_batches()["batches"]] == ["c", "b"]
 
 
 def test_while_machines_sleep_no_lease_grows_older(queue: QueueDriver) -> None:
@@ -68,7 +68,7 @@ def test_while_machines_sleep_no_lease_grows_older(queue: QueueDriver) -> None:
     queue.submit()
     job, _ = queue.take_one(lease_ms=30_000)
     queue.pass_time(7_200_000)
-    queue.command("Tick", commands.tick(7_200_000))
+    queue.command("Tick", commands.encode_tick(7_200_000))
     queue.tick(LEASE_TICK_MS)
     assert queue.state(job) == "running"
     queue.tick(30_000)
@@ -81,11 +81,11 @@ def test_a_number_that_is_used_again_for_another_job(queue: QueueDriver, version
     queue.connection.execute("UPDATE applied SET machine_version = ?", (version,))
     queue.restart()
     first, other = (commands.check_submit([{"task": task}]) for task in "ab")
-    answer = queue.command("Submit", first, SESSION, 1, 1).answer
+    answer = queue.command("Submit", first, SESSION, 1, 1).response
     again = queue.command("Submit", other, SESSION, 1, 1)
-    assert again.answer == (answer if version < V3 else None)
-    queue.told("SetMachineVersion", cluster_settings.machine_version(V3))
-    assert queue.command("Submit", first, SESSION, 1, 1).answer == answer
+    assert again.response == (answer if version < V3 else None)
+    queue.told("SetMachineVersion", cluster_settings.encode_version_arguments(V3))
+    assert queue.command("Submit", first, SESSION, 1, 1).response == answer
 
 
 def test_jobs_that_are_completed_together_end_as_one_after_another() -> None:
@@ -113,6 +113,6 @@ def test_jobs_that_are_completed_together_end_as_one_after_another() -> None:
 def test_a_version_is_raised_on_the_way(queue: QueueDriver) -> None:
     queue.connection.execute("UPDATE applied SET machine_version = 2")
     queue.restart()
-    queue.told("SetMachineVersion", cluster_settings.machine_version(V3))
+    queue.told("SetMachineVersion", cluster_settings.encode_version_arguments(V3))
     queue.restart()
     assert queue.machine.version == V3

@@ -7,20 +7,20 @@ import pytest
 
 from glassraft.explanation import Answer
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.machine.dispatch.wait_reasons import LOOKED_AT, Seen, Takers
+from glassraft.jobqueue.machine.dispatch.wait_reasons import MAX_ROWS_SCANNED_AHEAD, LeaderView, QueueWorkers
 from tests.support.queue_driver import QueueDriver, new_queue
 
-BUSY = Takers(("w1",), 3_000, None)
+BUSY = QueueWorkers(("w1",), 3_000, None)
 """One that takes any job, and has no place free."""
 
 
 def ask(
-    queue: QueueDriver, job: str, takers: Takers = BUSY, *, awaited: bool = False, last_index: int = 0
+    queue: QueueDriver, job: str, takers: QueueWorkers = BUSY, *, awaited: bool = False, last_index: int = 0
 ) -> Answer:
     """What a leader answers at the test's time."""
     end = last_index or queue.machine.applied_index
-    seen = Seen(queue.now_ms, end, lambda queue: takers, lambda queue, task: awaited)
-    found = queue.machine.why_waiting(ids.from_text(job), seen)
+    seen = LeaderView(queue.now_ms, end, lambda queue: takers, lambda queue, task: awaited)
+    found = queue.machine.explain_waiting(ids.from_text(job), seen)
     assert found is not None
     return found
 
@@ -164,10 +164,10 @@ def test_only_jobs_count_that_somebody_asks_for(queue: QueueDriver) -> None:
     queue.submit_many([{"task": "foreign"}] * 3)
     known = queue.submit("a")
     job = queue.submit("a")
-    knows_a = Takers(("w1",), 0, frozenset("a"))
+    knows_a = QueueWorkers(("w1",), 0, frozenset("a"))
     assert reason(ask(queue, job, knows_a))[1:] == ("1", f"1 job comes before it: {known} is next.")
     assert ask(queue, known, knows_a).conclusion.startswith("It is next")
-    queue.submit_many([{"task": "foreign", "priority": 1}] * LOOKED_AT)
+    queue.submit_many([{"task": "foreign", "priority": 1}] * MAX_ROWS_SCANNED_AHEAD)
     answer = ask(queue, known, knows_a, awaited=True)
     assert answer.reason is None
     assert answer.conclusion == (
@@ -189,17 +189,21 @@ def test_partitions_take_turns(queue: QueueDriver) -> None:
 @pytest.mark.parametrize(
     ("takers", "holds", "conclusion"),
     [
-        (Takers(), False, "No worker asks for jobs of queue 'default': start one."),
-        (Takers(quiet=["w1", "w2"]), False, "All workers of queue 'default' are to take no more: w1, w2."),
-        (Takers(silent=["w1"]), False, "No worker asks for jobs of queue 'default' any more: w1 did."),
+        (QueueWorkers(), False, "No worker asks for jobs of queue 'default': start one."),
         (
-            Takers(are_all=False),
+            QueueWorkers(quiet=["w1", "w2"]),
+            False,
+            "All workers of queue 'default' are to take no more: w1, w2.",
+        ),
+        (QueueWorkers(silent=["w1"]), False, "No worker asks for jobs of queue 'default' any more: w1 did."),
+        (
+            QueueWorkers(is_complete=False),
             None,
             "The leader is new, and has heard of no worker of queue 'default' yet: ask again in a few seconds.",
         ),
     ],
 )
-def test_nobody_asks(queue: QueueDriver, takers: Takers, holds: bool | None, conclusion: str) -> None:
+def test_nobody_asks(queue: QueueDriver, takers: QueueWorkers, holds: bool | None, conclusion: str) -> None:
     """Jobs before it do not matter then."""
     queue.submit()
     answer = ask(queue, queue.submit(), takers)
@@ -209,7 +213,7 @@ def test_nobody_asks(queue: QueueDriver, takers: Takers, holds: bool | None, con
 
 def test_nobody_knows_its_task(queue: QueueDriver) -> None:
     job = queue.submit("mend")
-    answer = ask(queue, job, Takers(("w1", "w2"), 0, frozenset("ab")))
+    answer = ask(queue, job, QueueWorkers(("w1", "w2"), 0, frozenset("ab")))
     assert reason(answer) == (
         "one of them knows its task",
         "mend",
@@ -217,7 +221,7 @@ def test_nobody_knows_its_task(queue: QueueDriver) -> None:
     )
     assert answer.conditions[-3].values == "w1 and 1 more, heard 0 ms ago"
     queue.submit("a", priority=1)
-    said = ask(queue, job, Takers(("w1",), 0, frozenset("ab"))).conclusion
+    said = ask(queue, job, QueueWorkers(("w1",), 0, frozenset("ab"))).conclusion
     assert said.endswith("is next. And no worker of queue 'default' knows task 'mend'.")
 
 
@@ -225,10 +229,10 @@ def test_it_is_next(queue: QueueDriver) -> None:
     job = queue.submit()
     said = "It is next: the first worker of queue 'default' that has a free place takes it."
     assert reason(ask(queue, job)) == ("one of them is free", "0 of its queue run", said)
-    silent = ask(queue, job, Takers(("w1",), 40_000, None)).conclusion
+    silent = ask(queue, job, QueueWorkers(("w1",), 40_000, None)).conclusion
     assert silent == f"{said} The last was heard 40 s ago: see whether they still run."
     queue.submit_many([{"task": "t", "queue": "urgent"}] * 2)
-    busy = ask(queue, job, Takers(("w1",), 0, None, first_from=["idle", "urgent"])).conclusion
+    busy = ask(queue, job, QueueWorkers(("w1",), 0, None, preferred_queues=["idle", "urgent"])).conclusion
     assert busy == f"{said} But one of them looks at queue 'urgent' first, which has 2 ready."
     answer = ask(queue, job, awaited=True)
     assert (answer.reason, answer.conclusion) == (None, "Nothing holds it up: it is taken just now.")
@@ -261,7 +265,7 @@ def test_jobs_that_do_not_wait(queue: QueueDriver) -> None:
 def test_an_entry_that_is_not_applied_yet(queue: QueueDriver) -> None:
     queue.submit()
     applied = queue.machine.applied_index
-    number = ids.from_text(queue.submit()) + ids.POSITIONS
+    number = ids.from_text(queue.submit()) + ids.IDS_PER_ENTRY
     answer = ask(queue, ids.to_text(number), last_index=applied + 2)
     assert reason(answer) == (
         "it is submitted",
@@ -273,9 +277,9 @@ def test_an_entry_that_is_not_applied_yet(queue: QueueDriver) -> None:
 def test_ids_that_are_no_job_s(queue: QueueDriver) -> None:
     def missing(text: str) -> str:
         number, end = ids.from_text(text), queue.machine.applied_index
-        seen = Seen(queue.now_ms, end, lambda queue: BUSY, lambda queue, task: False)
-        assert queue.machine.why_waiting(number, seen) is None
-        return queue.machine.find_missing(number, end)
+        seen = LeaderView(queue.now_ms, end, lambda queue: BUSY, lambda queue, task: False)
+        assert queue.machine.explain_waiting(number, seen) is None
+        return queue.machine.explain_missing_job(number, end)
 
     job = queue.submit()
     queue.cancel(job)

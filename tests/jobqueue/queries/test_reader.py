@@ -22,7 +22,7 @@ def listed(page: dict[str, Any]) -> list[str]:
 
 def test_a_job_that_is_not_there_is_none(queue: QueueDriver) -> None:
     assert queue.reader.get("c16j00") is None
-    assert queue.reader.outcome("c16j00") is None
+    assert queue.reader.get_outcome("c16j00") is None
     with pytest.raises(BadArgument):
         queue.reader.get("no id")
 
@@ -64,10 +64,10 @@ def test_a_lease_is_shown_right_before_the_transaction_ends(queue: QueueDriver) 
     queue.connection.execute("BEGIN")
     queue.now_ms += 5_000
     index = queue.machine.applied_index
-    queue.machine.apply(index + 1, 2, "noop", commands.opening(queue.now_ms))
-    take = commands.envelope("Take", commands.check_take("w", ["default"], 1, 30_000), queue.now_ms)
+    queue.machine.apply(index + 1, 2, "noop", commands.encode_noop(queue.now_ms))
+    take = commands.encode_command("Take", commands.check_take("w", ["default"], 1, 30_000), queue.now_ms)
     queue.machine.apply(index + 2, 2, "command", take)
-    [details] = queue.reader.details([ids.from_text(job)])
+    [details] = queue.reader.get_claimed_jobs([ids.from_text(job)])
     assert details["lease_until_ms"] == queue.now_ms + 30_000
     queue.machine.flush()
     queue.connection.execute("COMMIT")
@@ -78,9 +78,9 @@ def test_the_outcome_of_a_job(queue: QueueDriver) -> None:
     [[_, token], _] = queue.take(count=2)
     queue.complete(good, token, {"n": 1})
     queue.fail(bad, token, "no", retry=False)
-    assert queue.reader.outcome(good) == {"id": good, "state": "succeeded", "result": {"n": 1}}
-    assert queue.reader.outcome(bad) == {"id": bad, "state": "dead", "error": "no"}
-    assert queue.reader.outcome(waiting) == {"id": waiting, "state": "ready"}
+    assert queue.reader.get_outcome(good) == {"id": good, "state": "succeeded", "result": {"n": 1}}
+    assert queue.reader.get_outcome(bad) == {"id": bad, "state": "dead", "error": "no"}
+    assert queue.reader.get_outcome(waiting) == {"id": waiting, "state": "ready"}
 
 
 def test_a_job_that_succeeded_shows_no_old_error(queue: QueueDriver) -> None:
@@ -95,7 +95,7 @@ def test_a_job_that_succeeded_shows_no_old_error(queue: QueueDriver) -> None:
 def test_a_worker_gets_what_it_needs_to_run_a_job(queue: QueueDriver) -> None:
     job = queue.submit("t", args=[1, "x"], kwargs={"k": None})
     _, token = queue.take_one()
-    [details] = queue.reader.details([ids.from_text(job), ids.from_text("c16j00")])
+    [details] = queue.reader.get_claimed_jobs([ids.from_text(job), ids.from_text("c16j00")])
     assert (details["id"], details["token"], details["task"]) == (job, token, "t")
     assert (details["args"], details["kwargs"], details["attempt"]) == ([1, "x"], {"k": None}, 1)
     assert details["lease_until_ms"] == queue.now_ms + 30_000
@@ -131,7 +131,7 @@ def test_lists_by_state_queue_and_task(queue: QueueDriver) -> None:
 def test_a_page_looks_at_a_bounded_number_of_rows(
     queue: QueueDriver, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(reader, "ROWS_LOOKED_AT", 10)
+    monkeypatch.setattr(reader, "MAX_ROWS_SCANNED", 10)
     wanted = queue.submit("wanted", queue="a")
     for _ in range(3):
         queue.submit_many([{"task": "other", "queue": "a"}] * 8)
@@ -196,7 +196,7 @@ QUERIES = {
     for name, value in vars(module).items()
     if isinstance(value, str) and value.startswith("SELECT")
 }
-WHOLE_ON_PURPOSE = {"COUNTS", "QUEUES", "SETTINGS"}
+WHOLE_ON_PURPOSE = {"SELECT_COUNTS", "SELECT_QUEUES_WITH_STATE", "SELECT_SETTINGS"}
 """The tables of counts and settings have a row a queue, or a few, and these read all of it."""
 
 SUBQUERY = "CORRELATED SCALAR SUBQUERY"
@@ -216,9 +216,11 @@ def test_no_query_scans_or_sorts(name: str) -> None:
             if step in ("MERGE (UNION ALL)", "LEFT", "RIGHT") or step.startswith(SUBQUERY):
                 continue
             walks_in_order = "LIMIT" in QUERIES[name] or "min(" in QUERIES[name]
-            assert step.startswith("SEARCH") or (walks_in_order and "USING" in step) or name == "FIRST_DUE", (
-                step
-            )
+            assert (
+                step.startswith("SEARCH")
+                or (walks_in_order and "USING" in step)
+                or name == "SELECT_NEXT_TIMER"
+            ), step
             assert "TEMP B-TREE" not in step
 
 
@@ -242,7 +244,7 @@ def test_a_state_in_very_many_queues_is_listed_from_all_jobs(
     """A walk a queue would cost as much as there are queues."""
     jobs = queue.submit_many([{"task": "t", "queue": f"q{n}", "delay_ms": n % 2} for n in range(6)])
     merged = queue.reader.list(state="ready")
-    monkeypatch.setattr(reader, "MOST_WALKS", 2)
+    monkeypatch.setattr(reader, "MAX_MERGED_SCANS", 2)
     assert queue.reader.list(state="ready") == merged
     assert listed(merged) == [jobs[4], jobs[2], jobs[0]]
     first = queue.reader.list(state="ready", limit=2)

@@ -8,14 +8,14 @@ to the number of starts allowed per period. Arithmetic rounds down, so the rate 
 from dataclasses import dataclass, replace
 from typing import Final
 
-THOUSANDTHS: Final = 1_000
+TOKEN_SCALE: Final = 1_000
 UNLIMITED: Final = 2**53
 NO_LIMIT: Final = 0
 """The value in a partition override that removes a default limit. None keeps the default instead."""
 
 
 @dataclass(frozen=True, slots=True)
-class Bucket:
+class TokenBucket:
     """A token bucket for `starts` jobs per `per_ms`. It held `tokens` thousandths at cluster time `tokens_ms`."""
 
     starts: int
@@ -24,35 +24,35 @@ class Bucket:
     tokens_ms: int
 
     @property
-    def size(self) -> int:
+    def capacity(self) -> int:
         """The bucket's capacity, in thousandths of a token."""
-        return self.starts * THOUSANDTHS
+        return self.starts * TOKEN_SCALE
 
-    def at(self, now_ms: int) -> int:
+    def tokens_at(self, now_ms: int) -> int:
         """Return the bucket's content at `now_ms`, in thousandths of a token."""
-        return min(self.size, self.tokens + (now_ms - self.tokens_ms) * self.size // self.per_ms)
+        return min(self.capacity, self.tokens + (now_ms - self.tokens_ms) * self.capacity // self.per_ms)
 
-    def holds_ms(self, tokens: int) -> int:
+    def refilled_at_ms(self, tokens: int) -> int:
         """Return the cluster time at which the bucket holds `tokens` thousandths, if no job starts before then."""
         missing = tokens - self.tokens
-        return self.tokens_ms - (-missing * self.per_ms) // self.size
+        return self.tokens_ms - (-missing * self.per_ms) // self.capacity
 
-    def comes_ms(self, now_ms: int) -> int | None:
+    def next_token_ms(self, now_ms: int) -> int | None:
         """Return the cluster time at which the next token is available, or None if one already is."""
-        return None if self.at(now_ms) >= THOUSANDTHS else self.holds_ms(THOUSANDTHS)
+        return None if self.tokens_at(now_ms) >= TOKEN_SCALE else self.refilled_at_ms(TOKEN_SCALE)
 
-    def full_ms(self) -> int:
+    def full_at_ms(self) -> int:
         """Return the cluster time at which the bucket is full, if no job starts before then."""
-        return self.holds_ms(self.size)
+        return self.refilled_at_ms(self.capacity)
 
 
-def free_places(max_running: int | None, running: int) -> int:
+def count_free_slots(max_running: int | None, running: int) -> int:
     return UNLIMITED if max_running is None else max(0, max_running - running)
 
 
-def starts_left(bucket: Bucket | None, now_ms: int) -> int:
+def count_allowed_starts(bucket: TokenBucket | None, now_ms: int) -> int:
     """Return the number of jobs that a rate limit allows to start at `now_ms`."""
-    return UNLIMITED if bucket is None else bucket.at(now_ms) // THOUSANDTHS
+    return UNLIMITED if bucket is None else bucket.tokens_at(now_ms) // TOKEN_SCALE
 
 
 @dataclass(frozen=True, slots=True)
@@ -68,7 +68,7 @@ class PartitionLimits:
     since: int = 0
 
     @property
-    def are_none(self) -> bool:
+    def is_unlimited(self) -> bool:
         return self.max_running is None and self.starts is None
 
 
@@ -100,47 +100,53 @@ class QueueSettings:
         )
 
     @property
-    def say_nothing(self) -> bool:
+    def is_default(self) -> bool:
         limits = (self.max_running, self.starts, self.sweep_after)
         return (
-            limits == (None, None, None) and not (self.paused or self.fair) and self.partition_limits.are_none
+            limits == (None, None, None)
+            and not (self.paused or self.fair)
+            and self.partition_limits.is_unlimited
         )
 
-    def may_start(self, running: int, now_ms: int) -> int:
+    def count_startable(self, running: int, now_ms: int) -> int:
         """Return the number of additional jobs that may start at `now_ms` while `running` jobs are running."""
         if self.paused:
             return 0
-        return min(free_places(self.max_running, running), starts_left(self.bucket, now_ms))
+        return min(count_free_slots(self.max_running, running), count_allowed_starts(self.bucket, now_ms))
 
     @property
-    def bucket(self) -> Bucket | None:
+    def bucket(self) -> TokenBucket | None:
         """The token bucket of the queue's rate limit, or None if it has no rate limit."""
-        return None if self.starts is None else Bucket(self.starts, self.per_ms, self.tokens, self.tokens_ms)
+        return (
+            None
+            if self.starts is None
+            else TokenBucket(self.starts, self.per_ms, self.tokens, self.tokens_ms)
+        )
 
-    def token_comes_ms(self, now_ms: int) -> int | None:
+    def next_token_ms(self, now_ms: int) -> int | None:
         """Return the cluster time at which the rate limit allows the next start, or None if it already does."""
         bucket = self.bucket
-        return None if bucket is None else bucket.comes_ms(now_ms)
+        return None if bucket is None else bucket.next_token_ms(now_ms)
 
-    def started(self, jobs: int, now_ms: int) -> "QueueSettings":
+    def after_starts(self, jobs: int, now_ms: int) -> "QueueSettings":
         """Return a copy of the settings with the tokens for `jobs` starts removed from the bucket."""
         bucket = self.bucket
         if bucket is None:
             return self
-        return replace(self, tokens=bucket.at(now_ms) - jobs * THOUSANDTHS, tokens_ms=now_ms)
+        return replace(self, tokens=bucket.tokens_at(now_ms) - jobs * TOKEN_SCALE, tokens_ms=now_ms)
 
     def with_rate(self, starts: int | None, per_ms: int, now_ms: int) -> "QueueSettings":
         """Return a copy with a new rate limit. A first bucket starts full, and a changed one gains no tokens."""
         if starts is None:
             return replace(self, starts=None, tokens=0, tokens_ms=now_ms)
-        full = starts * THOUSANDTHS
+        full = starts * TOKEN_SCALE
         bucket = self.bucket
-        tokens = full if bucket is None else min(full, bucket.at(now_ms))
+        tokens = full if bucket is None else min(full, bucket.tokens_at(now_ms))
         return replace(self, starts=starts, per_ms=per_ms, tokens=tokens, tokens_ms=now_ms)
 
 
 @dataclass(frozen=True, slots=True)
-class PartitionException:
+class PartitionOverride:
     """Limits that override the queue's defaults for one partition. None keeps a default, and `NO_LIMIT` lifts it."""
 
     max_running: int | None = None
@@ -148,7 +154,7 @@ class PartitionException:
     per_ms: int = 1_000
     since: int = 0
 
-    def limits(self, default: PartitionLimits) -> PartitionLimits:
+    def effective_limits(self, default: PartitionLimits) -> PartitionLimits:
         limits = default
         if self.max_running is not None:
             limits = replace(limits, max_running=self.max_running or None)

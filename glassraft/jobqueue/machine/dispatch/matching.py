@@ -12,52 +12,54 @@ All state here is in memory and derived from the tables. `queues.select_chosen_j
 """
 
 import heapq
+import math
 from bisect import insort
 from collections.abc import Callable, Collection, Iterator, Sequence
 from itertools import chain
 from typing import Final, NamedTuple
 
 from glassraft.jobqueue.machine.dispatch import partition_selection, partitions, queues
-from glassraft.jobqueue.machine.dispatch.partition_cache import WITHOUT
+from glassraft.jobqueue.machine.dispatch.partition_cache import NO_PARTITION
 from glassraft.jobqueue.machine.store import Store
 from glassraft.jobqueue.states import READY
 
-LOOKED_AT: Final = 1_000
+MAX_ROWS_PER_TASK_SCAN: Final = 1_000
 """Maximum number of rows that one scan of a queue reads, which takes about a millisecond."""
-WORTH_KEEPING: Final = 100
+MIN_ROWS_TO_SAVE_CURSOR: Final = 100
 """Minimum number of scanned rows for which a cursor is saved. Rescanning fewer rows is cheaper."""
-MOST_PLACES: Final = 256
+MAX_SCAN_CURSORS: Final = 256
 """Maximum number of saved scan cursors. There is one per queue and set of supported tasks."""
-MOST_NOTED: Final = 10_000
+MAX_NEWLY_READY_JOBS: Final = 10_000
 """Maximum number of newly ready jobs tracked between scans. Beyond this, all cursors are discarded."""
 
 Position = tuple[int, int]
 """A ready job's position in its queue: (negated priority, job ID)."""
 
-_SEEN: Final = "SELECT id, priority, task, partition, deadline_ms, unknown_since_ms FROM jobs INDEXED BY"
-_INDEXES: Final = (
-    f"{_SEEN} jobs_ready WHERE queue = ? AND state = 'ready' AND partition IS NULL",
-    f"{_SEEN} jobs_ready_with WHERE queue = ? AND state = 'ready' AND partition IS NOT NULL",
+_SELECT_PREFIX: Final = (
+    "SELECT id, priority, task, partition, deadline_ms, unknown_since_ms FROM jobs INDEXED BY"
+)
+_READY_QUERIES: Final = (
+    f"{_SELECT_PREFIX} jobs_ready WHERE queue = ? AND state = 'ready' AND partition IS NULL",
+    f"{_SELECT_PREFIX} jobs_ready_with WHERE queue = ? AND state = 'ready' AND partition IS NOT NULL",
 )
 """The queries for ready jobs without a partition and for those with one."""
-BECAME_READY: Final = (
+SELECT_READY_JOB: Final = (
     "SELECT queue, priority, task, unknown_since_ms FROM jobs WHERE id = ? AND state = 'ready'"
 )
-NEVER: Final = float("inf")
 
-Row = tuple[int, int, str, str | None, int | None, int | None]
+ReadyJobRow = tuple[int, int, str, str | None, int | None, int | None]
 """A ready job's (id, priority, task, partition, deadline_ms, unknown_since_ms)."""
 
 
-class Knows(NamedTuple):
+class SupportedTasks(NamedTuple):
     """The tasks that one worker supports, and those that the other workers of a queue support."""
 
     tasks: frozenset[str]
-    others: Callable[[str], frozenset[str] | None]
+    other_workers_tasks: Callable[[str], frozenset[str] | None]
     """A function that returns the tasks of a queue's other workers, or None if one has not reported its tasks."""
 
 
-class _Wanted(NamedTuple):
+class _TaskFilter(NamedTuple):
     """A filter for the jobs of one queue: those of `tasks` or, if `unknown_for_ms` is set, of all other tasks."""
 
     queue: str
@@ -65,16 +67,16 @@ class _Wanted(NamedTuple):
     unknown_for_ms: int | None = None
     """Milliseconds after which a job dies if no worker supports its task. Set only to search for such jobs."""
 
-    def from_ms(self, task: str, unknown_since_ms: int | None) -> float:
-        """Return the cluster time from which a job matches the filter: usually 0 (always) or `NEVER`."""
+    def matches_from_ms(self, task: str, unknown_since_ms: int | None) -> float:
+        """Return the cluster time from which a job matches the filter: usually 0 (always) or `math.inf`."""
         if (task in self.tasks) is not (self.unknown_for_ms is None):
-            return NEVER
+            return math.inf
         if self.unknown_for_ms is None or unknown_since_ms is None:
             return 0
         return unknown_since_ms + self.unknown_for_ms
 
 
-class _Place:
+class _ScanCursor:
     """A saved scan position. No matching job is ready up to `after`, except the newly ready ones in `early`.
 
     The cursor expires at the cluster time `until_ms`, when a skipped job may start to match.
@@ -82,37 +84,37 @@ class _Place:
 
     def __init__(self, after: Position) -> None:
         self.after = after
-        self.early: list[Position] = []
-        self.until_ms = NEVER
+        self.newly_ready: list[Position] = []
+        self.until_ms = math.inf
 
 
-class Matching:
+class TaskMatcher:
     """One node's search for jobs by task. Only the leader uses it, but any node can, since the tables are equal."""
 
     def __init__(self, store: Store) -> None:
         self._store = store
-        self._places: dict[_Wanted, _Place] = {}
-        self._noted: list[int] = []
+        self._cursors: dict[_TaskFilter, _ScanCursor] = {}
+        self._newly_ready: list[int] = []
         self._now_ms = 0
-        self._is_cut = False  # the last scan reached its row limit
-        self.goes_on = False
+        self._was_scan_truncated = False  # the last scan reached its row limit
+        self.is_search_incomplete = False
         """Whether the last `find_jobs` call stopped early without a result, and should be repeated soon."""
 
-    def applied(self, transitions: Sequence[tuple[int, str, str]]) -> None:
+    def record_transitions(self, transitions: Sequence[tuple[int, str, str]]) -> None:
         """Record the jobs that became ready, because they may lie before a saved cursor."""
-        if self._places:
-            self._noted += [job for job, _, state in transitions if state == READY]
-            if len(self._noted) > MOST_NOTED:
-                self._places.clear()
-                self._noted.clear()
+        if self._cursors:
+            self._newly_ready += [job for job, _, state in transitions if state == READY]
+            if len(self._newly_ready) > MAX_NEWLY_READY_JOBS:
+                self._cursors.clear()
+                self._newly_ready.clear()
 
-    def find(
+    def find_jobs(
         self,
-        names: Sequence[str],
+        queue_names: Sequence[str],
         count: int,
-        knows: Knows,
-        promised: Collection[int],
-        others: int,
+        supported: SupportedTasks,
+        reserved: Collection[int],
+        in_flight: int,
         now_ms: int,
     ) -> list[int]:
         """Return the IDs of up to `count` jobs of these queues for a worker, in dispatch order.
@@ -121,127 +123,140 @@ class Matching:
         filter will claim. If the worker supports no ready job, it gets jobs that no worker supports and releases
         them, so that they eventually die. `now_ms` is cluster time, which also advances between commands.
         """
-        self.goes_on = False
+        self.is_search_incomplete = False
         self._now_ms = now_ms
-        self._sort_in()
-        wanted = [_Wanted(name, knows.tasks) for name in names]
-        found = self._find(wanted, count, promised, others)
-        if found or self.goes_on:
+        self._add_newly_ready_to_cursors()
+        filters = [_TaskFilter(name, supported.tasks) for name in queue_names]
+        found = self._find_in_queues(filters, count, reserved, in_flight)
+        if found or self.is_search_incomplete:
             return found
-        told = [(name, knows.others(name)) for name in names]
+        other_tasks = [(name, supported.other_workers_tasks(name)) for name in queue_names]
         for_ms = self._store.cluster.unknown_task_for_ms
-        unknown = [_Wanted(name, knows.tasks | tasks, for_ms) for name, tasks in told if tasks is not None]
-        return self._find(unknown, count, promised, others)
+        unknown = [
+            _TaskFilter(name, supported.tasks | tasks, for_ms)
+            for name, tasks in other_tasks
+            if tasks is not None
+        ]
+        return self._find_in_queues(unknown, count, reserved, in_flight)
 
-    def _find(
-        self, wanted: Sequence[_Wanted], count: int, promised: Collection[int], others: int
+    def _find_in_queues(
+        self, filters: Sequence[_TaskFilter], count: int, reserved: Collection[int], in_flight: int
     ) -> list[int]:
         found: list[int] = []
-        for each in wanted:
-            most = min(count - len(found), queues.may_be_taken(self._store, each.queue))
-            if most > 0:
-                found += self._find_in(each, most, promised, others)
-            if self.goes_on or (found and self._is_cut):
+        for task_filter in filters:
+            limit = min(count - len(found), queues.count_within_queue_limits(self._store, task_filter.queue))
+            if limit > 0:
+                found += self._find_in_queue(task_filter, limit, reserved, in_flight)
+            if self.is_search_incomplete or (found and self._was_scan_truncated):
                 break  # the rest of this queue precedes the next queue
         return found
 
-    def _find_in(self, wanted: _Wanted, count: int, promised: Collection[int], others: int) -> list[int]:
+    def _find_in_queue(
+        self, task_filter: _TaskFilter, count: int, reserved: Collection[int], in_flight: int
+    ) -> list[int]:
         store, now_ms = self._store, self._now_ms
-        self._is_cut = False
-        if wanted.queue not in store.partitions.told_apart:
-            return self._look_on(wanted, count, promised, others)
-        patience = partition_selection.ScanBudget(
-            lambda job: wanted.from_ms(job.task, job.unknown_since_ms) <= now_ms and job.id not in promised,
-            only_looks=True,
+        self._was_scan_truncated = False
+        if task_filter.queue not in store.partitions.partitioned_queues:
+            return self._scan_from_cursor(task_filter, count, reserved, in_flight)
+        budget = partition_selection.ScanBudget(
+            lambda job: (
+                task_filter.matches_from_ms(job.task, job.unknown_since_ms) <= now_ms
+                and job.id not in reserved
+            ),
+            read_only=True,
         )
-        jobs = partition_selection.next_jobs(store, wanted.queue, count, 0, patience)
-        if jobs or patience.left > 0:
+        jobs = partition_selection.next_jobs(store, task_filter.queue, count, 0, budget)
+        if jobs or budget.remaining > 0:
             return [job.id for job in jobs]
-        return self._look_on(wanted, count, promised, others)
+        return self._scan_from_cursor(task_filter, count, reserved, in_flight)
 
-    def _look_on(self, wanted: _Wanted, count: int, promised: Collection[int], others: int) -> list[int]:
+    def _scan_from_cursor(
+        self, task_filter: _TaskFilter, count: int, reserved: Collection[int], in_flight: int
+    ) -> list[int]:
         """Scan a queue's ready jobs for matches, starting at the saved cursor if there is one."""
-        place = self._place_of(wanted)
-        is_fair = partition_selection.is_fair(self._store, wanted.queue)
+        cursor = self._get_cursor(task_filter)
+        is_fair = partition_selection.is_fair(self._store, task_filter.queue)
         found: list[tuple[int, str]] = []
-        passed: Position | None = None
-        until_ms = NEVER
-        looked_at = 0
-        is_first = True  # no match has been found after the cursor yet
-        may_start = self._may_start(wanted.queue)
-        for job, priority, task, partition, deadline_ms, unknown_ms in self._rows(wanted.queue, place):
-            is_early = place is not None and (-priority, job) <= place.after
-            looked_at += not is_early
-            from_ms = wanted.from_ms(task, unknown_ms)
+        last_skipped: Position | None = None
+        until_ms = math.inf
+        scanned = 0
+        no_match_yet = True  # no match has been found after the cursor yet
+        may_start = self._make_partition_check(task_filter.queue)
+        for job, priority, task, partition, deadline_ms, unknown_ms in self._iter_rows(
+            task_filter.queue, cursor
+        ):
+            is_before_cursor = cursor is not None and (-priority, job) <= cursor.after
+            scanned += not is_before_cursor
+            from_ms = task_filter.matches_from_ms(task, unknown_ms)
             if from_ms > self._now_ms:
-                passed = (-priority, job) if is_first else passed
+                last_skipped = (-priority, job) if no_match_yet else last_skipped
                 until_ms = min(until_ms, from_ms)
             else:
-                is_first &= is_early
+                no_match_yet &= is_before_cursor
                 is_late = self._store.rules.deadline_has_passed(deadline_ms, self._store.now_ms)
-                is_left = place is not None or looked_at > others
-                if is_left and not is_late and job not in promised and may_start(partition):
-                    found.append((job, partition or WITHOUT))
-            if (len(found) == count and not is_fair) or looked_at == LOOKED_AT:
+                is_available = cursor is not None or scanned > in_flight
+                if is_available and not is_late and job not in reserved and may_start(partition):
+                    found.append((job, partition or NO_PARTITION))
+            if (len(found) == count and not is_fair) or scanned == MAX_ROWS_PER_TASK_SCAN:
                 break
-        self._is_cut = looked_at == LOOKED_AT
-        if passed is not None and (looked_at >= WORTH_KEEPING or place is not None):
-            is_kept = self._remember(wanted, passed, until_ms)
-            self.goes_on = is_first and self._is_cut and is_kept and not found
-        return partition_selection.in_turn(self._store, wanted.queue, found)[:count]
+        self._was_scan_truncated = scanned == MAX_ROWS_PER_TASK_SCAN
+        if last_skipped is not None and (scanned >= MIN_ROWS_TO_SAVE_CURSOR or cursor is not None):
+            was_saved = self._save_cursor(task_filter, last_skipped, until_ms)
+            self.is_search_incomplete = no_match_yet and self._was_scan_truncated and was_saved and not found
+        return partition_selection.interleave_if_fair(self._store, task_filter.queue, found)[:count]
 
-    def _place_of(self, wanted: _Wanted) -> _Place | None:
+    def _get_cursor(self, task_filter: _TaskFilter) -> _ScanCursor | None:
         """Return the filter's unexpired cursor, or None if the scan must start at the head of the queue."""
-        place = self._places.get(wanted)
-        if place is not None and place.until_ms <= self._now_ms:
-            del self._places[wanted]
+        cursor = self._cursors.get(task_filter)
+        if cursor is not None and cursor.until_ms <= self._now_ms:
+            del self._cursors[task_filter]
             return None
-        return place
+        return cursor
 
-    def _remember(self, wanted: _Wanted, passed: Position, until_ms: float) -> bool:
+    def _save_cursor(self, task_filter: _TaskFilter, last_skipped: Position, until_ms: float) -> bool:
         """Save a cursor. Return False if that evicted another, since scans that evict each other would never end."""
-        place = self._places.pop(wanted, None) or _Place(passed)
-        is_full = len(self._places) >= MOST_PLACES
+        cursor = self._cursors.pop(task_filter, None) or _ScanCursor(last_skipped)
+        is_full = len(self._cursors) >= MAX_SCAN_CURSORS
         if is_full:
-            del self._places[next(iter(self._places))]  # the least recently used
-        place.after = max(place.after, passed)
-        self._holds_until(wanted, place, until_ms)
-        self._places[wanted] = place
+            del self._cursors[next(iter(self._cursors))]  # the least recently used
+        cursor.after = max(cursor.after, last_skipped)
+        self._limit_cursor_lifetime(task_filter, cursor, until_ms)
+        self._cursors[task_filter] = cursor
         return not is_full
 
-    def _holds_until(self, wanted: _Wanted, place: _Place, until_ms: float) -> None:
+    def _limit_cursor_lifetime(self, task_filter: _TaskFilter, cursor: _ScanCursor, until_ms: float) -> None:
         """Make a cursor expire when a skipped job starts to match, but at most 100 times per `unknown_for_ms`."""
-        pace_ms = (wanted.unknown_for_ms or 0) / 100
-        place.until_ms = min(place.until_ms, max(until_ms, self._now_ms + pace_ms))
+        min_lifetime_ms = (task_filter.unknown_for_ms or 0) / 100
+        cursor.until_ms = min(cursor.until_ms, max(until_ms, self._now_ms + min_lifetime_ms))
 
-    def _may_start(self, queue: str) -> Callable[[str | None], bool]:
+    def _make_partition_check(self, queue: str) -> Callable[[str | None], bool]:
         """Return a predicate that tests, for one job after another, whether its partition allows another start."""
         store = self._store
-        if queue not in store.partitions.told_apart:
+        if queue not in store.partitions.partitioned_queues:
             return lambda partition: True
-        room = partitions.Room(store)
-        return lambda partition: room.take(queue, partition or WITHOUT)
+        capacity = partitions.CapacityTracker(store)
+        return lambda partition: capacity.try_reserve(queue, partition or NO_PARTITION)
 
     # Reading a queue's rows
 
-    def in_order(self, queue: str, tasks: frozenset[str] | None) -> Iterator[Row]:
+    def iter_ready_jobs(self, queue: str, tasks: frozenset[str] | None) -> Iterator[ReadyJobRow]:
         """Yield a queue's ready jobs by priority and ID, omitting those that a cursor shows to be outside `tasks`.
 
         The round-robin order of a fair queue is ignored.
         """
-        place = None if tasks is None else self._places.get(_Wanted(queue, tasks))
-        if place is not None:
-            self._sort_in()
-        return self._rows(queue, place)
+        cursor = None if tasks is None else self._cursors.get(_TaskFilter(queue, tasks))
+        if cursor is not None:
+            self._add_newly_ready_to_cursors()
+        return self._iter_rows(queue, cursor)
 
-    def _rows(self, queue: str, place: _Place | None) -> Iterator[Row]:
-        of_all = _INDEXES if queue in self._store.partitions.in_use else _INDEXES[:1]
-        after = None if place is None else place.after
-        walks = [self._walk(index, queue, after) for index in of_all]
-        rows = walks[0] if len(walks) == 1 else heapq.merge(*walks, key=lambda row: (-row[1], row[0]))
-        return rows if place is None else chain(self._early(queue, place), rows)
+    def _iter_rows(self, queue: str, cursor: _ScanCursor | None) -> Iterator[ReadyJobRow]:
+        queries = _READY_QUERIES if queue in self._store.partitions.queues_with_rows else _READY_QUERIES[:1]
+        after = None if cursor is None else cursor.after
+        scans = [self._scan_index(index, queue, after) for index in queries]
+        rows = scans[0] if len(scans) == 1 else heapq.merge(*scans, key=lambda row: (-row[1], row[0]))
+        return rows if cursor is None else chain(self._iter_newly_ready(queue, cursor), rows)
 
-    def _walk(self, index: str, queue: str, after: Position | None) -> Iterator[Row]:
+    def _scan_index(self, index: str, queue: str, after: Position | None) -> Iterator[ReadyJobRow]:
         read = self._store.read
         if after is None:
             yield from read(f"{index} ORDER BY priority DESC, id", (queue,))
@@ -250,32 +265,32 @@ class Matching:
         yield from read(f"{index} AND priority = ? AND id > ? ORDER BY id", (queue, priority, job))
         yield from read(f"{index} AND priority < ? ORDER BY priority DESC, id", (queue, priority))
 
-    def _early(self, queue: str, place: _Place) -> Iterator[Row]:
+    def _iter_newly_ready(self, queue: str, cursor: _ScanCursor) -> Iterator[ReadyJobRow]:
         """Yield the jobs that became ready before the cursor, and forget those that have changed since."""
-        for position in list(place.early):
+        for position in list(cursor.newly_ready):
             job = self._store.job(position[1])
             if job is None or (job.state, job.queue, -job.priority) != (READY, queue, position[0]):
-                place.early.remove(position)
+                cursor.newly_ready.remove(position)
             else:
                 yield job.id, job.priority, job.task, job.partition, job.deadline_ms, job.unknown_since_ms
 
-    def _sort_in(self) -> None:
-        noted, self._noted = self._noted, []
-        for job in noted:
-            row = self._store.read(BECAME_READY, (job,)).fetchone()
+    def _add_newly_ready_to_cursors(self) -> None:
+        newly_ready, self._newly_ready = self._newly_ready, []
+        for job in newly_ready:
+            row = self._store.read(SELECT_READY_JOB, (job,)).fetchone()
             if row is None:
                 continue
             queue, priority, task, unknown_ms = row
             position = (-priority, job)
-            for wanted, place in self._places.items():
-                if wanted.queue != queue or position > place.after:
+            for task_filter, cursor in self._cursors.items():
+                if task_filter.queue != queue or position > cursor.after:
                     continue
-                from_ms = wanted.from_ms(task, unknown_ms)
-                if from_ms == NEVER:
+                from_ms = task_filter.matches_from_ms(task, unknown_ms)
+                if from_ms == math.inf:
                     continue
                 if from_ms > self._now_ms:
-                    self._holds_until(wanted, place, from_ms)
-                    if position in place.early:
-                        place.early.remove(position)  # it was dispatched and released
-                elif position not in place.early:
-                    insort(place.early, position)
+                    self._limit_cursor_lifetime(task_filter, cursor, from_ms)
+                    if position in cursor.newly_ready:
+                        cursor.newly_ready.remove(position)  # it was dispatched and released
+                elif position not in cursor.newly_ready:
+                    insort(cursor.newly_ready, position)

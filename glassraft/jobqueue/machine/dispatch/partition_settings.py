@@ -9,47 +9,49 @@ from typing import Any, Final
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.dispatch import partitions
-from glassraft.jobqueue.machine.dispatch.limits import NO_LIMIT, PartitionException, QueueSettings
+from glassraft.jobqueue.machine.dispatch.limits import NO_LIMIT, PartitionOverride, QueueSettings
 from glassraft.jobqueue.machine.store import Rejection, Store
 
-MAX_EXCEPTIONS: Final = 1_000
+MAX_PARTITION_OVERRIDES: Final = 1_000
 """Maximum number of partitions with their own limits in one queue. These overrides are held in memory."""
 
-_OF_ALL: Final = ("fair", "partition_max_running", "partition_rate")
+_QUEUE_WIDE_SETTINGS: Final = ("fair", "partition_max_running", "partition_rate")
 
 
-def find_too_many(store: Store, queue: str, changes: Mapping[str, Any]) -> Rejection | None:
+def check_override_limit(store: Store, queue: str, changes: Mapping[str, Any]) -> Rejection | None:
     """Return a rejection if the changes would give a queue too many partition overrides, or else None."""
     named: Mapping[str, Any] = changes.get("partitions", {})
-    known = set(store.partitions.exceptions.get(queue, ()))
-    known.update(name for name, limits in named.items() if limits is not None)
-    known.difference_update(name for name, limits in named.items() if limits is None)
-    if len(known) <= MAX_EXCEPTIONS:
+    names = set(store.partitions.overrides.get(queue, ()))
+    names.update(name for name, limits in named.items() if limits is not None)
+    names.difference_update(name for name, limits in named.items() if limits is None)
+    if len(names) <= MAX_PARTITION_OVERRIDES:
         return None
-    message = f"{MAX_EXCEPTIONS:,} partitions of a queue may have limits of their own: change the default"
-    return Rejection("full", message, {"queue": queue, "partitions": MAX_EXCEPTIONS})
+    message = (
+        f"{MAX_PARTITION_OVERRIDES:,} partitions of a queue may have limits of their own: change the default"
+    )
+    return Rejection("full", message, {"queue": queue, "partitions": MAX_PARTITION_OVERRIDES})
 
 
-def change(store: Store, queue: str, changes: Mapping[str, Any]) -> None:
+def apply_changes(store: Store, queue: str, changes: Mapping[str, Any]) -> None:
     """Apply the partition settings among the changes of a SetQueue command, if there are any."""
     named: Mapping[str, Any] = changes.get("partitions", {})
-    if not named and not any(name in changes for name in _OF_ALL):
+    if not named and not any(name in changes for name in _QUEUE_WIDE_SETTINGS):
         return
-    partitions.settle(store)
-    before = queue in store.partitions.told_apart
+    partitions.write_pending_changes(store)
+    was_partitioned = queue in store.partitions.partitioned_queues
     for partition, limits in sorted(named.items()):
-        _set_exception(store, queue, partition, limits)
-    settings = _with_defaults(store, store.settings[queue], changes)
-    is_all = settings != store.settings[queue]
-    store.set_settings(queue, settings)
-    if is_all or before != (queue in store.partitions.told_apart):
+        _set_override(store, queue, partition, limits)
+    settings = _with_new_defaults(store, store.settings[queue], changes)
+    defaults_changed = settings != store.settings[queue]
+    store.set_queue_settings(queue, settings)
+    if defaults_changed or was_partitioned != (queue in store.partitions.partitioned_queues):
         partitions.begin_sweep(store, queue)
         return
     for partition in sorted(named):
-        store.partitions.change_of(queue, partition)
+        store.partitions.mark_changed(queue, partition)
 
 
-def _with_defaults(store: Store, settings: QueueSettings, changes: Mapping[str, Any]) -> QueueSettings:
+def _with_new_defaults(store: Store, settings: QueueSettings, changes: Mapping[str, Any]) -> QueueSettings:
     settings = replace(
         settings,
         fair=changes.get("fair", settings.fair),
@@ -60,47 +62,47 @@ def _with_defaults(store: Store, settings: QueueSettings, changes: Mapping[str, 
     starts, per_ms = changes["partition_rate"] or (None, settings.partition_per_ms)
     if (starts, per_ms) == (settings.partition_starts, settings.partition_per_ms):
         return settings
-    since = ids.number(store.index, 0)
+    since = ids.make_id(store.index, 0)
     return replace(settings, partition_starts=starts, partition_per_ms=per_ms, partition_since=since)
 
 
-def _set_exception(store: Store, queue: str, partition: str, limits: Mapping[str, Any] | None) -> None:
-    exceptions = store.partitions.exceptions.setdefault(queue, {})
+def _set_override(store: Store, queue: str, partition: str, limits: Mapping[str, Any] | None) -> None:
+    overrides = store.partitions.overrides.setdefault(queue, {})
     if limits is None:
-        exceptions.pop(partition, None)
+        overrides.pop(partition, None)
         store.write("partition limits gone", [(queue, partition)])
         return
-    known = exceptions.get(partition, PartitionException())
+    override = overrides.get(partition, PartitionOverride())
     if "max_running" in limits:
-        known = replace(known, max_running=limits["max_running"] or NO_LIMIT)
+        override = replace(override, max_running=limits["max_running"] or NO_LIMIT)
     if "rate" in limits:
-        starts, per_ms = limits["rate"] or (NO_LIMIT, known.per_ms)
-        if (starts, per_ms) != (known.starts, known.per_ms):
-            known = replace(known, starts=starts, per_ms=per_ms, since=ids.number(store.index, 0))
-    exceptions[partition] = known
-    row = (known.max_running, known.starts, known.per_ms, known.since)
+        starts, per_ms = limits["rate"] or (NO_LIMIT, override.per_ms)
+        if (starts, per_ms) != (override.starts, override.per_ms):
+            override = replace(override, starts=starts, per_ms=per_ms, since=ids.make_id(store.index, 0))
+    overrides[partition] = override
+    row = (override.max_running, override.starts, override.per_ms, override.since)
     store.write("partition limits", [(queue, partition, *row)])
 
 
-def shown(store: Store, queue: str, changes: Mapping[str, Any]) -> dict[str, Any]:
+def describe_settings(store: Store, queue: str, changes: Mapping[str, Any]) -> dict[str, Any]:
     """Return a queue's partition settings for a SetQueue response, with only the overrides that it named."""
     settings = store.settings[queue]
     default = settings.partition_limits
-    exceptions = store.partitions.exceptions.get(queue, {})
+    overrides = store.partitions.overrides.get(queue, {})
     named = {
-        partition: as_shown(exceptions[partition]) if partition in exceptions else None
+        partition: describe_override(overrides[partition]) if partition in overrides else None
         for partition in changes.get("partitions", {})
     }
     rate = None if default.starts is None else [default.starts, default.per_ms]
-    answer = {"fair": settings.fair, "partition_max_running": default.max_running, "partition_rate": rate}
-    return answer | ({"partitions": named} if named else {})
+    response = {"fair": settings.fair, "partition_max_running": default.max_running, "partition_rate": rate}
+    return response | ({"partitions": named} if named else {})
 
 
-def as_shown(exception: PartitionException) -> dict[str, Any]:
+def describe_override(override: PartitionOverride) -> dict[str, Any]:
     """Return an override in SetQueue's format, in which an absent key keeps the default and null means no limit."""
-    found: dict[str, Any] = {}
-    if exception.max_running is not None:
-        found["max_running"] = exception.max_running or None
-    if exception.starts is not None:
-        found["rate"] = [exception.starts, exception.per_ms] if exception.starts else None
-    return found
+    fields: dict[str, Any] = {}
+    if override.max_running is not None:
+        fields["max_running"] = override.max_running or None
+    if override.starts is not None:
+        fields["rate"] = [override.starts, override.per_ms] if override.starts else None
+    return fields

@@ -11,21 +11,21 @@ from dataclasses import replace
 from typing import Final, NamedTuple
 
 from glassraft.jobqueue.machine.dispatch.limits import (
-    THOUSANDTHS,
-    Bucket,
+    TOKEN_SCALE,
     PartitionLimits,
-    free_places,
-    starts_left,
+    TokenBucket,
+    count_allowed_starts,
+    count_free_slots,
 )
-from glassraft.jobqueue.machine.dispatch.partition_cache import WITHOUT, Change
+from glassraft.jobqueue.machine.dispatch.partition_cache import NO_PARTITION, PartitionChange
 from glassraft.jobqueue.machine.store import Store
 from glassraft.jobqueue.machine.versions import V3
 from glassraft.jobqueue.states import READY, RUNNING
 
-OPENED_AT_ONCE: Final = 256
-SWEPT_AT_ONCE: Final = 256
+PARTITION_OPEN_BATCH_SIZE: Final = 256
+PARTITION_SWEEP_BATCH_SIZE: Final = 256
 """Maximum number of partition rows that one command updates in a queue whose limits have changed."""
-IDLE_REMEMBERED: Final = 10_000
+MAX_IDLE_FAIR_PARTITIONS: Final = 10_000
 """Maximum number of idle partitions for which a fair queue remembers when they were last served."""
 
 
@@ -50,153 +50,158 @@ class Partition(NamedTuple):
 
 
 COLUMNS: Final = ", ".join(Partition._fields)
-ONE: Final = f"SELECT {COLUMNS} FROM partitions WHERE queue = ? AND partition = ?"
-BEST_OF: Final = (
+SELECT_PARTITION: Final = f"SELECT {COLUMNS} FROM partitions WHERE queue = ? AND partition = ?"
+SELECT_BEST_JOB: Final = (
     "SELECT priority, id FROM jobs INDEXED BY jobs_ready_of"
     " WHERE queue = ? AND partition = ? AND state = 'ready' ORDER BY priority DESC, id LIMIT 1"
 )
-BEST_WITHOUT: Final = (
+SELECT_BEST_UNPARTITIONED_JOB: Final = (
     "SELECT priority, id FROM jobs INDEXED BY jobs_ready"
     " WHERE queue = ? AND partition IS NULL AND state = 'ready' ORDER BY priority DESC, id LIMIT 1"
 )
-TO_OPEN: Final = (
+SELECT_PARTITIONS_TO_OPEN: Final = (
     "SELECT queue, partition FROM partitions INDEXED BY partitions_to_open"
     " WHERE opens_ms <= ? ORDER BY opens_ms, queue, partition LIMIT ?"
 )
-AFTER: Final = "SELECT partition FROM partitions WHERE queue = ? AND partition > ? ORDER BY partition LIMIT ?"
-IDLE: Final = (
+SELECT_PARTITIONS_AFTER: Final = (
+    "SELECT partition FROM partitions WHERE queue = ? AND partition > ? ORDER BY partition LIMIT ?"
+)
+SELECT_IDLE_PARTITIONS: Final = (
     "SELECT partition, served FROM partitions INDEXED BY partitions_idle"
     " WHERE queue = ? AND full_ms <= ? ORDER BY full_ms, partition LIMIT ?"
 )
-TOTALS: Final = "SELECT total(ready), total(running) FROM partitions WHERE queue = ?"
+SUM_PARTITION_COUNTS: Final = "SELECT total(ready), total(running) FROM partitions WHERE queue = ?"
 
 
-def find(store: Store, queue: str, partition: str) -> Partition | None:
+def find_partition(store: Store, queue: str, partition: str) -> Partition | None:
     """Return a partition's row, without the current command's pending changes, or None if it has no row."""
-    row = store.read(ONE, (queue, partition)).fetchone()
+    row = store.read(SELECT_PARTITION, (queue, partition)).fetchone()
     return None if row is None else Partition._make(row)
 
 
-def room(store: Store, row: Partition, limits: PartitionLimits) -> int:
+def count_free_capacity(store: Store, row: Partition, limits: PartitionLimits) -> int:
     """Return the number of jobs that a partition's own concurrency and rate limits allow to start."""
     return min(
-        free_places(limits.max_running, row.running), starts_left(bucket_of(store, row, limits), store.now_ms)
+        count_free_slots(limits.max_running, row.running),
+        count_allowed_starts(token_bucket(store, row, limits), store.now_ms),
     )
 
 
-class Room:
+class CapacityTracker:
     """The remaining capacity of partitions while a set of jobs is being selected to start together."""
 
     def __init__(self, store: Store) -> None:
         self._store = store
-        self._left: dict[tuple[str, str], int] = {}
+        self._remaining: dict[tuple[str, str], int] = {}
 
-    def take(self, queue: str, partition: str) -> bool:
+    def try_reserve(self, queue: str, partition: str) -> bool:
         """Reserve capacity for one more job of a partition, and return whether there was any."""
-        where = queue, partition
-        if where not in self._left:
-            row = find(self._store, queue, partition)
-            limits = self._store.partitions.limits_of(queue, partition)
-            self._left[where] = 0 if row is None else room(self._store, row, limits)
-        self._left[where] -= 1
-        return self._left[where] >= 0
+        key = queue, partition
+        if key not in self._remaining:
+            row = find_partition(self._store, queue, partition)
+            limits = self._store.partitions.effective_limits(queue, partition)
+            self._remaining[key] = 0 if row is None else count_free_capacity(self._store, row, limits)
+        self._remaining[key] -= 1
+        return self._remaining[key] >= 0
 
 
-def bucket_of(store: Store, row: Partition, limits: PartitionLimits) -> Bucket | None:
+def token_bucket(store: Store, row: Partition, limits: PartitionLimits) -> TokenBucket | None:
     """Return a partition's token bucket, or None. It is full if no job has started since the rate was set."""
     if limits.starts is None:
         return None
     if row.tokens_ms == 0 or row.served < limits.since:
-        return Bucket(limits.starts, limits.per_ms, limits.starts * THOUSANDTHS, store.now_ms)
-    return Bucket(limits.starts, limits.per_ms, row.tokens, row.tokens_ms)
+        return TokenBucket(limits.starts, limits.per_ms, limits.starts * TOKEN_SCALE, store.now_ms)
+    return TokenBucket(limits.starts, limits.per_ms, row.tokens, row.tokens_ms)
 
 
 # Writing a command's changes
 
 
-def settle(store: Store) -> None:
+def write_pending_changes(store: Store) -> None:
     """Update the rows of all partitions whose jobs or limits have changed."""
     changes, store.partitions.changes = store.partitions.changes, {}
     touched: dict[str, int] = {}
     for (queue, partition), change in changes.items():
-        _settle_one(store, queue, partition, change)
+        _write_change(store, queue, partition, change)
         touched[queue] = touched.get(queue, 0) + 1
     for queue, count in touched.items():
-        forget(store, queue, 2 * count)
+        evict_idle_partitions(store, queue, 2 * count)
 
 
-def _settle_one(store: Store, queue: str, partition: str, change: Change) -> None:
-    marks = store.partitions
-    old = find(store, queue, partition)
-    is_told_apart = queue in marks.told_apart
+def _write_change(store: Store, queue: str, partition: str, change: PartitionChange) -> None:
+    cache = store.partitions
+    old = find_partition(store, queue, partition)
+    is_partitioned = queue in cache.partitioned_queues
     if old is None:
-        served = store.settings[queue].forgotten if is_told_apart else 0
+        served = store.settings[queue].forgotten if is_partitioned else 0
         row = Partition(queue, partition, 0, 0, None, None, served, 0, 0, 0, None, None)
     else:
         row = old
     row = row._replace(ready=row.ready + change.ready, running=row.running + change.running)
-    if partition == WITHOUT and not is_told_apart:
-        _replace(store, old, None)
+    if partition == NO_PARTITION and not is_partitioned:
+        _replace_row(store, old, None)
         return
-    limits = marks.limits_of(queue, partition)
-    row = _after_starts(store, row, limits, change)
-    _replace(store, old, _assessed(store, row, limits))
+    limits = cache.effective_limits(queue, partition)
+    row = _apply_starts(store, row, limits, change)
+    _replace_row(store, old, _recompute_row(store, row, limits))
 
 
-def _after_starts(store: Store, row: Partition, limits: PartitionLimits, change: Change) -> Partition:
+def _apply_starts(
+    store: Store, row: Partition, limits: PartitionLimits, change: PartitionChange
+) -> Partition:
     if not change.served:
         return row
-    bucket = bucket_of(store, row, limits)
+    bucket = token_bucket(store, row, limits)
     if bucket is not None:
-        spent = change.started * THOUSANDTHS
-        row = row._replace(tokens=bucket.at(store.now_ms) - spent, tokens_ms=store.now_ms)
+        spent = change.started * TOKEN_SCALE
+        row = row._replace(tokens=bucket.tokens_at(store.now_ms) - spent, tokens_ms=store.now_ms)
     return row._replace(served=change.served)
 
 
-def _assessed(store: Store, row: Partition, limits: PartitionLimits) -> Partition | None:
+def _recompute_row(store: Store, row: Partition, limits: PartitionLimits) -> Partition | None:
     """Return a partition's row with its best job and open flag recomputed, or None if the row can be deleted."""
-    bucket = bucket_of(store, row, limits)
+    bucket = token_bucket(store, row, limits)
     if not row.ready and not row.running:
-        full_ms = store.now_ms if bucket is None else max(store.now_ms, bucket.full_ms())
+        full_ms = store.now_ms if bucket is None else max(store.now_ms, bucket.full_at_ms())
         settings = store.settings.get(row.queue)
         if full_ms <= store.now_ms and (settings is None or not settings.fair):
             return None
         return row._replace(priority=None, job=None, open=0, opens_ms=None, full_ms=full_ms)
-    priority, job = _best(store, row) if row.ready else (None, None)
+    priority, job = _find_best_job(store, row) if row.ready else (None, None)
     could_start = job is not None and (limits.max_running is None or row.running < limits.max_running)
-    comes_ms = None if bucket is None or not could_start else bucket.comes_ms(store.now_ms)
-    is_open = could_start and comes_ms is None
-    return row._replace(priority=priority, job=job, open=int(is_open), opens_ms=comes_ms, full_ms=None)
+    next_token_ms = None if bucket is None or not could_start else bucket.next_token_ms(store.now_ms)
+    is_open = could_start and next_token_ms is None
+    return row._replace(priority=priority, job=job, open=int(is_open), opens_ms=next_token_ms, full_ms=None)
 
 
-def _best(store: Store, row: Partition) -> tuple[int | None, int | None]:
-    if row.partition == WITHOUT:
-        found = store.read(BEST_WITHOUT, (row.queue,)).fetchone()
+def _find_best_job(store: Store, row: Partition) -> tuple[int | None, int | None]:
+    if row.partition == NO_PARTITION:
+        found = store.read(SELECT_BEST_UNPARTITIONED_JOB, (row.queue,)).fetchone()
     else:
-        found = store.read(BEST_OF, (row.queue, row.partition)).fetchone()
+        found = store.read(SELECT_BEST_JOB, (row.queue, row.partition)).fetchone()
     return (None, None) if found is None else found
 
 
-def _replace(store: Store, old: Partition | None, new: Partition | None) -> None:
+def _replace_row(store: Store, old: Partition | None, new: Partition | None) -> None:
     if old == new:
         return
-    marks = store.partitions
+    cache = store.partitions
     queue = new.queue if new is not None else old.queue if old is not None else ""
     was_idle = old is not None and old.full_ms is not None
     is_idle = new is not None and new.full_ms is not None
     if was_idle != is_idle:
-        marks.idle[queue] = marks.idle.get(queue, 0) + is_idle - was_idle
+        cache.idle_counts[queue] = cache.idle_counts.get(queue, 0) + is_idle - was_idle
     if new is not None:
-        marks.in_use.add(queue)
+        cache.queues_with_rows.add(queue)
         store.write("partition", [new])
         if new.opens_ms is not None:
-            store.expect(new.opens_ms)
+            store.record_due_time(new.opens_ms)
         if is_idle:
-            _expect_room(store, queue)
+            _schedule_stall_check(store, queue)
     elif old is not None:
         store.write("partition gone", [(queue, old.partition)])
     if old is not None and old.opens_ms is not None:
-        store.expect_less()
+        store.invalidate_next_due_time()
 
 
 # Timers and changed limits
@@ -204,70 +209,74 @@ def _replace(store: Store, old: Partition | None, new: Partition | None) -> None
 
 def advance(store: Store) -> None:
     """Open partitions whose rate limit allows a start again, and continue sweeps, in bounded steps."""
-    marks = store.partitions
-    for queue, partition in store.read(TO_OPEN, (store.now_ms, OPENED_AT_ONCE)).fetchall():
-        marks.change_of(queue, partition)
-    for queue in sorted(marks.swept):
+    cache = store.partitions
+    for queue, partition in store.read(
+        SELECT_PARTITIONS_TO_OPEN, (store.now_ms, PARTITION_OPEN_BATCH_SIZE)
+    ).fetchall():
+        cache.mark_changed(queue, partition)
+    for queue in sorted(cache.sweeping_queues):
         sweep(store, queue)
-    for queue in marks.stalled():
-        forget(store, queue, SWEPT_AT_ONCE)
+    for queue in cache.stalled_queues():
+        evict_idle_partitions(store, queue, PARTITION_SWEEP_BATCH_SIZE)
 
 
 def begin_sweep(store: Store, queue: str) -> None:
     """Start updating a queue's partition rows after its limits changed. The first step runs immediately."""
-    marks = store.partitions
-    if queue in marks.told_apart and find(store, queue, WITHOUT) is None:
-        _count_without(store, queue)
-    marks.change_of(queue, WITHOUT)
-    store.set_settings(queue, replace(store.settings[queue], sweep_after=WITHOUT))
+    cache = store.partitions
+    if queue in cache.partitioned_queues and find_partition(store, queue, NO_PARTITION) is None:
+        _count_unpartitioned_jobs(store, queue)
+    cache.mark_changed(queue, NO_PARTITION)
+    store.set_queue_settings(queue, replace(store.settings[queue], sweep_after=NO_PARTITION))
     sweep(store, queue)
-    _expect_room(store, queue)
+    _schedule_stall_check(store, queue)
 
 
 def sweep(store: Store, queue: str) -> None:
     """Update the next partition rows of a queue whose limits changed. A Take checks the limits directly anyway."""
     settings = store.settings[queue]
-    rows = store.read(AFTER, (queue, settings.sweep_after, SWEPT_AT_ONCE)).fetchall()
+    rows = store.read(
+        SELECT_PARTITIONS_AFTER, (queue, settings.sweep_after, PARTITION_SWEEP_BATCH_SIZE)
+    ).fetchall()
     for (partition,) in rows:
-        store.partitions.change_of(queue, partition)
-    is_done = len(rows) < SWEPT_AT_ONCE
-    store.set_settings(queue, replace(settings, sweep_after=None if is_done else rows[-1][0]))
+        store.partitions.mark_changed(queue, partition)
+    is_done = len(rows) < PARTITION_SWEEP_BATCH_SIZE
+    store.set_queue_settings(queue, replace(settings, sweep_after=None if is_done else rows[-1][0]))
     if not is_done:
-        store.expect(store.now_ms)
+        store.record_due_time(store.now_ms)
 
 
-def _expect_room(store: Store, queue: str) -> None:
+def _schedule_stall_check(store: Store, queue: str) -> None:
     """If a queue is stalled by too many token buckets, make every node wake when the first bucket is full."""
-    if store.partitions.is_stalled(queue) and store.since(V3):
-        store.expect(store.now_ms)
-        store.expect_less()
+    if store.partitions.is_stalled(queue) and store.has_version(V3):
+        store.record_due_time(store.now_ms)
+        store.invalidate_next_due_time()
 
 
-def _count_without(store: Store, queue: str) -> None:
+def _count_unpartitioned_jobs(store: Store, queue: str) -> None:
     """Initialise the counts of `NO_PARTITION` with the queue's jobs that belong to no other partition."""
-    ready, running = store.read(TOTALS, (queue,)).fetchone()
-    change = store.partitions.change_of(queue, WITHOUT)
+    ready, running = store.read(SUM_PARTITION_COUNTS, (queue,)).fetchone()
+    change = store.partitions.mark_changed(queue, NO_PARTITION)
     assert change is not None
-    change.ready = store.counts.of(queue, READY) - int(ready)
-    change.running = store.counts.of(queue, RUNNING) - int(running)
+    change.ready = store.counts.count_jobs(queue, READY) - int(ready)
+    change.running = store.counts.count_jobs(queue, RUNNING) - int(running)
 
 
 # Idle partitions
 
 
-def forget(store: Store, queue: str, most: int) -> None:
+def evict_idle_partitions(store: Store, queue: str, limit: int) -> None:
     """Delete up to `limit` rows of idle partitions whose buckets are full. A fair queue keeps the most recent."""
-    marks = store.partitions
+    cache = store.partitions
     settings = store.settings.get(queue)
     is_fair = settings is not None and settings.fair
-    surplus = marks.idle.get(queue, 0) - (IDLE_REMEMBERED if is_fair else 0)
+    surplus = cache.idle_counts.get(queue, 0) - (MAX_IDLE_FAIR_PARTITIONS if is_fair else 0)
     if surplus <= 0:
         return
-    rows = store.read(IDLE, (queue, store.now_ms, min(surplus, most))).fetchall()
+    rows = store.read(SELECT_IDLE_PARTITIONS, (queue, store.now_ms, min(surplus, limit))).fetchall()
     if not rows:
         return
     store.write("partition gone", [(queue, partition) for partition, _ in rows])
-    marks.idle[queue] -= len(rows)
+    cache.idle_counts[queue] -= len(rows)
     if settings is not None and is_fair:
         latest = max(served for _, served in rows)
-        store.set_settings(queue, replace(settings, forgotten=max(settings.forgotten, latest)))
+        store.set_queue_settings(queue, replace(settings, forgotten=max(settings.forgotten, latest)))

@@ -8,43 +8,43 @@ from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 from typing import Any, Final, NamedTuple
 
-from glassraft.explanation import Answer, Condition, answer
+from glassraft.explanation import Answer, Condition, build_answer
 from glassraft.jobqueue import ids
-from glassraft.jobqueue.attempt_count import FAILED, this_try
-from glassraft.jobqueue.fields import LATELY_MS
+from glassraft.jobqueue.attempt_count import FAILURE_EVENTS, format_current_attempt
+from glassraft.jobqueue.fields import WORKER_SILENT_AFTER_MS
 from glassraft.jobqueue.machine.dispatch import partition_selection, partitions, queues
-from glassraft.jobqueue.machine.dispatch.limits import Bucket, free_places, starts_left
-from glassraft.jobqueue.machine.dispatch.matching import Matching
-from glassraft.jobqueue.machine.dispatch.partition_cache import WITHOUT
+from glassraft.jobqueue.machine.dispatch.limits import TokenBucket, count_allowed_starts, count_free_slots
+from glassraft.jobqueue.machine.dispatch.matching import TaskMatcher
+from glassraft.jobqueue.machine.dispatch.partition_cache import NO_PARTITION
 from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.machine.workflows import batches
-from glassraft.jobqueue.machine.workflows.dependencies import PENDING, PENDING_TO_RUN
+from glassraft.jobqueue.machine.workflows.dependencies import LINK_PENDING, LINK_PENDING_RUN_ANYWAY
 from glassraft.jobqueue.states import CANCELLED, DEAD, FINISHED, READY, RUNNING, WAITING
-from glassraft.util.console import cut, duration, in_line
+from glassraft.util.console import escape_line, format_duration_ms, truncate_to_width
 
-MOST_BEFORE: Final = 100
+MAX_JOBS_AHEAD: Final = 100
 """Maximum number of jobs that are counted ahead of a waiting job. A higher count would not help the reader."""
-LOOKED_AT: Final = 200
+MAX_ROWS_SCANNED_AHEAD: Final = 200
 """Maximum number of rows scanned for jobs ahead, starting at the Takes' cursor. This takes about a millisecond."""
-MOST_IN_TURN: Final = 5
+MAX_JOBS_AHEAD_PARTITIONED: Final = 5
 """Maximum number of jobs counted ahead in a partitioned queue, in which each costs as much as claiming a job."""
-ERROR_SHOWN: Final = 200
+MAX_ERROR_CHARS: Final = 200
 
-FIRST_PENDING: Final = (
+SELECT_FIRST_PENDING_DEPENDENCY: Final = (
     "SELECT after FROM dependencies INDEXED BY dependencies_of_jobs"
-    f" WHERE job = ? AND status IN ({PENDING}, {PENDING_TO_RUN}) ORDER BY after LIMIT 1"
+    f" WHERE job = ? AND status IN ({LINK_PENDING}, {LINK_PENDING_RUN_ANYWAY}) ORDER BY after LIMIT 1"
 )
-TIMES: Final = "SELECT submitted_ms, taken_ms, finished_ms, error FROM jobs WHERE id = ?"
-LAST_EVENT: Final = "SELECT event, error FROM history WHERE job = ? AND n = ?"
-BULK: Final = "SELECT 1 FROM bulk WHERE id = ?"
+SELECT_JOB_TIMES: Final = "SELECT submitted_ms, taken_ms, finished_ms, error FROM jobs WHERE id = ?"
+SELECT_HISTORY_EVENT: Final = "SELECT event, error FROM history WHERE job = ? AND n = ?"
+SELECT_BULK_EXISTS: Final = "SELECT 1 FROM bulk WHERE id = ?"
 
 
-class Takers(NamedTuple):
+class QueueWorkers(NamedTuple):
     """The workers of one queue, as far as the leader has recently heard from them."""
 
-    names: Sequence[str] = ()
+    active: Sequence[str] = ()
     """Names of the workers that request jobs, most recently heard first."""
-    heard_ms: int = 0
+    last_contact_ago_ms: int = 0
     """Milliseconds since the leader last heard from an active worker."""
     tasks: frozenset[str] | None = frozenset()
     """All tasks that the active workers support, or None if one has not reported its tasks and accepts any."""
@@ -52,28 +52,28 @@ class Takers(NamedTuple):
     """Names of the workers that were instructed to claim no more jobs."""
     silent: Sequence[str] = ()
     """Names of the workers that requested jobs but have been silent for a long time."""
-    first_from: Sequence[str] = ()
+    preferred_queues: Sequence[str] = ()
     """Queues that an active worker listed before this one in its last request."""
-    are_all: bool = True
+    is_complete: bool = True
     """False while a new leader may not yet have heard from every worker."""
 
-    def may_know(self, task: str) -> bool:
+    def may_support_task(self, task: str) -> bool:
         return self.tasks is None or task in self.tasks
 
 
-class Seen(NamedTuple):
+class LeaderView(NamedTuple):
     """The leader's information about time, the log and workers that is not in the queue's tables."""
 
     now_ms: int
     """The current cluster time, used only for wording. A Take uses the time of the last command."""
     last_index: int
     """Index of the last log entry, whether or not it has been applied."""
-    takers_of: Callable[[str], Takers]
-    is_awaited: Callable[[str, str], bool]
+    get_workers: Callable[[str], QueueWorkers]
+    has_waiting_take: Callable[[str, str], bool]
     """A function that returns whether a Take request is waiting for a job of the given queue and task."""
 
 
-class _Step(NamedTuple):
+class _Check(NamedTuple):
     """A condition for starting a job, and the conclusion to report if it is the first that does not hold."""
 
     condition: Condition
@@ -81,71 +81,69 @@ class _Step(NamedTuple):
 
 
 @dataclass(frozen=True, slots=True)
-class _Asked:
+class _JobContext:
     """The job to explain, and the state against which its conditions are evaluated."""
 
     store: Store
-    matching: Matching
+    matching: TaskMatcher
     job: Job
-    seen: Seen
-    takers: Takers
+    view: LeaderView
+    workers: QueueWorkers
 
-    def until(self, at_ms: int) -> str:
-        return duration(max(0, at_ms - self.seen.now_ms))
+    def format_time_until(self, at_ms: int) -> str:
+        return format_duration_ms(max(0, at_ms - self.view.now_ms))
 
-    def since(self, ms: int) -> str:
-        return duration(max(0, self.seen.now_ms - ms))
+    def format_time_since(self, ms: int) -> str:
+        return format_duration_ms(max(0, self.view.now_ms - ms))
 
 
-def why_waiting(store: Store, matching: Matching, number: int, seen: Seen) -> Answer | None:
+def explain_waiting(store: Store, matching: TaskMatcher, job_id: int, view: LeaderView) -> Answer | None:
     """Explain why a job is waiting, or report that it is running or finished. Return None if it does not exist."""
-    text = ids.to_text(number)
-    job = store.job(number)
+    id_string = ids.to_text(job_id)
+    job = store.job(job_id)
     if job is None:
-        entry = store.entry_of(number)
-        return _not_applied(store, text, entry) if store.index < entry <= seen.last_index else None
-    asked = _Asked(store, matching, job, seen, seen.takers_of(job.queue))
-    submitted_ms, taken_ms, finished_ms, error = store.read(TIMES, (number,)).fetchone()
-    submitted = Condition("it is submitted", True, f"{asked.since(submitted_ms)} ago")
+        entry = store.id_to_log_index(job_id)
+        return _explain_unapplied(store, id_string, entry) if store.index < entry <= view.last_index else None
+    context = _JobContext(store, matching, job, view, view.get_workers(job.queue))
+    submitted_ms, taken_ms, finished_ms, error = store.read(SELECT_JOB_TIMES, (job_id,)).fetchone()
+    submitted = Condition("it is submitted", True, f"{context.format_time_since(submitted_ms)} ago")
     if job.state == RUNNING:
-        return _runs(asked, text, submitted, taken_ms)
+        return _explain_running(context, id_string, submitted, taken_ms)
     if job.state in FINISHED:
-        return _has_finished(asked, text, submitted, finished_ms, error)
-    steps = [
-        _Step(submitted),
-        *_of_itself(asked),
-        *_of_its_queue(asked),
-        *_of_its_partition(asked),
-        *_of_its_turn(asked),
-        *_of_workers(asked),
+        return _explain_finished(context, id_string, submitted, finished_ms, error)
+    checks = [
+        _Check(submitted),
+        *_check_job(context),
+        *_check_queue(context),
+        *_check_partition(context),
+        *_check_queue_position(context),
+        *_check_workers(context),
     ]
-    unmet = [step for step in steps if step.condition.holds is False]
-    unknown = [step for step in steps if step.condition.holds is None]
+    unmet = [check for check in checks if check.condition.holds is False]
+    unknown = [check for check in checks if check.condition.holds is None]
     conclusion = next(
-        (step.conclusion for step in unmet + unknown), "Nothing holds it up: it is taken just now."
+        (check.conclusion for check in unmet + unknown), "Nothing holds it up: it is taken just now."
     )
-    return answer(f"Why does job {text} wait?", [step.condition for step in steps], conclusion)
+    return build_answer(f"Why does job {id_string} wait?", [check.condition for check in checks], conclusion)
 
 
-def find_missing(store: Store, number: int, last_index: int) -> str:
+def explain_missing_job(store: Store, job_id: int, last_index: int) -> str:
     """Return a message for an ID that matches no job, such as the ID of a batch or of a deleted job."""
-    text = ids.to_text(number)
-    batch = batches.by_id(store, number)
+    id_string = ids.to_text(job_id)
+    batch = batches.find_by_id(store, job_id)
     if batch is not None:
-        return f"{text} is no job, but the batch {batch.name!r}"
-    if store.read(BULK, (number,)).fetchone() is not None:
-        return f"{text} is no job, but an operation on many"
-    if not 1 <= store.entry_of(number) <= last_index:
-        return (
-            f"there is no job {text}: this cluster has not given such an id, so it may be another cluster's"
-        )
-    return f"there is no job {text}: it was removed, or never was"
+        return f"{id_string} is no job, but the batch {batch.name!r}"
+    if store.read(SELECT_BULK_EXISTS, (job_id,)).fetchone() is not None:
+        return f"{id_string} is no job, but an operation on many"
+    if not 1 <= store.id_to_log_index(job_id) <= last_index:
+        return f"there is no job {id_string}: this cluster has not given such an id, so it may be another cluster's"
+    return f"there is no job {id_string}: it was removed, or never was"
 
 
-def _not_applied(store: Store, text: str, entry: int) -> Answer:
+def _explain_unapplied(store: Store, id_string: str, entry: int) -> Answer:
     applied = Condition("it is submitted", False, f"entry {entry}, applied are {store.index}")
     return Answer(
-        f"Why does job {text} wait?",
+        f"Why does job {id_string} wait?",
         (applied,),
         "Its entry is in the leader's log, and not applied yet: a majority must have it first.",
     )
@@ -154,240 +152,260 @@ def _not_applied(store: Store, text: str, entry: int) -> Answer:
 # Running and finished jobs
 
 
-def _runs(asked: _Asked, text: str, submitted: Condition, taken_ms: int) -> Answer:
-    job, store = asked.job, asked.store
-    which = this_try(job.failures, job.attempts_allowed or job.max_attempts)
+def _explain_running(context: _JobContext, id_string: str, submitted: Condition, taken_ms: int) -> Answer:
+    job, store = context.job, context.store
+    which = format_current_attempt(job.failures, job.attempts_allowed or job.max_attempts)
     taken = Condition("a worker has it", True, f"{job.worker}, {which}")
-    left_ms = (job.lease_until_ms or 0) + store.lease_gap_ms - asked.seen.now_ms
+    left_ms = (job.lease_until_ms or 0) + store.lease_gap_ms - context.view.now_ms
     holds = Condition(
-        "its lease lasts", left_ms > 0, f"{duration(left_ms)} more" if left_ms > 0 else "it is over"
+        "its lease lasts", left_ms > 0, f"{format_duration_ms(left_ms)} more" if left_ms > 0 else "it is over"
     )
-    told = f"No: {job.worker} has had it for {asked.since(taken_ms)}."
+    conclusion = f"No: {job.worker} has had it for {context.format_time_since(taken_ms)}."
     if job.cancel_requested_ms is not None:
-        told += f" It was told to stop {asked.since(job.cancel_requested_ms)} ago."
+        conclusion += f" It was told to stop {context.format_time_since(job.cancel_requested_ms)} ago."
     if not holds.holds:
-        told += " The worker is silent, so the job is taken from it just now."
-    return Answer(f"Does job {text} wait?", (submitted, taken, holds), told)
+        conclusion += " The worker is silent, so the job is taken from it just now."
+    return Answer(f"Does job {id_string} wait?", (submitted, taken, holds), conclusion)
 
 
-def _has_finished(
-    asked: _Asked, text: str, submitted: Condition, finished_ms: int, error: str | None
+def _explain_finished(
+    context: _JobContext, id_string: str, submitted: Condition, finished_ms: int, error: str | None
 ) -> Answer:
-    job = asked.job
-    ago = f"{asked.since(finished_ms)} ago"
+    job = context.job
+    ago = f"{context.format_time_since(finished_ms)} ago"
     ended = {DEAD: "died", CANCELLED: "was cancelled"}.get(job.state, job.state)
-    why = f": {_in_short(error)}" if error and job.state in (DEAD, CANCELLED) else ""
+    detail = f": {_shorten_error(error)}" if error and job.state in (DEAD, CANCELLED) else ""
     by = f" {job.worker} had it last." if job.worker else " No worker ever had it."
     finished = Condition("it has finished", True, f"{job.state}, {ago}")
-    return Answer(f"Does job {text} wait?", (submitted, finished), f"No: it {ended} {ago}{why}.{by}")
+    return Answer(f"Does job {id_string} wait?", (submitted, finished), f"No: it {ended} {ago}{detail}.{by}")
 
 
-def _in_short(error: str) -> str:
-    return cut(in_line(error.partition("\n")[0]), ERROR_SHOWN).rstrip(".")
+def _shorten_error(error: str) -> str:
+    return truncate_to_width(escape_line(error.partition("\n")[0]), MAX_ERROR_CHARS).rstrip(".")
 
 
 # The conditions that a Take checks
 
 
-def _of_itself(asked: _Asked) -> Iterator[_Step]:
+def _check_job(context: _JobContext) -> Iterator[_Check]:
     """Yield the conditions on the job itself: its dependencies, start time and deadline."""
-    job, store = asked.job, asked.store
+    job, store = context.job, context.store
     if job.state == WAITING:
         values = f"{job.waits_for:,} to go"
-        yield _Step(Condition("all that it comes after is done", False, values), _comes_after(asked))
-    is_due = job.state == READY or (job.state == WAITING and job.at_ms <= asked.seen.now_ms)
-    left = "" if is_due else f"in {asked.until(job.at_ms)}"
-    yield _Step(Condition("its time has come", is_due, left), "" if is_due else _why_later(asked, left))
+        yield _Check(
+            Condition("all that it comes after is done", False, values), _describe_pending_dependency(context)
+        )
+    is_due = job.state == READY or (job.state == WAITING and job.at_ms <= context.view.now_ms)
+    left = "" if is_due else f"in {context.format_time_until(job.at_ms)}"
+    yield _Check(
+        Condition("its time has come", is_due, left), "" if is_due else _describe_delay(context, left)
+    )
     if job.deadline_ms is not None:
         is_late = store.rules.deadline_has_passed(job.deadline_ms, store.now_ms)
-        yield _Step(
-            Condition("its deadline has not", not is_late, f"in {asked.until(job.deadline_ms)}"),
+        yield _Check(
+            Condition(
+                "its deadline has not", not is_late, f"in {context.format_time_until(job.deadline_ms)}"
+            ),
             "Its deadline has passed: it does not run any more, and is ended just now.",
         )
 
 
-def _comes_after(asked: _Asked) -> str:
-    found = asked.store.read(FIRST_PENDING, (asked.job.id,)).fetchone()
+def _describe_pending_dependency(context: _JobContext) -> str:
+    found = context.store.read(SELECT_FIRST_PENDING_DEPENDENCY, (context.job.id,)).fetchone()
     if found is None:
         return "The last job that it comes after is done: it goes on just now."
-    earlier = asked.store.job(found[0])
-    batch = batches.by_id(asked.store, found[0])
-    what = f"job {ids.to_text(found[0])}"
-    if earlier is not None:
-        what += f", which is {earlier.state}"
+    dependency = context.store.job(found[0])
+    batch = batches.find_by_id(context.store, found[0])
+    description = f"job {ids.to_text(found[0])}"
+    if dependency is not None:
+        description += f", which is {dependency.state}"
     elif batch is not None:
         unfinished = batch.waiting + batch.scheduled + batch.ready + batch.running
         state = "open" if batch.closed_ms is None else f"closed, with {unfinished:,} jobs to go"
-        what = f"batch {batch.name!r}, which is {state}"
-    more = asked.job.waits_for - 1
-    return f"It comes after {what}{f', and {more:,} more' if more > 0 else ''}."
+        description = f"batch {batch.name!r}, which is {state}"
+    more = context.job.waits_for - 1
+    return f"It comes after {description}{f', and {more:,} more' if more > 0 else ''}."
 
 
-def _why_later(asked: _Asked, left: str) -> str:
-    job = asked.job
-    event, error = asked.store.read(LAST_EVENT, (job.id, job.history_n)).fetchone()
-    why = f" ({_in_short(error)})" if error else ""
-    if event in FAILED:
+def _describe_delay(context: _JobContext, left: str) -> str:
+    job = context.job
+    event, error = context.store.read(SELECT_HISTORY_EVENT, (job.id, job.history_n)).fetchone()
+    detail = f" ({_shorten_error(error)})" if error else ""
+    if event in FAILURE_EVENTS:
         allowed = job.attempts_allowed or job.max_attempts
-        return f"Try {job.failures} of {allowed} failed{why}; the next may start {left}."
+        return f"Try {job.failures} of {allowed} failed{detail}; the next may start {left}."
     if event == "released" and job.unknown_since_ms is not None:
         return f"A worker gave it back that does not know task {job.task!r}; it may be taken again {left}."
     if event == "released":
-        return f"Its worker gave it back{why}; it may be taken again {left}."
+        return f"Its worker gave it back{detail}; it may be taken again {left}."
     return f"It may start {left}, and no sooner."
 
 
-def _of_its_queue(asked: _Asked) -> Iterator[_Step]:
+def _check_queue(context: _JobContext) -> Iterator[_Check]:
     """Yield the conditions on the job's queue, one per limit, mirroring `QueueSettings.count_startable`."""
-    store, queue = asked.store, asked.job.queue
+    store, queue = context.store, context.job.queue
     if store.cluster.paused:
-        yield _Step(
+        yield _Check(
             Condition("the cluster is not paused", False),
             "The whole cluster is paused: nothing is taken until somebody resumes it.",
         )
     settings = store.settings.get(queue)
-    yield _Step(
+    yield _Check(
         Condition("its queue is not paused", settings is None or not settings.paused, queue),
         f"Queue {queue!r} is paused: nothing of it is taken until somebody resumes it.",
     )
     if settings is None:
         return
     name = f"Queue {queue!r}"
-    yield from _of_places(
-        "its queue has a free place", name, settings.max_running, store.counts.of(queue, RUNNING)
+    yield from _check_concurrency_limit(
+        "its queue has a free place", name, settings.max_running, store.counts.count_jobs(queue, RUNNING)
     )
-    yield from _of_rate(asked, "its queue's rate allows a start", name, settings.bucket)
+    yield from _check_rate_limit(context, "its queue's rate allows a start", name, settings.bucket)
     if store.partitions.is_stalled(queue):
-        yield _Step(
+        yield _Check(
             Condition("its queue remembers few enough partitions", False),
             f"So many partitions of queue {queue!r} have used up their rate that nothing starts until one has not.",
         )
 
 
-def _of_its_partition(asked: _Asked) -> Iterator[_Step]:
+def _check_partition(context: _JobContext) -> Iterator[_Check]:
     """Yield the conditions on the job's partition, mirroring `partitions.count_free_capacity`."""
-    store, job = asked.store, asked.job
-    row = partitions.find(store, job.queue, job.partition or WITHOUT)
-    if job.queue not in store.partitions.told_apart or row is None:
+    store, job = context.store, context.job
+    row = partitions.find_partition(store, job.queue, job.partition or NO_PARTITION)
+    if job.queue not in store.partitions.partitioned_queues or row is None:
         return
-    limits = store.partitions.limits_of(job.queue, row.partition)
+    limits = store.partitions.effective_limits(job.queue, row.partition)
     name = f"Partition {row.partition!r}" if row.partition else "The jobs without a partition"
-    yield from _of_places("its partition has a free place", name, limits.max_running, row.running)
-    bucket = partitions.bucket_of(store, row, limits)
-    yield from _of_rate(asked, "its partition's rate allows a start", name, bucket)
+    yield from _check_concurrency_limit(
+        "its partition has a free place", name, limits.max_running, row.running
+    )
+    bucket = partitions.token_bucket(store, row, limits)
+    yield from _check_rate_limit(context, "its partition's rate allows a start", name, bucket)
 
 
-def _of_places(words: str, name: str, max_running: int | None, running: int) -> Iterator[_Step]:
+def _check_concurrency_limit(
+    label: str, name: str, max_running: int | None, running: int
+) -> Iterator[_Check]:
     if max_running is not None:
-        yield _Step(
-            Condition(words, free_places(max_running, running) > 0, f"{running:,} of {max_running:,} run"),
+        yield _Check(
+            Condition(
+                label, count_free_slots(max_running, running) > 0, f"{running:,} of {max_running:,} run"
+            ),
             f"{name} may run {max_running:,} at a time, and {running:,} run: one must end first.",
         )
 
 
-def _of_rate(asked: _Asked, words: str, name: str, bucket: Bucket | None) -> Iterator[_Step]:
+def _check_rate_limit(
+    context: _JobContext, label: str, name: str, bucket: TokenBucket | None
+) -> Iterator[_Check]:
     if bucket is not None:
-        now_ms = asked.store.now_ms
-        comes_ms = bucket.comes_ms(now_ms) or now_ms
-        rate = f"{bucket.starts:,} in {duration(bucket.per_ms)}"
-        yield _Step(
-            Condition(words, starts_left(bucket, now_ms) > 0, rate),
-            f"{name} may start {rate}: the next starts in {asked.until(comes_ms)}.",
+        now_ms = context.store.now_ms
+        next_token_ms = bucket.next_token_ms(now_ms) or now_ms
+        rate = f"{bucket.starts:,} in {format_duration_ms(bucket.per_ms)}"
+        yield _Check(
+            Condition(label, count_allowed_starts(bucket, now_ms) > 0, rate),
+            f"{name} may start {rate}: the next starts in {context.format_time_until(next_token_ms)}.",
         )
 
 
-def _of_its_turn(asked: _Asked) -> Iterator[_Step]:
+def _check_queue_position(context: _JobContext) -> Iterator[_Check]:
     """Yield the condition that no job of a supported task is ahead of this job."""
-    job, takers = asked.job, asked.takers
-    if job.state != READY or not takers.names:
+    job, workers = context.job, context.workers
+    if job.state != READY or not workers.active:
         return
-    before, is_cut = _before(asked)
-    words = "no other is taken before it"
-    if not before:
-        unknown = f"not among {LOOKED_AT:,} before it, which nobody knows"
-        yield _Step(
-            Condition(words, None if is_cut else True, unknown if is_cut else ""),
+    ahead, is_truncated = _find_jobs_ahead(context)
+    label = "no other is taken before it"
+    if not ahead:
+        unknown = f"not among {MAX_ROWS_SCANNED_AHEAD:,} before it, which nobody knows"
+        yield _Check(
+            Condition(label, None if is_truncated else True, unknown if is_truncated else ""),
             "More jobs come before it than were looked at, and no worker knows the tasks of the first.",
         )
         return
-    most = MOST_IN_TURN if job.queue in asked.store.partitions.told_apart else MOST_BEFORE
-    count = f"{len(before)} or more" if len(before) >= most else f"{len(before)}"
-    jobs = "1 job comes" if len(before) == 1 else f"{count} jobs come"
-    said = f"{jobs} before it: {ids.to_text(before[0])} is next."
-    if not takers.may_know(job.task):
-        said += f" And no worker of queue {job.queue!r} knows task {job.task!r}."
-    yield _Step(Condition(words, False, count), said)
+    limit = (
+        MAX_JOBS_AHEAD_PARTITIONED
+        if job.queue in context.store.partitions.partitioned_queues
+        else MAX_JOBS_AHEAD
+    )
+    count = f"{len(ahead)} or more" if len(ahead) >= limit else f"{len(ahead)}"
+    jobs = "1 job comes" if len(ahead) == 1 else f"{count} jobs come"
+    conclusion = f"{jobs} before it: {ids.to_text(ahead[0])} is next."
+    if not workers.may_support_task(job.task):
+        conclusion += f" And no worker of queue {job.queue!r} knows task {job.task!r}."
+    yield _Check(Condition(label, False, count), conclusion)
 
 
-def _before(asked: _Asked) -> tuple[Sequence[int], bool]:
+def _find_jobs_ahead(context: _JobContext) -> tuple[Sequence[int], bool]:
     """Return up to `MAX_JOBS_AHEAD` IDs of jobs that would be claimed first, and whether the scan was truncated."""
-    job, store, takers = asked.job, asked.store, asked.takers
-    if job.queue in store.partitions.told_apart:
-        patience = partition_selection.ScanBudget(
-            lambda other: other.id == job.id or takers.may_know(other.task), only_looks=True
+    job, store, workers = context.job, context.store, context.workers
+    if job.queue in store.partitions.partitioned_queues:
+        budget = partition_selection.ScanBudget(
+            lambda other: other.id == job.id or workers.may_support_task(other.task), read_only=True
         )
-        line = partition_selection.next_jobs(store, job.queue, MOST_IN_TURN + 1, 0, patience)
-        found = [other.id for other in line]
+        next_jobs = partition_selection.next_jobs(store, job.queue, MAX_JOBS_AHEAD_PARTITIONED + 1, 0, budget)
+        found = [other.id for other in next_jobs]
         if job.id in found:
             return found[: found.index(job.id)], False
-        if len(found) > MOST_IN_TURN:
-            return found[:MOST_IN_TURN], False
+        if len(found) > MAX_JOBS_AHEAD_PARTITIONED:
+            return found[:MAX_JOBS_AHEAD_PARTITIONED], False
         # The job's partition has too little capacity for the jobs that are ahead of it there.
-        return [other.id for other in line if other.partition == job.partition], patience.left <= 0
+        return [other.id for other in next_jobs if other.partition == job.partition], budget.remaining <= 0
     found = []
-    rows = asked.matching.in_order(job.queue, takers.tasks)
-    for looked_at, (other, priority, task, _, deadline_ms, _) in enumerate(rows):
-        if (-priority, other) >= (-job.priority, job.id) or len(found) == MOST_BEFORE:
+    rows = context.matching.iter_ready_jobs(job.queue, workers.tasks)
+    for scanned, (other, priority, task, _, deadline_ms, _) in enumerate(rows):
+        if (-priority, other) >= (-job.priority, job.id) or len(found) == MAX_JOBS_AHEAD:
             break
-        if looked_at == LOOKED_AT:
+        if scanned == MAX_ROWS_SCANNED_AHEAD:
             return found, True
-        if takers.may_know(task) and not store.rules.deadline_has_passed(deadline_ms, store.now_ms):
+        if workers.may_support_task(task) and not store.rules.deadline_has_passed(deadline_ms, store.now_ms):
             found.append(other)
     return found, False
 
 
-def _of_workers(asked: _Asked) -> Iterator[_Step]:
+def _check_workers(context: _JobContext) -> Iterator[_Check]:
     """Yield the conditions that a worker polls the job's queue, supports its task and is idle."""
-    job, takers = asked.job, asked.takers
+    job, workers = context.job, context.workers
     queue = f"queue {job.queue!r}"
-    asks = Condition(
-        "a worker asks for its queue", True if takers.names else False if takers.are_all else None
+    polling = Condition(
+        "a worker asks for its queue", True if workers.active else False if workers.is_complete else None
     )
-    if not takers.names:
-        yield _Step(asks, _why_nobody_asks(takers, queue))
+    if not workers.active:
+        yield _Check(polling, _describe_missing_workers(workers, queue))
         return
-    others = f" and {len(takers.names) - 1} more" if len(takers.names) > 1 else ""
-    heard = f"heard {duration(takers.heard_ms)} ago"
-    yield _Step(Condition(asks.words, True, f"{takers.names[0]}{others}, {heard}"))
-    if takers.tasks is not None:
-        yield _Step(
-            Condition("one of them knows its task", job.task in takers.tasks, job.task),
+    others = f" and {len(workers.active) - 1} more" if len(workers.active) > 1 else ""
+    heard = f"heard {format_duration_ms(workers.last_contact_ago_ms)} ago"
+    yield _Check(Condition(polling.words, True, f"{workers.active[0]}{others}, {heard}"))
+    if workers.tasks is not None:
+        yield _Check(
+            Condition("one of them knows its task", job.task in workers.tasks, job.task),
             f"No worker of {queue} knows task {job.task!r}: start one that does, or anew if its file has changed.",
         )
-    is_free = asked.seen.is_awaited(job.queue, job.task)
-    running = "" if is_free else f"{asked.store.counts.of(job.queue, RUNNING):,} of its queue run"
-    yield _Step(Condition("one of them is free", is_free, running), _why_none_is_free(asked, queue, heard))
+    is_free = context.view.has_waiting_take(job.queue, job.task)
+    running = "" if is_free else f"{context.store.counts.count_jobs(job.queue, RUNNING):,} of its queue run"
+    yield _Check(
+        Condition("one of them is free", is_free, running), _describe_busy_workers(context, queue, heard)
+    )
 
 
-def _why_none_is_free(asked: _Asked, queue: str, heard: str) -> str:
-    told = f"It is next: the first worker of {queue} that has a free place takes it."
-    for other in asked.takers.first_from:
-        if ready := queues.may_start(asked.store, other):
-            return f"{told} But one of them looks at queue {other!r} first, which has {ready:,} ready."
-    if asked.takers.heard_ms > LATELY_MS:
-        return f"{told} The last was {heard}: see whether they still run."
-    return told
+def _describe_busy_workers(context: _JobContext, queue: str, heard: str) -> str:
+    conclusion = f"It is next: the first worker of {queue} that has a free place takes it."
+    for other in context.workers.preferred_queues:
+        if ready := queues.count_startable(context.store, other):
+            return f"{conclusion} But one of them looks at queue {other!r} first, which has {ready:,} ready."
+    if context.workers.last_contact_ago_ms > WORKER_SILENT_AFTER_MS:
+        return f"{conclusion} The last was {heard}: see whether they still run."
+    return conclusion
 
 
-def _why_nobody_asks(takers: Takers, queue: str) -> str:
-    if not takers.are_all:
+def _describe_missing_workers(workers: QueueWorkers, queue: str) -> str:
+    if not workers.is_complete:
         return f"The leader is new, and has heard of no worker of {queue} yet: ask again in a few seconds."
-    if takers.quiet:
-        return f"All workers of {queue} are to take no more: {_some(takers.quiet)}."
-    if takers.silent:
-        return f"No worker asks for jobs of {queue} any more: {_some(takers.silent)} did."
+    if workers.quiet:
+        return f"All workers of {queue} are to take no more: {_format_names(workers.quiet)}."
+    if workers.silent:
+        return f"No worker asks for jobs of {queue} any more: {_format_names(workers.silent)} did."
     return f"No worker asks for jobs of {queue}: start one."
 
 
-def _some(names: Sequence[Any]) -> str:
+def _format_names(names: Sequence[Any]) -> str:
     return ", ".join(names[:3]) + (f" and {len(names) - 3} more" if len(names) > 3 else "")

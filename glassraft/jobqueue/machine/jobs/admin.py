@@ -10,19 +10,27 @@ from typing import Any, TypeAlias
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.machine.jobs import unique_keys
-from glassraft.jobqueue.machine.jobs.attempts import CANCELLED_BY_HAND, ask_to_stop, end_unstarted
-from glassraft.jobqueue.machine.jobs.retry import key_holder, retry_job
-from glassraft.jobqueue.machine.jobs.submit import no_room
-from glassraft.jobqueue.machine.jobs.update import Changes, change
-from glassraft.jobqueue.machine.rejections import refused_item
+from glassraft.jobqueue.machine.jobs.attempts import (
+    MANUAL_CANCEL_ERROR,
+    finish_without_running,
+    request_cancellation,
+)
+from glassraft.jobqueue.machine.jobs.retry import find_key_conflict, retry_job
+from glassraft.jobqueue.machine.jobs.submit import check_queue_capacity
+from glassraft.jobqueue.machine.jobs.update import JobChanges, apply_changes
+from glassraft.jobqueue.machine.rejections import reject_item
 from glassraft.jobqueue.machine.retention import id_ranges
-from glassraft.jobqueue.machine.retention.delete import Finished, remove
+from glassraft.jobqueue.machine.retention.delete import FinishedJob, delete_jobs
 from glassraft.jobqueue.machine.store import Job, Store
-from glassraft.jobqueue.machine.workflows.dependencies import count_removed, is_needed, must_wait
+from glassraft.jobqueue.machine.workflows.dependencies import (
+    charge_deleted_links,
+    has_unfinished_dependents,
+    is_link_budget_exhausted,
+)
 from glassraft.jobqueue.states import (
     CANCELLED,
     FINISHED,
-    NOWHERE,
+    NONEXISTENT,
     READY,
     RUNNING,
     SCHEDULED,
@@ -30,7 +38,7 @@ from glassraft.jobqueue.states import (
     WAITING,
 )
 
-Act: TypeAlias = Callable[[str, Job], dict[str, Any]]
+JobAction: TypeAlias = Callable[[str, Job], dict[str, Any]]
 """A function that acts on one job, given its ID string and its row, and returns the job's response."""
 
 
@@ -39,20 +47,20 @@ def cancel(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
 
     Each job's response has its state. For a running job, that is "running", with "cancel_requested" set.
     """
-    return _each(store, arguments["jobs"], canceller(store))
+    return _apply_to_jobs(store, arguments["jobs"], make_cancel_action(store))
 
 
-def canceller(store: Store) -> Act:
+def make_cancel_action(store: Store) -> JobAction:
 
-    def cancel_one(text: str, job: Job) -> dict[str, Any]:
+    def cancel_one(id_string: str, job: Job) -> dict[str, Any]:
         if job.state == RUNNING:
-            ask_to_stop(store, job)
-            return {"job": text, "ok": True, "state": RUNNING, "cancel_requested": True}
+            request_cancellation(store, job)
+            return {"job": id_string, "ok": True, "state": RUNNING, "cancel_requested": True}
         if job.state in FINISHED and job.state != CANCELLED:
-            return _wrong_state(text, job, "so it can no longer be cancelled")
+            return _reject_wrong_state(id_string, job, "so it can no longer be cancelled")
         if job.state != CANCELLED:
-            end_unstarted(store, job, "cancelled", CANCELLED, CANCELLED_BY_HAND)
-        return {"job": text, "ok": True, "state": CANCELLED}
+            finish_without_running(store, job, "cancelled", CANCELLED, MANUAL_CANCEL_ERROR)
+        return {"job": id_string, "ok": True, "state": CANCELLED}
 
     return cancel_one
 
@@ -66,23 +74,23 @@ def retry(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
     """
     attempts: int | None = arguments.get("attempts")
     dependents: bool = arguments.get("dependents", True)
-    return _each(store, arguments["jobs"], retrier(store, attempts, dependents=dependents))
+    return _apply_to_jobs(store, arguments["jobs"], make_retry_action(store, attempts, dependents=dependents))
 
 
-def retrier(store: Store, attempts: int | None, *, dependents: bool) -> Act:
+def make_retry_action(store: Store, attempts: int | None, *, dependents: bool) -> JobAction:
 
-    def retry_one(text: str, job: Job) -> dict[str, Any]:
+    def retry_one(id_string: str, job: Job) -> dict[str, Any]:
         if job.state not in FINISHED or job.state == SUCCEEDED:
-            return _wrong_state(text, job, "and only a dead or cancelled job can be tried again")
-        holder = key_holder(store, job)
+            return _reject_wrong_state(id_string, job, "and only a dead or cancelled job can be tried again")
+        holder = find_key_conflict(store, job)
         if holder is not None:
-            return _key_held(text, job, job.queue, holder)
-        full = no_room(store, [job.queue])
-        if full is not None:
-            return refused_item(text, job, full.code_name, full.message)
-        if must_wait(store):
-            return _busy(text, job)
-        return {"job": text, "ok": True, "state": retry_job(store, job, attempts, dependents=dependents)}
+            return _reject_key_held(id_string, job, job.queue, holder)
+        rejection = check_queue_capacity(store, [job.queue])
+        if rejection is not None:
+            return reject_item(id_string, job, rejection.code_name, rejection.message)
+        if is_link_budget_exhausted(store):
+            return _reject_busy(id_string, job)
+        return {"job": id_string, "ok": True, "state": retry_job(store, job, attempts, dependents=dependents)}
 
     return retry_one
 
@@ -92,22 +100,24 @@ def purge(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
 
     A job that did not succeed releases its unique key, so that its work can be submitted again.
     """
-    return _each(store, arguments["jobs"], purger(store))
+    return _apply_to_jobs(store, arguments["jobs"], make_purge_action(store))
 
 
-def purger(store: Store) -> Act:
+def make_purge_action(store: Store) -> JobAction:
 
-    def purge_one(text: str, job: Job) -> dict[str, Any]:
+    def purge_one(id_string: str, job: Job) -> dict[str, Any]:
         if job.state not in FINISHED:
-            return _wrong_state(text, job, "and only a finished job can be purged: cancel it first")
-        if not store.rules.may_be_removed(is_needed=is_needed(store, job)):
-            return _wrong_state(text, job, "but a job that comes after it is not finished")
-        if must_wait(store):
-            return _busy(text, job)
-        count_removed(store, job)
-        id_ranges.single_out(store, [job.id])
-        remove(store, [Finished.alone(job)], "purged")
-        return {"job": text, "ok": True, "state": NOWHERE}
+            return _reject_wrong_state(
+                id_string, job, "and only a finished job can be purged: cancel it first"
+            )
+        if not store.rules.may_be_removed(is_needed=has_unfinished_dependents(store, job)):
+            return _reject_wrong_state(id_string, job, "but a job that comes after it is not finished")
+        if is_link_budget_exhausted(store):
+            return _reject_busy(id_string, job)
+        charge_deleted_links(store, job)
+        id_ranges.detach_from_ranges(store, [job.id])
+        delete_jobs(store, [FinishedJob.from_job(job)], "purged")
+        return {"job": id_string, "ok": True, "state": NONEXISTENT}
 
     return purge_one
 
@@ -115,18 +125,18 @@ def purger(store: Store) -> Act:
 def update(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
     """Apply Update, which changes waiting, scheduled or ready jobs. Each job's response has its new state."""
 
-    def update_one(item: dict[str, Any], text: str, job: Job) -> dict[str, Any]:
+    def update_one(item: dict[str, Any], id_string: str, job: Job) -> dict[str, Any]:
         if job.state not in (WAITING, SCHEDULED, READY):
-            return _wrong_state(text, job, "so it can no longer be changed")
+            return _reject_wrong_state(id_string, job, "so it can no longer be changed")
         queue = item.get("queue", job.queue)
         if queue != job.queue:
-            full = no_room(store, [queue])
-            if full is not None:
-                return refused_item(text, job, full.code_name, full.message)
-            held = None if job.key is None else unique_keys.holder(store, queue, job.key)
+            rejection = check_queue_capacity(store, [queue])
+            if rejection is not None:
+                return reject_item(id_string, job, rejection.code_name, rejection.message)
+            held = None if job.key is None else unique_keys.find_holder(store, queue, job.key)
             if held is not None:
-                return _key_held(text, job, queue, held.job)
-        changes = Changes(
+                return _reject_key_held(id_string, job, queue, held.job)
+        changes = JobChanges(
             item.get("args"),
             item.get("kwargs"),
             item.get("priority"),
@@ -134,32 +144,36 @@ def update(store: Store, arguments: dict[str, Any]) -> dict[str, Any]:
             item.get("delay_ms"),
             queue,
         )
-        return {"job": text, "ok": True, "state": change(store, job, changes)}
+        return {"job": id_string, "ok": True, "state": apply_changes(store, job, changes)}
 
-    return {"jobs": [_one(store, item["job"], partial(update_one, item)) for item in arguments["items"]]}
-
-
-def _each(store: Store, texts: list[str], act: Act) -> dict[str, Any]:
-    return {"jobs": [_one(store, text, act) for text in texts]}
+    return {
+        "jobs": [_apply_to_job(store, item["job"], partial(update_one, item)) for item in arguments["items"]]
+    }
 
 
-def _one(store: Store, text: str, act: Act) -> dict[str, Any]:
-    job = store.job(ids.from_text(text))
+def _apply_to_jobs(store: Store, id_strings: list[str], action: JobAction) -> dict[str, Any]:
+    return {"jobs": [_apply_to_job(store, id_string, action) for id_string in id_strings]}
+
+
+def _apply_to_job(store: Store, id_string: str, action: JobAction) -> dict[str, Any]:
+    job = store.job(ids.from_text(id_string))
     if job is None:
-        return refused_item(text, None, "not_found", f"there is no job {text}")
-    return act(text, job)
+        return reject_item(id_string, None, "not_found", f"there is no job {id_string}")
+    return action(id_string, job)
 
 
-def _key_held(text: str, job: Job, queue: str, holder: int) -> dict[str, Any]:
-    message = f"the key {job.key!r} of job {text} is held in queue {queue!r} by job {ids.to_text(holder)}"
-    return refused_item(text, job, "key_held", message)
+def _reject_key_held(id_string: str, job: Job, queue: str, holder: int) -> dict[str, Any]:
+    message = (
+        f"the key {job.key!r} of job {id_string} is held in queue {queue!r} by job {ids.to_text(holder)}"
+    )
+    return reject_item(id_string, job, "key_held", message)
 
 
-def _busy(text: str, job: Job) -> dict[str, Any]:
-    return refused_item(
-        text, job, "busy", "the jobs before it in this command come after too many: ask again"
+def _reject_busy(id_string: str, job: Job) -> dict[str, Any]:
+    return reject_item(
+        id_string, job, "busy", "the jobs before it in this command come after too many: ask again"
     )
 
 
-def _wrong_state(text: str, job: Job, because: str) -> dict[str, Any]:
-    return refused_item(text, job, "wrong_state", f"job {text} is {job.state}, {because}")
+def _reject_wrong_state(id_string: str, job: Job, reason: str) -> dict[str, Any]:
+    return reject_item(id_string, job, "wrong_state", f"job {id_string} is {job.state}, {reason}")

@@ -27,8 +27,8 @@ def backoff_ms(job: int, attempt: int, failures: int, base_ms: int, factor: int,
         if longer == delay:
             break
         delay = longer
-    drawn = int.from_bytes(hashlib.sha256(b"%d:%d" % (job, attempt)).digest()[:4], "big")
-    return delay + delay * drawn // (4 * 2**32)
+    jitter = int.from_bytes(hashlib.sha256(b"%d:%d" % (job, attempt)).digest()[:4], "big")
+    return delay + delay * jitter // (4 * 2**32)
 
 
 def listed_delay_ms(delays_ms: Sequence[int], failures: int) -> int:

@@ -14,46 +14,48 @@ from typing import Any, Final, NamedTuple
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.canonical import canonical
-from glassraft.jobqueue.commands.filters import STATES_OF
-from glassraft.jobqueue.fields import DAY_MS, LAST_INSTANT_MS
+from glassraft.jobqueue.commands.filters import STATES_BY_OPERATION
+from glassraft.jobqueue.fields import DAY_MS, MAX_TIMESTAMP_MS
 from glassraft.jobqueue.machine.jobs import admin
 from glassraft.jobqueue.machine.store import Rejection, Store
-from glassraft.jobqueue.machine.workflows.dependencies import must_wait
+from glassraft.jobqueue.machine.workflows.dependencies import is_link_budget_exhausted
 
-MAX_BULK: Final = 1_000
+MAX_BULK_OPERATIONS: Final = 1_000
 """Maximum number of stored bulk operations, whether running or finished."""
-RETENTION_MS: Final = DAY_MS
+BULK_RETENTION_MS: Final = DAY_MS
 """Milliseconds for which a finished bulk operation is retained."""
-CHANGED_AT_ONCE: Final = 64
+MAX_CHANGES_PER_STEP: Final = 64
 """Maximum number of jobs that one step changes. It is small because concurrent submissions wait for the step."""
-LOOKED_AT_ONCE: Final = 1_024
+MAX_SCANNED_PER_STEP: Final = 1_024
 """Maximum number of rows that one step of a bulk operation scans."""
-ROWS_PER_CHANGE: Final = 16
+SCANNED_ROWS_PER_CHANGE: Final = 16
 """Number of scanned rows that use as much of a step's budget as one changed job."""
 
-COUNT: Final = "SELECT count(*) FROM bulk"
-ONE: Final = "SELECT arguments, op, finished_ms, at, looked_at, changed, refused FROM bulk WHERE id = ?"
-FIRST: Final = "SELECT id FROM jobs ORDER BY id LIMIT 1"
+COUNT_OPERATIONS: Final = "SELECT count(*) FROM bulk"
+SELECT_OPERATION: Final = (
+    "SELECT arguments, op, finished_ms, at, looked_at, changed, refused FROM bulk WHERE id = ?"
+)
+SELECT_LOWEST_JOB_ID: Final = "SELECT id FROM jobs ORDER BY id LIMIT 1"
 
-BY_BATCH: Final = (
+SCAN_BY_BATCH: Final = (
     "SELECT id FROM jobs INDEXED BY jobs_by_batch"
     " WHERE batch = (SELECT id FROM batches WHERE name = ?) AND id > ? AND id < ? ORDER BY id LIMIT ?"
 )
-BY_TAG: Final = "SELECT id FROM tags WHERE tag = ? AND id > ? AND id < ? ORDER BY id LIMIT ?"
-BY_STATE: Final = (
+SCAN_BY_TAG: Final = "SELECT id FROM tags WHERE tag = ? AND id > ? AND id < ? ORDER BY id LIMIT ?"
+SCAN_BY_STATE: Final = (
     "SELECT id FROM jobs INDEXED BY jobs_by_state"
     " WHERE state = ? AND queue = ? AND id > ? AND id < ? ORDER BY id LIMIT ?"
 )
-BY_TASK: Final = (
+SCAN_BY_TASK: Final = (
     "SELECT id FROM jobs INDEXED BY jobs_by_task WHERE task = ? AND id > ? AND id < ? ORDER BY id LIMIT ?"
 )
-BY_PARTITION: Final = (
+SCAN_BY_PARTITION: Final = (
     "SELECT id FROM jobs INDEXED BY jobs_by_partition"
     " WHERE partition = ? AND id > ? AND id < ? ORDER BY id LIMIT ?"
 )
-BY_ID: Final = "SELECT id FROM jobs WHERE id > ? AND id < ? ORDER BY id LIMIT ?"
-SEEN: Final = "SELECT state, queue, task, partition, submitted_ms FROM jobs WHERE id = ?"
-TAGGED: Final = "SELECT 1 FROM tags WHERE tag = ? AND id = ?"
+SCAN_BY_ID: Final = "SELECT id FROM jobs WHERE id > ? AND id < ? ORDER BY id LIMIT ?"
+SELECT_FILTER_COLUMNS: Final = "SELECT state, queue, task, partition, submitted_ms FROM jobs WHERE id = ?"
+SELECT_JOB_HAS_TAG: Final = "SELECT 1 FROM tags WHERE tag = ? AND id = ?"
 
 
 class _Progress(NamedTuple):
@@ -67,149 +69,175 @@ class _Progress(NamedTuple):
 
 def cancel(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
     """Apply Cancel. With a filter, start a bulk operation and return {"bulk": id}. Else see `admin.cancel`."""
-    return _begin(store, "Cancel", arguments) if "filter" in arguments else admin.cancel(store, arguments)
+    return (
+        _start_operation(store, "Cancel", arguments)
+        if "filter" in arguments
+        else admin.cancel(store, arguments)
+    )
 
 
 def retry(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
     """Apply Retry. With a filter, start a bulk operation and return {"bulk": id}. Else see `admin.retry`."""
-    return _begin(store, "Retry", arguments) if "filter" in arguments else admin.retry(store, arguments)
+    return (
+        _start_operation(store, "Retry", arguments)
+        if "filter" in arguments
+        else admin.retry(store, arguments)
+    )
 
 
 def purge(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
     """Apply Purge. With a filter, start a bulk operation and return {"bulk": id}. Else see `admin.purge`."""
-    return _begin(store, "Purge", arguments) if "filter" in arguments else admin.purge(store, arguments)
+    return (
+        _start_operation(store, "Purge", arguments)
+        if "filter" in arguments
+        else admin.purge(store, arguments)
+    )
 
 
-def _begin(store: Store, op: str, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
-    if store.read(COUNT).fetchone()[0] >= MAX_BULK:
+def _start_operation(store: Store, op: str, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
+    if store.read(COUNT_OPERATIONS).fetchone()[0] >= MAX_BULK_OPERATIONS:
         message = (
-            f"there are {MAX_BULK:,} operations on many jobs, done within the last day or not: try later"
+            f"there are {MAX_BULK_OPERATIONS:,} operations on many jobs, done within the last day or not: "
+            "try later"
         )
-        return Rejection("full", message, {"bulk": MAX_BULK})
-    number = store.new_id()
-    least = store.read(FIRST).fetchone()
-    first = number if least is None else min(least[0], number)
-    store.write("bulk", [(number, canonical(arguments), op, store.now_ms, first, first - 1)])
-    store.cascade(number)
-    _tell(store, number, op, "began", _Progress(0, 0, 0, 0))
-    return {"bulk": ids.to_text(number)}
+        return Rejection("full", message, {"bulk": MAX_BULK_OPERATIONS})
+    bulk_id = store.new_id()
+    lowest = store.read(SELECT_LOWEST_JOB_ID).fetchone()
+    first = bulk_id if lowest is None else min(lowest[0], bulk_id)
+    store.write("bulk", [(bulk_id, canonical(arguments), op, store.now_ms, first, first - 1)])
+    store.schedule_cascade(bulk_id)
+    _emit_event(store, bulk_id, op, "began", _Progress(0, 0, 0, 0))
+    return {"bulk": ids.to_text(bulk_id)}
 
 
-def step(store: Store, number: int, budget: int) -> int:
+def step(store: Store, bulk_id: int, budget: int) -> int:
     """Advance a bulk operation by up to `budget` changed jobs, and return the budget used.
 
     The next step is scheduled. For a finished operation, that step deletes it after its retention period.
     """
-    row = store.read(ONE, (number,)).fetchone()
+    row = store.read(SELECT_OPERATION, (bulk_id,)).fetchone()
     if row is None:
         return 0
-    text, op, finished_ms, *counted = row
+    arguments_json, op, finished_ms, *counters = row
     if finished_ms is not None:
-        store.write("bulk gone", [(number,)])
+        store.write("bulk gone", [(bulk_id,)])
         return 0
-    arguments = json.loads(text)
-    begun = _Progress(*counted)
-    budget = min(budget, CHANGED_AT_ONCE)
-    progress, is_over = _go_on(store, op, arguments, begun, number, budget)
-    finished_ms = store.now_ms if is_over else None
-    store.write("bulk went on", [(*progress, finished_ms, number)])
-    store.cascade(number, store.now_ms + RETENTION_MS if is_over else None)
-    if is_over:
-        _tell(store, number, op, "done", progress)
-    looked_at = progress.looked_at - begun.looked_at
-    return min(budget, progress.changed - begun.changed + looked_at // ROWS_PER_CHANGE)
+    arguments = json.loads(arguments_json)
+    previous = _Progress(*counters)
+    budget = min(budget, MAX_CHANGES_PER_STEP)
+    progress, is_finished = _process_next_jobs(store, op, arguments, previous, bulk_id, budget)
+    finished_ms = store.now_ms if is_finished else None
+    store.write("bulk went on", [(*progress, finished_ms, bulk_id)])
+    store.schedule_cascade(bulk_id, store.now_ms + BULK_RETENTION_MS if is_finished else None)
+    if is_finished:
+        _emit_event(store, bulk_id, op, "done", progress)
+    scanned = progress.looked_at - previous.looked_at
+    return min(budget, progress.changed - previous.changed + scanned // SCANNED_ROWS_PER_CHANGE)
 
 
-def _go_on(
-    store: Store, op: str, arguments: dict[str, Any], progress: _Progress, until: int, budget: int
+def _process_next_jobs(
+    store: Store, op: str, arguments: dict[str, Any], progress: _Progress, end_id: int, budget: int
 ) -> tuple[_Progress, bool]:
     """Scan the next jobs and act on matches. Return the progress, and whether all IDs below `end_id` are done."""
-    wanted = arguments["filter"]
-    states = _states(op, wanted)
-    act = _action(store, op, arguments)
-    rows = max(1, min(LOOKED_AT_ONCE, budget * ROWS_PER_CHANGE))
-    at, looked_at, changed, refused = progress
-    left = budget
+    job_filter = arguments["filter"]
+    states = _target_states(op, job_filter)
+    action = _make_job_action(store, op, arguments)
+    rows = max(1, min(MAX_SCANNED_PER_STEP, budget * SCANNED_ROWS_PER_CHANGE))
+    after_id, scanned, changed, rejected = progress
+    remaining = budget
     seen = 0
     # Read all IDs before changing any job, because a change moves rows within the scanned indexes.
-    for number in list(islice(_walk(store, wanted, states, at, until, rows), rows)):
-        if left <= 0 or must_wait(store):
-            return _Progress(at, looked_at + seen, changed, refused), False
-        at = number
+    for job_id in list(islice(_scan_job_ids(store, job_filter, states, after_id, end_id, rows), rows)):
+        if remaining <= 0 or is_link_budget_exhausted(store):
+            return _Progress(after_id, scanned + seen, changed, rejected), False
+        after_id = job_id
         seen += 1
-        row = store.read(SEEN, (number,)).fetchone()
-        if row is not None and row[4] >= wanted.get("before_ms", LAST_INSTANT_MS):
+        row = store.read(SELECT_FILTER_COLUMNS, (job_id,)).fetchone()
+        if row is not None and row[4] >= job_filter.get("before_ms", MAX_TIMESTAMP_MS):
             # Cluster time never decreases, so all later jobs are too new as well.
-            return _Progress(until - 1, looked_at + seen, changed, refused), True
-        job = store.job(number) if row is not None and _is_meant(store, wanted, states, number, row) else None
+            return _Progress(end_id - 1, scanned + seen, changed, rejected), True
+        job = (
+            store.job(job_id)
+            if row is not None and _matches_filter(store, job_filter, states, job_id, row)
+            else None
+        )
         if job is not None:
-            is_done = act(ids.to_text(number), job)["ok"]
-            changed, refused = changed + is_done, refused + (not is_done)
-            left -= 1
-    is_over = seen < rows
-    return _Progress(until - 1 if is_over else at, looked_at + seen, changed, refused), is_over
+            is_done = action(ids.to_text(job_id), job)["ok"]
+            changed, rejected = changed + is_done, rejected + (not is_done)
+            remaining -= 1
+    is_finished = seen < rows
+    return _Progress(end_id - 1 if is_finished else after_id, scanned + seen, changed, rejected), is_finished
 
 
-def _walk(
-    store: Store, wanted: dict[str, Any], states: tuple[str, ...], at: int, until: int, rows: int
+def _scan_job_ids(
+    store: Store, job_filter: dict[str, Any], states: tuple[str, ...], after_id: int, end_id: int, rows: int
 ) -> Iterator[int]:
     """Return ascending job IDs between `after_id` and `end_id` that include all matches of the filter.
 
     The scans are merged by ID. Scanning one state at a time would miss a job that changes state between steps.
     """
 
-    def found(query: str, *values: object) -> Iterator[int]:
-        return (number for (number,) in store.read(query, (*values, at, until, rows)))
+    def scan(query: str, *values: object) -> Iterator[int]:
+        return (job_id for (job_id,) in store.read(query, (*values, after_id, end_id, rows)))
 
-    return heapq.merge(*[found(query, *values) for query, *values in _walks(wanted, states)])
+    return heapq.merge(*[scan(query, *values) for query, *values in _choose_scan_queries(job_filter, states)])
 
 
-def _walks(wanted: dict[str, Any], states: tuple[str, ...]) -> list[tuple[str, *tuple[str, ...]]]:
+def _choose_scan_queries(
+    job_filter: dict[str, Any], states: tuple[str, ...]
+) -> list[tuple[str, *tuple[str, ...]]]:
     """Return the queries that scan the most selective index for a filter, each with its leading parameters."""
-    if "batch" in wanted:
-        return [(BY_BATCH, wanted["batch"])]  # required: no other code checks the batch
-    if "tag" in wanted:
-        return [(BY_TAG, wanted["tag"])]
-    if "partition" in wanted:
-        return [(BY_PARTITION, wanted["partition"])]
-    if "queue" in wanted:
-        return [(BY_STATE, state, wanted["queue"]) for state in states]
-    if "task" in wanted:
-        return [(BY_TASK, wanted["task"])]
-    return [(BY_ID,)]
+    if "batch" in job_filter:
+        return [(SCAN_BY_BATCH, job_filter["batch"])]  # required: no other code checks the batch
+    if "tag" in job_filter:
+        return [(SCAN_BY_TAG, job_filter["tag"])]
+    if "partition" in job_filter:
+        return [(SCAN_BY_PARTITION, job_filter["partition"])]
+    if "queue" in job_filter:
+        return [(SCAN_BY_STATE, state, job_filter["queue"]) for state in states]
+    if "task" in job_filter:
+        return [(SCAN_BY_TASK, job_filter["task"])]
+    return [(SCAN_BY_ID,)]
 
 
-def rows_left(connection: sqlite3.Connection, op: str, wanted: dict[str, Any], at: int, until: int) -> int:
+def count_remaining_rows(
+    connection: sqlite3.Connection, op: str, job_filter: dict[str, Any], after_id: int, end_id: int
+) -> int:
     """Return the number of rows that a bulk operation has yet to scan after `after_id`, for progress reports."""
     return sum(
-        connection.execute(f"SELECT count(*) FROM ({query})", (*values, at, until, -1)).fetchone()[0]
-        for query, *values in _walks(wanted, _states(op, wanted))
+        connection.execute(f"SELECT count(*) FROM ({query})", (*values, after_id, end_id, -1)).fetchone()[0]
+        for query, *values in _choose_scan_queries(job_filter, _target_states(op, job_filter))
     )
 
 
-def _states(op: str, wanted: dict[str, Any]) -> tuple[str, ...]:
-    return (wanted["state"],) if "state" in wanted else STATES_OF[op]
+def _target_states(op: str, job_filter: dict[str, Any]) -> tuple[str, ...]:
+    return (job_filter["state"],) if "state" in job_filter else STATES_BY_OPERATION[op]
 
 
-def _is_meant(
-    store: Store, wanted: dict[str, Any], states: tuple[str, ...], number: int, row: Sequence[Any]
+def _matches_filter(
+    store: Store, job_filter: dict[str, Any], states: tuple[str, ...], job_id: int, row: Sequence[Any]
 ) -> bool:
     if row[0] not in states:
         return False
     parts = dict(zip(("queue", "task", "partition"), row[1:4], strict=True))
-    if any(name in wanted and wanted[name] != value for name, value in parts.items()):
+    if any(name in job_filter and job_filter[name] != value for name, value in parts.items()):
         return False
-    return "tag" not in wanted or store.read(TAGGED, (wanted["tag"], number)).fetchone() is not None
+    return (
+        "tag" not in job_filter
+        or store.read(SELECT_JOB_HAS_TAG, (job_filter["tag"], job_id)).fetchone() is not None
+    )
 
 
-def _action(store: Store, op: str, arguments: dict[str, Any]) -> admin.Act:
+def _make_job_action(store: Store, op: str, arguments: dict[str, Any]) -> admin.JobAction:
     if op == "Cancel":
-        return admin.canceller(store)
+        return admin.make_cancel_action(store)
     if op == "Retry":
-        return admin.retrier(store, arguments.get("attempts"), dependents=arguments.get("dependents", True))
-    return admin.purger(store)
+        return admin.make_retry_action(
+            store, arguments.get("attempts"), dependents=arguments.get("dependents", True)
+        )
+    return admin.make_purge_action(store)
 
 
-def _tell(store: Store, number: int, op: str, what: str, progress: _Progress) -> None:
-    fields = {"bulk": ids.to_text(number), "op": op, "what": what}
+def _emit_event(store: Store, bulk_id: int, op: str, phase: str, progress: _Progress) -> None:
+    fields = {"bulk": ids.to_text(bulk_id), "op": op, "what": phase}
     store.events.append(("bulk", fields | {"changed": progress.changed, "refused": progress.refused}))

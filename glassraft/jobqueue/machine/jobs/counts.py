@@ -14,9 +14,9 @@ from dataclasses import dataclass
 from typing import Final
 
 from glassraft.jobqueue import states
-from glassraft.jobqueue.commands.cluster_settings import KEPT_AT_LEAST
+from glassraft.jobqueue.commands.cluster_settings import MIN_KEPT_JOBS
 
-TOTALS: Final = {
+TOTAL_BY_EVENT: Final = {
     "submitted": "submitted",
     "completed": "completed",
     "failed": "failed",
@@ -26,12 +26,12 @@ TOTALS: Final = {
 """The total that each event increments. Totals cover both the queue's lifetime and the last minute."""
 
 
-ALL: Final = "SELECT queue, what, n, minute, recent, before FROM counts ORDER BY queue, what"
-CHANGED: Final = "REPLACE INTO counts (queue, what, n, minute, recent, before) VALUES (?,?,?,?,?,?)"
+SELECT_ALL_COUNTS: Final = "SELECT queue, what, n, minute, recent, before FROM counts ORDER BY queue, what"
+REPLACE_COUNT: Final = "REPLACE INTO counts (queue, what, n, minute, recent, before) VALUES (?,?,?,?,?,?)"
 
-_TOTALS: Final = frozenset(TOTALS.values())
+_TOTAL_NAMES: Final = frozenset(TOTAL_BY_EVENT.values())
 
-LARGE: Final = KEPT_AT_LEAST
+LARGE_COUNT: Final = MIN_KEPT_JOBS
 """Counts of at least this size are tracked separately, so that the largest are found without a full scan."""
 
 
@@ -41,23 +41,23 @@ class Counts:
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._connection = connection
         self._counts: dict[tuple[str, str], int] = {}
-        self._recent: dict[tuple[str, str], Recent] = {}
-        for queue, what, n, *recent in connection.execute(ALL):
-            self._counts[queue, what] = n
-            if what in _TOTALS:
-                self._recent[queue, what] = Recent(*recent)
+        self._rate_counters: dict[tuple[str, str], RateCounter] = {}
+        for queue, name, n, *recent in connection.execute(SELECT_ALL_COUNTS):
+            self._counts[queue, name] = n
+            if name in _TOTAL_NAMES:
+                self._rate_counters[queue, name] = RateCounter(*recent)
         self.minute = 0
         """The minute of cluster time in which the current command is applied."""
-        self._queues = Counter(queue for queue, _ in self._counts)  # non-zero counts per queue
+        self._nonzero_per_queue = Counter(queue for queue, _ in self._counts)  # non-zero counts per queue
         # An ordered set, so that the file's bytes do not depend on hash order.
         self._changed: dict[tuple[str, str], None] = {}
-        self._large = {where for where, n in self._counts.items() if n >= LARGE}
+        self._large_keys = {key for key, n in self._counts.items() if n >= LARGE_COUNT}
         self._by_state = dict.fromkeys(states.STATES, 0)
-        for (_, what), n in self._counts.items():
-            if what in self._by_state:
-                self._by_state[what] += n
+        for (_, name), n in self._counts.items():
+            if name in self._by_state:
+                self._by_state[name] += n
 
-    def moved(self, queue: str, event: str, before: str, after: str, jobs: int = 1) -> None:
+    def record_transition(self, queue: str, event: str, before: str, after: str, jobs: int = 1) -> None:
         """Record that `jobs` jobs of a queue moved from the state `before` to the state `after`."""
         if before:
             self._by_state[before] -= jobs
@@ -65,108 +65,106 @@ class Counts:
         if after:
             self._by_state[after] += jobs
             self._add((queue, after), jobs)
-        if event in TOTALS:
-            where = (queue, TOTALS[event])
-            self._add(where, jobs)
-            recent = self._recent.get(where)
+        if event in TOTAL_BY_EVENT:
+            key = (queue, TOTAL_BY_EVENT[event])
+            self._add(key, jobs)
+            recent = self._rate_counters.get(key)
             if recent is None:
-                recent = self._recent[where] = Recent()
+                recent = self._rate_counters[key] = RateCounter()
             recent.add(jobs, self.minute)
 
-    def _add(self, where: tuple[str, str], jobs: int) -> None:
-        before = self._counts.get(where, 0)
-        n = self._counts[where] = before + jobs
-        self._changed[where] = None
+    def _add(self, key: tuple[str, str], jobs: int) -> None:
+        before = self._counts.get(key, 0)
+        n = self._counts[key] = before + jobs
+        self._changed[key] = None
         if not n or not before:
-            self._tell_known(where[0], bool(n) - bool(before))
-        if n >= LARGE:
-            self._large.add(where)
+            self._adjust_nonzero_count(key[0], bool(n) - bool(before))
+        if n >= LARGE_COUNT:
+            self._large_keys.add(key)
 
-    def _tell_known(self, queue: str, more: int) -> None:
+    def _adjust_nonzero_count(self, queue: str, delta: int) -> None:
         """Adjust the number of non-zero counts of a queue, and forget the queue when there are none."""
-        self._queues[queue] += more
-        if not self._queues[queue]:
-            del self._queues[queue]
+        self._nonzero_per_queue[queue] += delta
+        if not self._nonzero_per_queue[queue]:
+            del self._nonzero_per_queue[queue]
 
     @property
     def running(self) -> int:
         return self._by_state[states.RUNNING]
 
-    def of(self, queue: str, state: str) -> int:
+    def count_jobs(self, queue: str, state: str) -> int:
         return self._counts.get((queue, state), 0)
 
-    def above(self, limits: Mapping[str, int]) -> list[tuple[str, str]]:
+    def find_over_limit(self, limits: Mapping[str, int]) -> list[tuple[str, str]]:
         """Return each (queue, state) whose count exceeds the state's limit. Limits must be at least `LARGE_COUNT`."""
-        self._large = {where for where in self._large if self._counts.get(where, 0) >= LARGE}
-        of = self._counts
-        return [where for where in self._large if where[1] in limits and of[where] > limits[where[1]]]
+        self._large_keys = {key for key in self._large_keys if self._counts.get(key, 0) >= LARGE_COUNT}
+        counts = self._counts
+        return [key for key in self._large_keys if key[1] in limits and counts[key] > limits[key[1]]]
 
-    def drop(self, queue: str) -> None:
-        for _, what in [where for where in self._counts if where[0] == queue]:
-            self._counts[queue, what] = 0
-            self._changed[queue, what] = None
-            self._recent.pop((queue, what), None)
-        self._queues.pop(queue, None)
+    def drop_queue(self, queue: str) -> None:
+        for _, name in [key for key in self._counts if key[0] == queue]:
+            self._counts[queue, name] = 0
+            self._changed[queue, name] = None
+            self._rate_counters.pop((queue, name), None)
+        self._nonzero_per_queue.pop(queue, None)
 
-    def unfinished(self, queue: str) -> int:
-        of = self._counts.get
-        return sum([of((queue, state), 0) for state in states.UNFINISHED])
+    def count_unfinished(self, queue: str) -> int:
+        get_count = self._counts.get
+        return sum([get_count((queue, state), 0) for state in states.UNFINISHED])
 
-    def knows(self, queue: str) -> bool:
+    def has_queue(self, queue: str) -> bool:
         """Return whether the queue has been used, that is, whether it has any jobs or totals."""
-        return queue in self._queues
+        return queue in self._nonzero_per_queue
 
     @property
-    def queues(self) -> int:
+    def queue_count(self) -> int:
         """The number of queues that have any jobs or totals."""
-        return len(self._queues)
+        return len(self._nonzero_per_queue)
 
     def by_state(self) -> dict[str, int]:
         return dict(self._by_state)
 
     def flush(self) -> None:
         """Write the changed counts to their table. A count of zero has no row."""
-        gone = [where for where in self._changed if not self._counts[where]]
-        kept = [
-            (*where, self._counts[where], *self._recent_of(where))
-            for where in self._changed
-            if self._counts[where]
+        zero_keys = [key for key in self._changed if not self._counts[key]]
+        rows = [
+            (*key, self._counts[key], *self._rate_columns(key)) for key in self._changed if self._counts[key]
         ]
         self._changed.clear()
-        if kept:
-            self._connection.executemany(CHANGED, kept)
-        if gone:
-            self._connection.executemany("DELETE FROM counts WHERE queue = ? AND what = ?", gone)
-            for where in gone:
-                del self._counts[where]
+        if rows:
+            self._connection.executemany(REPLACE_COUNT, rows)
+        if zero_keys:
+            self._connection.executemany("DELETE FROM counts WHERE queue = ? AND what = ?", zero_keys)
+            for key in zero_keys:
+                del self._counts[key]
 
-    def _recent_of(self, where: tuple[str, str]) -> tuple[int, int, int]:
-        recent = self._recent.get(where)
-        return (0, 0, 0) if recent is None else (recent.minute, recent.jobs, recent.before)
+    def _rate_columns(self, key: tuple[str, str]) -> tuple[int, int, int]:
+        recent = self._rate_counters.get(key)
+        return (0, 0, 0) if recent is None else (recent.minute, recent.current_count, recent.previous_count)
 
 
 MINUTE_MS: Final = 60_000
 
 
 @dataclass(slots=True)
-class Recent:
+class RateCounter:
     """Job counts for one minute of cluster time and for the previous minute, from which a rate is estimated."""
 
     minute: int = 0
-    jobs: int = 0
-    before: int = 0
+    current_count: int = 0
+    previous_count: int = 0
 
     def add(self, jobs: int, minute: int) -> None:
         """Count `jobs` more jobs in `minute`, which must not be earlier than the last minute counted."""
         if minute != self.minute:
-            self.before = self.jobs if minute == self.minute + 1 else 0
-            self.minute, self.jobs = minute, 0
-        self.jobs += jobs
+            self.previous_count = self.current_count if minute == self.minute + 1 else 0
+            self.minute, self.current_count = minute, 0
+        self.current_count += jobs
 
-    def a_second(self, now_ms: int) -> float:
+    def per_second(self, now_ms: int) -> float:
         """Return the estimated number of jobs per second over the last minute."""
-        minute, passed_ms = divmod(now_ms, MINUTE_MS)
-        jobs, before = self.jobs, self.before
+        minute, elapsed_ms = divmod(now_ms, MINUTE_MS)
+        jobs, before = self.current_count, self.previous_count
         if minute != self.minute:
             jobs, before = 0, jobs if minute == self.minute + 1 else 0
-        return (jobs + before * (1 - passed_ms / MINUTE_MS)) * 1_000 / MINUTE_MS
+        return (jobs + before * (1 - elapsed_ms / MINUTE_MS)) * 1_000 / MINUTE_MS

@@ -9,25 +9,28 @@ Before state machine version 3, every transition had a row.
 from collections.abc import Iterable, Mapping
 from typing import Any, Final
 
-from glassraft.jobqueue.states import NOWHERE, READY, RUNNING, SUCCEEDED
+from glassraft.jobqueue.states import NONEXISTENT, READY, RUNNING, SUCCEEDED
 
-HISTORY_KEPT: Final = 50
+MAX_JOB_HISTORY: Final = 50
 
-TOLD_BY_THE_JOB: Final = ("taken", "completed")
+DERIVED_EVENTS: Final = ("taken", "completed")
 """Events that are derived from the job's row, and so get no history row when they happen."""
 
 
-def whole(job: Mapping[str, Any], rows: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
+def reconstruct_history(job: Mapping[str, Any], rows: Iterable[dict[str, Any]]) -> list[dict[str, Any]]:
     """Return a job's retained history, given its row in the `jobs` table and its `rows` in the `history` table."""
     written = {row["n"]: row for row in rows}
     last = job["history_n"]
-    return [written.get(n) or _told(job, n) for n in range(max(1, last - HISTORY_KEPT + 1), last + 1)]
+    return [
+        written.get(n) or _derive_history_row(job, n)
+        for n in range(max(1, last - MAX_JOB_HISTORY + 1), last + 1)
+    ]
 
 
-def _told(job: Mapping[str, Any], n: int) -> dict[str, Any]:
+def _derive_history_row(job: Mapping[str, Any], n: int) -> dict[str, Any]:
     attempt = {"attempt": job["attempt"], "token": job["token"], "worker": job["worker"]}
     if n == 1:
-        ms, event, before, after = job["submitted_ms"], "submitted", NOWHERE, READY
+        ms, event, before, after = job["submitted_ms"], "submitted", NONEXISTENT, READY
         attempt = {"attempt": 0, "token": 0}
     elif n == job["history_n"] and job["state"] == SUCCEEDED:
         ms, event, before, after = job["finished_ms"], "completed", RUNNING, SUCCEEDED

@@ -1,15 +1,15 @@
 """Retrying a dead or cancelled job, either on request or because one of its dependencies was retried."""
 
 from glassraft.jobqueue.machine.jobs import unique_keys
-from glassraft.jobqueue.machine.jobs.attempts import too_late
+from glassraft.jobqueue.machine.jobs.attempts import would_miss_deadline
 from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.machine.workflows import batches, dependencies
 from glassraft.jobqueue.states import READY, WAITING
 
 
-def key_holder(store: Store, job: Job) -> int | None:
+def find_key_conflict(store: Store, job: Job) -> int | None:
     """Return the ID of another job that holds this job's unique key and so prevents a retry, or None."""
-    held = None if job.key is None else unique_keys.holder(store, job.queue, job.key)
+    held = None if job.key is None else unique_keys.find_holder(store, job.queue, job.key)
     return None if held is None or held.job == job.id else held.job
 
 
@@ -18,20 +18,20 @@ def retry_job(store: Store, job: Job, attempts: int | None, *, dependents: bool)
 
     With `dependents`, the jobs that it cancelled are retried too. Nothing changes if another job holds its key.
     """
-    if key_holder(store, job) is not None:
+    if find_key_conflict(store, job) is not None:
         return job.state
     if job.key is not None:
-        unique_keys.hold(store, job.queue, job.key, job.id)
-    waits_for = dependencies.wait_again(store, job) if job.linked else 0
+        unique_keys.assign(store, job.queue, job.key, job.id)
+    waits_for = dependencies.reset_links_for_retry(store, job) if job.linked else 0
     after = WAITING if waits_for else READY
-    [n] = store.move([job], "retried", after)
-    deadline_ms = None if too_late(store, job) else job.deadline_ms
+    [n] = store.record_transition([job], "retried", after)
+    deadline_ms = None if would_miss_deadline(store, job) else job.deadline_ms
     row = (after, store.now_ms, attempts, waits_for, int(dependents), deadline_ms, n, job.id)
     store.write("job retried", [row])
     if deadline_ms is not None:
-        store.set_deadlines([(deadline_ms, job.id)])
+        store.add_deadline_timers([(deadline_ms, job.id)])
     if dependents and job.linked:
-        store.cascade(job.id)
+        store.schedule_cascade(job.id)
     if job.batch is not None:
-        batches.bring_back(store, job.batch, dependents)
+        batches.set_retry_dependents(store, job.batch, dependents)
     return after

@@ -7,43 +7,43 @@ can be submitted again.
 
 from typing import Final, NamedTuple
 
-from glassraft.jobqueue.machine.schema import KIND_KEY
+from glassraft.jobqueue.machine.schema import KIND_KEY_EXPIRY
 from glassraft.jobqueue.machine.store import Job, Store
 
-HELD: Final = "SELECT job, free_ms FROM keys WHERE queue = ? AND key = ?"
-HELD_BY: Final = (
+SELECT_KEY_HOLDER: Final = "SELECT job, free_ms FROM keys WHERE queue = ? AND key = ?"
+SELECT_KEYS_OF_JOB: Final = (
     "SELECT queue, key, free_ms FROM keys INDEXED BY keys_of_jobs WHERE job = ? ORDER BY queue, key"
 )
-UNIQUE_FOR: Final = "SELECT unique_for_ms FROM jobs WHERE id = ?"
+SELECT_UNIQUE_FOR_MS: Final = "SELECT unique_for_ms FROM jobs WHERE id = ?"
 
 
-class Holder(NamedTuple):
+class KeyHolder(NamedTuple):
     """The job that holds a unique key, and the time at which the key expires (None until the job finishes)."""
 
     job: int
     free_ms: int | None
 
 
-def holder(store: Store, queue: str, key: str) -> Holder | None:
-    row = store.read(HELD, (queue, key)).fetchone()
-    return None if row is None else Holder(*row)
+def find_holder(store: Store, queue: str, key: str) -> KeyHolder | None:
+    row = store.read(SELECT_KEY_HOLDER, (queue, key)).fetchone()
+    return None if row is None else KeyHolder(*row)
 
 
-def hold(store: Store, queue: str, key: str, job: int) -> None:
+def assign(store: Store, queue: str, key: str, job: int) -> None:
     """Assign a unique key to a job, replacing any previous holder."""
-    known = holder(store, queue, key)
-    if known is not None:
-        _let_go(store, queue, key, known)
+    current = find_holder(store, queue, key)
+    if current is not None:
+        _delete_key(store, queue, key, current)
     store.write("key", [(queue, key, job, None)])
 
 
-def move(store: Store, job: Job, queue: str) -> None:
+def move_to_queue(store: Store, job: Job, queue: str) -> None:
     if job.key is not None:
         store.write("key gone", [(job.queue, job.key, job.id)])
         store.write("key", [(queue, job.key, job.id, None)])
 
 
-def job_finished(store: Store, job: Job) -> None:
+def on_job_finished(store: Store, job: Job) -> None:
     """Release a finished job's unique key, immediately or after its `unique_for` period."""
     if job.key is None:
         return
@@ -53,11 +53,11 @@ def job_finished(store: Store, job: Job) -> None:
         return
     free_ms = store.now_ms + unique_for_ms
     store.write("key free at", [(free_ms, job.queue, job.key)])
-    store.write("due", [(free_ms, KIND_KEY, job.id)])
-    store.expect(free_ms)
+    store.write("due", [(free_ms, KIND_KEY_EXPIRY, job.id)])
+    store.record_due_time(free_ms)
 
 
-def hand_on(store: Store, job: Job) -> bool:
+def release_for_follow_up(store: Store, job: Job) -> bool:
     """Release a completing job's key for its follow-up jobs, unless it has `unique_for`. Return True if released."""
     if job.key is None or _unique_for_ms(store, job):
         return False
@@ -65,32 +65,32 @@ def hand_on(store: Store, job: Job) -> bool:
     return True
 
 
-def let_go(store: Store, queue: str, key: str, job: int) -> None:
+def release_early(store: Store, queue: str, key: str, job: int) -> None:
     """Release a finished job's unique key before its `unique_for` period ends."""
-    known = holder(store, queue, key)
-    if known is not None and known.job == job:
-        _let_go(store, queue, key, known)
+    current = find_holder(store, queue, key)
+    if current is not None and current.job == job:
+        _delete_key(store, queue, key, current)
 
 
-def take_back(store: Store, job: Job) -> None:
+def reacquire(store: Store, job: Job) -> None:
     """Undo `release_for_follow_up` when the job's completion is rejected."""
     store.write("key", [(job.queue, job.key, job.id, None)])
 
 
 def _unique_for_ms(store: Store, job: Job) -> int | None:
-    (unique_for_ms,) = store.read(UNIQUE_FOR, (job.id,)).fetchone()
+    (unique_for_ms,) = store.read(SELECT_UNIQUE_FOR_MS, (job.id,)).fetchone()
     return unique_for_ms  # type: ignore[no-any-return]
 
 
-def come_free(store: Store, at_ms: int, job: int) -> None:
+def expire(store: Store, at_ms: int, job: int) -> None:
     """Release the unique key of a finished job whose `unique_for` period ends at `at_ms`."""
-    for queue, key, free_ms in store.read(HELD_BY, (job,)).fetchall():
+    for queue, key, free_ms in store.read(SELECT_KEYS_OF_JOB, (job,)).fetchall():
         if free_ms == at_ms:
             store.write("key gone", [(queue, key, job)])
 
 
-def _let_go(store: Store, queue: str, key: str, known: Holder) -> None:
-    store.write("key gone", [(queue, key, known.job)])
-    if known.free_ms is not None:
-        store.write("due done", [(known.free_ms, KIND_KEY, known.job)])
-        store.expect_less()
+def _delete_key(store: Store, queue: str, key: str, current: KeyHolder) -> None:
+    store.write("key gone", [(queue, key, current.job)])
+    if current.free_ms is not None:
+        store.write("due done", [(current.free_ms, KIND_KEY_EXPIRY, current.job)])
+        store.invalidate_next_due_time()

@@ -7,15 +7,15 @@ from dataclasses import dataclass
 from typing import Final
 
 from glassraft.jobqueue.machine.jobs import unique_keys
-from glassraft.jobqueue.machine.schema import KIND_COMES_DUE, KIND_DEADLINE
+from glassraft.jobqueue.machine.schema import KIND_DEADLINE, KIND_START_TIME
 from glassraft.jobqueue.machine.store import Job, Store
-from glassraft.jobqueue.states import NOWHERE, READY, SCHEDULED, WAITING
+from glassraft.jobqueue.states import NONEXISTENT, READY, SCHEDULED, WAITING
 
-SIZES: Final = "SELECT length(args), length(kwargs) FROM arguments WHERE job = ?"
+SELECT_ARGUMENT_SIZES: Final = "SELECT length(args), length(kwargs) FROM arguments WHERE job = ?"
 
 
 @dataclass(frozen=True, slots=True)
-class Changes:
+class JobChanges:
     """The changes to make to a job. None leaves a field unchanged. `args` and `kwargs` are JSON strings."""
 
     args: str | None = None
@@ -27,7 +27,7 @@ class Changes:
     queue: str | None = None
 
 
-def change(store: Store, job: Job, changes: Changes) -> str:
+def apply_changes(store: Store, job: Job, changes: JobChanges) -> str:
     """Apply changes to a job and return its new state. Its unique key, if any, must be free in the new queue."""
     at_ms = job.at_ms if changes.at_ms is None else max(changes.at_ms, store.now_ms)
     if changes.delay_ms is not None:
@@ -36,26 +36,26 @@ def change(store: Store, job: Job, changes: Changes) -> str:
     if job.state != WAITING:
         after = SCHEDULED if at_ms > store.now_ms else READY
     if changes.queue is not None and changes.queue != job.queue:
-        store.counts.moved(job.queue, "updated", job.state, NOWHERE)
-        store.counts.moved(changes.queue, "updated", NOWHERE, job.state)
-        store.partitions.moved(job.queue, job.partition, job.state, NOWHERE)
-        store.partitions.moved(changes.queue, job.partition, NOWHERE, job.state)
-        unique_keys.move(store, job, changes.queue)
+        store.counts.record_transition(job.queue, "updated", job.state, NONEXISTENT)
+        store.counts.record_transition(changes.queue, "updated", NONEXISTENT, job.state)
+        store.partitions.record_transition(job.queue, job.partition, job.state, NONEXISTENT)
+        store.partitions.record_transition(changes.queue, job.partition, NONEXISTENT, job.state)
+        unique_keys.move_to_queue(store, job, changes.queue)
         job = job._replace(queue=changes.queue)
-    [n] = store.move([job], "updated", after)
+    [n] = store.record_transition([job], "updated", after)
     if job.state == WAITING and (changes.at_ms, changes.delay_ms) != (None, None):
         store.write("job delayed", [(changes.delay_ms, job.id)])
     store.write(
         "job changed",
-        [(after, job.queue, changes.priority, at_ms, _new_size(store, job, changes), n, job.id)],
+        [(after, job.queue, changes.priority, at_ms, _new_arguments_size(store, job, changes), n, job.id)],
     )
     if changes.args is not None or changes.kwargs is not None:
         store.write("arguments changed", [(changes.args, changes.kwargs, job.id)])
     if job.state == SCHEDULED:
-        store.write("due done", [(job.at_ms, KIND_COMES_DUE, job.id)])
-        store.expect_less()
+        store.write("due done", [(job.at_ms, KIND_START_TIME, job.id)])
+        store.invalidate_next_due_time()
     if after == SCHEDULED:
-        store.schedule([(at_ms, job.id)])
+        store.add_start_timers([(at_ms, job.id)])
     return after
 
 
@@ -63,13 +63,13 @@ def change_deadline(store: Store, job: Job, deadline_ms: int | None) -> None:
     """Replace or remove the deadline of a job that has had no attempts."""
     if job.deadline_ms is not None:
         store.write("due done", [(job.deadline_ms, KIND_DEADLINE, job.id)])
-        store.expect_less()
+        store.invalidate_next_due_time()
     store.write("job deadline", [(deadline_ms, job.id)])
     if deadline_ms is not None:
-        store.set_deadlines([(deadline_ms, job.id)])
+        store.add_deadline_timers([(deadline_ms, job.id)])
 
 
-def _new_size(store: Store, job: Job, changes: Changes) -> int:
-    args, kwargs = store.read(SIZES, (job.id,)).fetchone()
+def _new_arguments_size(store: Store, job: Job, changes: JobChanges) -> int:
+    args, kwargs = store.read(SELECT_ARGUMENT_SIZES, (job.id,)).fetchone()
     new_args = args if changes.args is None else len(changes.args)
     return int(new_args + (kwargs if changes.kwargs is None else len(changes.kwargs)))

@@ -9,32 +9,34 @@ calls a range a "run".
 from collections.abc import Sequence
 from typing import Final
 
-from glassraft.jobqueue.machine.schema import GOES_WITH_NEXT
+from glassraft.jobqueue.machine.schema import INSIDE_ID_RANGE_SQL
 from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.machine.versions import V3
 
-LONGEST: Final = 32
+MAX_ID_RANGE_LENGTH: Final = 32
 """Maximum number of jobs in an ID range. It bounds the rows read to find where a range starts or ends."""
 
-FIRST: Final = (
+RANGE_START_SQL: Final = (
     "(SELECT min(id) FROM jobs AS run WHERE id > coalesce((SELECT id FROM jobs AS earlier"
-    f" WHERE id < jobs.id AND NOT ({GOES_WITH_NEXT}) ORDER BY id DESC LIMIT 1), 0))"
+    f" WHERE id < jobs.id AND NOT ({INSIDE_ID_RANGE_SQL}) ORDER BY id DESC LIMIT 1), 0))"
 )
 """SQL expression for the first ID of the range that ends with a job, or the job's own ID if it has no range."""
 
 
-def joined(jobs: Sequence[Job], prune_times: Sequence[int]) -> list[int | None]:
+def merge_prune_times(jobs: Sequence[Job], prune_times: Sequence[int]) -> list[int | None]:
     """Return the `prune_ms` to store for jobs that succeed together: None for all but the last of each ID range."""
     kinds = {
         job.id: (job.queue, prune_ms)
         for job, prune_ms in zip(jobs, prune_times, strict=True)
         if job.tags is None and job.batch is None and not job.linked
     }
-    with_next = {job for job, kind in kinds.items() if (job + 1) % LONGEST and kinds.get(job + 1) == kind}
-    return [None if job.id in with_next else ms for job, ms in zip(jobs, prune_times, strict=True)]
+    joined_to_next = {
+        job for job, kind in kinds.items() if (job + 1) % MAX_ID_RANGE_LENGTH and kinds.get(job + 1) == kind
+    }
+    return [None if job.id in joined_to_next else ms for job, ms in zip(jobs, prune_times, strict=True)]
 
 
-def single_out(store: Store, jobs: Sequence[int]) -> None:
+def detach_from_ranges(store: Store, jobs: Sequence[int]) -> None:
     """Remove each of these jobs from its ID range, if it has one. The jobs before it form a range of their own."""
-    if store.since(V3):
-        store.write("job leaves its run", [(number,) for job in jobs for number in (job - 1, job)])
+    if store.has_version(V3):
+        store.write("job leaves its run", [(job_id,) for job in jobs for job_id in (job - 1, job)])

@@ -9,33 +9,37 @@ from collections.abc import Sequence
 from contextlib import closing
 from typing import Final
 
-from glassraft.jobqueue.fields import LEAST_RETENTION_MS
-from glassraft.jobqueue.machine.retention.delete import COLUMNS, Finished, remove
+from glassraft.jobqueue.fields import MIN_RETENTION_MS
+from glassraft.jobqueue.machine.retention.delete import COLUMNS, FinishedJob, delete_jobs
 from glassraft.jobqueue.machine.store import Job, Store
 from glassraft.jobqueue.machine.versions import V3
-from glassraft.jobqueue.machine.workflows.dependencies import count_removed, is_needed, must_wait
+from glassraft.jobqueue.machine.workflows.dependencies import (
+    charge_deleted_links,
+    has_unfinished_dependents,
+    is_link_budget_exhausted,
+)
 
-PRUNE_BUDGET: Final = 1_024
-PRUNE_EVERY: Final = 8
+PRUNE_BATCH_SIZE: Final = 1_024
+PRUNE_INTERVAL_COMMANDS: Final = 8
 """Number of commands between prunings, since deleting rows together is cheaper.
 
 A Tick always prunes, as does a command that submits at least this many jobs.
 """
-TOGETHER_MS: Final = 500
+SURPLUS_PRUNE_DELAY_MS: Final = 500
 """Milliseconds by which the pruning of surplus jobs is delayed, so that more can be deleted together."""
-QUEUES_LOOKED_AT: Final = 256
-PRUNED_WITHIN_MS: Final = 60_000
+MAX_SURPLUS_QUEUES_CHECKED: Final = 256
+MAX_PRUNE_DELAY_MS: Final = 60_000
 """Maximum milliseconds for which a prunable job remains in a queue that receives no other commands."""
 
-EXPIRED: Final = (
+SELECT_EXPIRED_JOBS: Final = (
     f"SELECT {COLUMNS} FROM jobs INDEXED BY jobs_to_prune WHERE prune_ms <= ? ORDER BY prune_ms, id LIMIT ?"
 )
-SURPLUS: Final = (
+SELECT_SURPLUS_JOBS: Final = (
     f"SELECT {COLUMNS} FROM jobs INDEXED BY jobs_finished"
     " WHERE state = ? AND queue = ? AND finished_ms <= ? AND prune_ms IS NOT NULL"
     " ORDER BY finished_ms, id LIMIT ?"
 )
-FIRST_SURPLUS: Final = (
+SELECT_OLDEST_FINISH_TIME: Final = (
     "SELECT finished_ms FROM jobs INDEXED BY jobs_finished"
     " WHERE state = ? AND queue = ? AND prune_ms IS NOT NULL ORDER BY finished_ms, id LIMIT 1"
 )
@@ -47,96 +51,100 @@ def prune_time(store: Store, job: Job, state: str) -> int:
     return store.now_ms + retention_ms
 
 
-def prune(store: Store, adding: int, *, is_tick: bool) -> None:
+def prune(store: Store, submitted: int, *, is_tick: bool) -> None:
     """Delete old finished jobs: up to `PRUNE_BATCH_SIZE`, or twice the number being submitted if that is more."""
-    if adding < PRUNE_EVERY and store.index % PRUNE_EVERY and not is_tick:
+    if submitted < PRUNE_INTERVAL_COMMANDS and store.index % PRUNE_INTERVAL_COMMANDS and not is_tick:
         return
-    least, together_ms = (PRUNE_BUDGET, TOGETHER_MS) if store.since(V3) else (128, 0)
-    budget = max(least, 2 * adding)
-    if store.may_prune():
-        budget -= _remove_first(store, budget, EXPIRED, store.now_ms)
-        store.find_first_to_prune()
-    kept = store.cluster.kept
-    old_enough_ms = store.now_ms - LEAST_RETENTION_MS
-    for queue, state in _with_surplus(store):
-        if not _begins_by(store, (queue, state), old_enough_ms - together_ms):
+    min_budget, delay_ms = (PRUNE_BATCH_SIZE, SURPLUS_PRUNE_DELAY_MS) if store.has_version(V3) else (128, 0)
+    budget = max(min_budget, 2 * submitted)
+    if store.has_expired_jobs():
+        budget -= _prune_oldest(store, budget, SELECT_EXPIRED_JOBS, store.now_ms)
+        store.refresh_next_prune_time()
+    limits = store.cluster.max_kept_jobs
+    old_enough_ms = store.now_ms - MIN_RETENTION_MS
+    for queue, state in _find_surplus_queues(store):
+        if not _has_job_finished_by(store, (queue, state), old_enough_ms - delay_ms):
             continue
-        count = min(budget, store.counts.of(queue, state) - kept[state])
-        budget -= _remove_first(store, count, SURPLUS, state, queue, old_enough_ms)
+        count = min(budget, store.counts.count_jobs(queue, state) - limits[state])
+        budget -= _prune_oldest(store, count, SELECT_SURPLUS_JOBS, state, queue, old_enough_ms)
         if budget <= 0:
             break
 
 
-def _with_surplus(store: Store) -> Sequence[tuple[str, str]]:
+def _find_surplus_queues(store: Store) -> Sequence[tuple[str, str]]:
     """Return the (queue, state) pairs that have more finished jobs than the cluster's limit."""
-    return sorted(store.counts.above(store.cluster.kept))[:QUEUES_LOOKED_AT]
+    return sorted(store.counts.find_over_limit(store.cluster.max_kept_jobs))[:MAX_SURPLUS_QUEUES_CHECKED]
 
 
-def wanted_ms(store: Store) -> int | None:
+def next_prune_tick_ms(store: Store) -> int | None:
     """Return the cluster time at which a Tick is needed just to prune jobs, or None if none is needed.
 
     Without it, a full queue would stay full, since it rejects the commands that would prune it. A small surplus
     is left to ordinary commands, and causes a Tick only if none arrives.
     """
-    times = [] if store.first_to_prune_ms is None else [store.first_to_prune_ms]
-    for where in _with_surplus(store):
-        finished_ms = _first_surplus_ms(store, where)
+    times = [] if store.next_prune_ms is None else [store.next_prune_ms]
+    for key in _find_surplus_queues(store):
+        finished_ms = _oldest_finished_ms(store, key)
         if finished_ms is not None:
-            queue, state = where
-            is_few = store.counts.of(queue, state) - store.cluster.kept[state] < PRUNE_BUDGET
-            times.append(max(finished_ms + LEAST_RETENTION_MS, store.now_ms if is_few else 0))
-    return min(times) + PRUNED_WITHIN_MS if times else None
+            queue, state = key
+            is_small_surplus = (
+                store.counts.count_jobs(queue, state) - store.cluster.max_kept_jobs[state] < PRUNE_BATCH_SIZE
+            )
+            times.append(max(finished_ms + MIN_RETENTION_MS, store.now_ms if is_small_surplus else 0))
+    return min(times) + MAX_PRUNE_DELAY_MS if times else None
 
 
-def _begins_by(store: Store, where: tuple[str, str], ms: int) -> bool:
+def _has_job_finished_by(store: Store, key: tuple[str, str], ms: int) -> bool:
     """Return whether the oldest prunable job of a (queue, state) pair finished at or before `ms`."""
-    first_ms = _first_surplus_ms(store, where)
+    first_ms = _oldest_finished_ms(store, key)
     if first_ms is not None and first_ms <= ms:
-        del store.first_surplus_ms[where]  # the cached job may have been deleted
-        first_ms = _first_surplus_ms(store, where)
+        del store.oldest_finished_ms[key]  # the cached job may have been deleted
+        first_ms = _oldest_finished_ms(store, key)
     return first_ms is not None and first_ms <= ms
 
 
-def _first_surplus_ms(store: Store, where: tuple[str, str]) -> int | None:
+def _oldest_finished_ms(store: Store, key: tuple[str, str]) -> int | None:
     """Return when the oldest prunable job of a (queue, state) pair finished, or None if all are still needed.
 
     The leader asks in every iteration, so the result is cached. Deletions can make the cached time too early,
     which is corrected when that time comes due.
     """
-    if where not in store.first_surplus_ms:
-        queue, state = where
-        first = store.read(FIRST_SURPLUS, (state, queue)).fetchone()
+    if key not in store.oldest_finished_ms:
+        queue, state = key
+        first = store.read(SELECT_OLDEST_FINISH_TIME, (state, queue)).fetchone()
         if first is None:
             return None
-        store.first_surplus_ms[where] = first[0]
-    return store.first_surplus_ms[where]
+        store.oldest_finished_ms[key] = first[0]
+    return store.oldest_finished_ms[key]
 
 
-def _remove_first(store: Store, count: int, query: str, *values: int | str) -> int:
+def _prune_oldest(store: Store, count: int, query: str, *values: int | str) -> int:
     """Delete up to `count` jobs that the query finds, counting those in ID ranges. Return the number deleted."""
     jobs = []
     with closing(store.read(query, (*values, count))) as rows:
-        for job in map(Finished._make, rows):
+        for job in map(FinishedJob._make, rows):
             if len(job.ids) >= count:
                 jobs.append(job._replace(id=job.first + count - 1))
                 break
             jobs.append(job)
             count -= len(job.ids)
-    return remove(store, _removable(store, jobs), "pruned")
+    return delete_jobs(store, _filter_deletable(store, jobs), "pruned")
 
 
-def _removable(store: Store, jobs: list[Finished]) -> list[Finished]:
+def _filter_deletable(store: Store, jobs: list[FinishedJob]) -> list[FinishedJob]:
     """Return the jobs that have no unfinished dependents, as far as the command's budget of links allows.
 
     A job with dependents becomes prunable again when the last one finishes. Later commands prune the rest.
     """
-    needed = [job for job in jobs if not store.rules.may_be_removed(is_needed=is_needed(store, job))]
+    needed = [
+        job for job in jobs if not store.rules.may_be_removed(is_needed=has_unfinished_dependents(store, job))
+    ]
     store.write("job kept", [(job.id,) for job in needed])
     removable = []
     for job in jobs:
-        if must_wait(store):
+        if is_link_budget_exhausted(store):
             break
         if job not in needed:
-            count_removed(store, job)
+            charge_deleted_links(store, job)
             removable.append(job)
     return removable

@@ -10,18 +10,18 @@ from typing import Any, Final, NamedTuple
 
 from glassraft.jobqueue import ids
 from glassraft.jobqueue.fields import DAY_MS
-from glassraft.jobqueue.machine.rejections import refuse
+from glassraft.jobqueue.machine.rejections import reject_command
 from glassraft.jobqueue.machine.store import Rejection, Store
-from glassraft.jobqueue.states import NOWHERE, STATES, UNFINISHED
+from glassraft.jobqueue.states import NONEXISTENT, STATES, UNFINISHED
 
 MAX_BATCHES: Final = 100_000
-RETENTION_MS: Final = 7 * DAY_MS
+BATCH_RETENTION_MS: Final = 7 * DAY_MS
 """Minimum milliseconds for which a finished batch is retained. It also remains while any of its jobs does."""
 
-OPENED: Final = "opened"
-CLOSED: Final = "closed"
-FINISHED: Final = "finished"
-PRUNED: Final = "pruned"
+EVENT_OPENED: Final = "opened"
+EVENT_CLOSED: Final = "closed"
+EVENT_FINISHED: Final = "finished"
+EVENT_PRUNED: Final = "pruned"
 
 
 class Batch(NamedTuple):
@@ -48,24 +48,24 @@ class Batch(NamedTuple):
         return {state: getattr(self, state) for state in STATES}
 
     @property
-    def bad(self) -> int:
+    def unsuccessful_count(self) -> int:
         """The number of the batch's jobs that are dead or cancelled."""
         return self.dead + self.cancelled
 
     @property
-    def is_over(self) -> bool:
+    def is_finished(self) -> bool:
         """Whether the batch is closed and all its jobs have finished."""
         return self.closed_ms is not None and not any(getattr(self, state) for state in UNFINISHED)
 
 
 _COLUMNS: Final = ", ".join(Batch._fields)
-BY_ID: Final = f"SELECT {_COLUMNS} FROM batches WHERE id = ?"
-NEEDLESS: Final = (
+SELECT_BATCH_BY_ID: Final = f"SELECT {_COLUMNS} FROM batches WHERE id = ?"
+SELECT_OLDEST_EVICTABLE: Final = (
     "SELECT id, name FROM batches WHERE finished_ms IS NOT NULL AND kept = 0 AND NOT EXISTS"
     " (SELECT 1 FROM dependencies INDEXED BY dependencies_held WHERE after = batches.id AND held = 1)"
     " ORDER BY id LIMIT 1"
 )
-BY_NAME: Final = f"SELECT {_COLUMNS} FROM batches INDEXED BY batches_by_name WHERE name = ?"
+SELECT_BATCH_BY_NAME: Final = f"SELECT {_COLUMNS} FROM batches INDEXED BY batches_by_name WHERE name = ?"
 
 
 def open_batch(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
@@ -74,148 +74,155 @@ def open_batch(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Reje
     Return {"batch": id, "name", "how": "new" or "existing"}. A closed batch cannot be reopened, because its
     dependents may already have run.
     """
-    number = store.new_id()
-    name: str = arguments.get("name") or ids.to_text(number)
-    known = by_name(store, name)
-    if known is not None:
-        if known.closed_ms is not None:
-            return _closed(name)
-        return {"batch": ids.to_text(known.id), "name": name, "how": "existing"}
-    if store.batches >= MAX_BATCHES and not _forget_one(store):
+    batch_id = store.new_id()
+    name: str = arguments.get("name") or ids.to_text(batch_id)
+    existing = find_by_name(store, name)
+    if existing is not None:
+        if existing.closed_ms is not None:
+            return _reject_closed(name)
+        return {"batch": ids.to_text(existing.id), "name": name, "how": "existing"}
+    if store.batch_count >= MAX_BATCHES and not _evict_oldest_batch(store):
         message = f"there are {MAX_BATCHES:,} batches, as many as may be: close some, and purge their jobs"
         return Rejection("full", message, {"batches": MAX_BATCHES})
-    store.batches += 1
-    store.write("batch", [(number, name, store.now_ms)])
-    _tell(store, OPENED, name)
-    return {"batch": ids.to_text(number), "name": name, "how": "new"}
+    store.batch_count += 1
+    store.write("batch", [(batch_id, name, store.now_ms)])
+    _emit_event(store, EVENT_OPENED, name)
+    return {"batch": ids.to_text(batch_id), "name": name, "how": "new"}
 
 
 def close_batch(store: Store, arguments: dict[str, Any]) -> dict[str, Any] | Rejection:
     """Apply CloseBatch, after which the batch accepts no jobs. It is idempotent, and returns {"batch", "counts"}."""
-    batch = by_name(store, arguments["name"])
+    batch = find_by_name(store, arguments["name"])
     if batch is None:
-        return _not_found(arguments["name"])
+        return _reject_not_found(arguments["name"])
     if batch.closed_ms is None:
         store.write("batch closed", [(store.now_ms, batch.id)])
-        _tell(store, CLOSED, batch.name)
-        batch = _counted(store, batch, batch._replace(closed_ms=store.now_ms))
+        _emit_event(store, EVENT_CLOSED, batch.name)
+        batch = _write_counts(store, batch, batch._replace(closed_ms=store.now_ms))
     return {"batch": ids.to_text(batch.id), "counts": batch.counts}
 
 
-def by_id(store: Store, number: int) -> Batch | None:
+def find_by_id(store: Store, batch_id: int) -> Batch | None:
     """Return the batch with this ID, or None. Its counts include the current command's transitions."""
-    settle(store)
-    return _find(store, BY_ID, number)
+    update_counts(store)
+    return _query_batch(store, SELECT_BATCH_BY_ID, batch_id)
 
 
-def by_name(store: Store, name: str) -> Batch | None:
+def find_by_name(store: Store, name: str) -> Batch | None:
     """Return the batch with this name, or None. Its counts include the current command's transitions."""
-    settle(store)
-    return _find(store, BY_NAME, name)
+    update_counts(store)
+    return _query_batch(store, SELECT_BATCH_BY_NAME, name)
 
 
-def numbers_of(store: Store, items: Sequence[dict[str, Any]]) -> dict[str, int] | Rejection:
+def resolve_batch_ids(store: Store, items: Sequence[dict[str, Any]]) -> dict[str, int] | Rejection:
     """Return the IDs of the batches that the items name, by name, or a rejection if one is missing or closed."""
     named = [(position, item["batch"]) for position, item in enumerate(items) if "batch" in item]
-    known = {name: by_name(store, name) for name in dict.fromkeys(name for _, name in named)}
-    numbers = {name: batch.id for name, batch in known.items() if batch and batch.closed_ms is None}
-    if len(numbers) == len(known):
-        return numbers
-    refusals = {name: _not_found(name) if batch is None else _closed(name) for name, batch in known.items()}
-    wrong = [(position, refusals[name].message) for position, name in named if name not in numbers]
-    first = refusals[items[wrong[0][0]]["batch"]]
-    refusal = refuse(first.code_name, items, wrong, first.detail)
-    assert refusal is not None
-    return refusal
+    existing = {name: find_by_name(store, name) for name in dict.fromkeys(name for _, name in named)}
+    batch_ids = {name: batch.id for name, batch in existing.items() if batch and batch.closed_ms is None}
+    if len(batch_ids) == len(existing):
+        return batch_ids
+    rejections = {
+        name: _reject_not_found(name) if batch is None else _reject_closed(name)
+        for name, batch in existing.items()
+    }
+    invalid = [(position, rejections[name].message) for position, name in named if name not in batch_ids]
+    first = rejections[items[invalid[0][0]]["batch"]]
+    rejection = reject_command(first.code_name, items, invalid, first.detail)
+    assert rejection is not None
+    return rejection
 
 
-def settle(store: Store) -> None:
+def update_counts(store: Store) -> None:
     """Apply the job transitions that were recorded since the last call to the counts of their batches."""
-    if not store.batch_moves:
+    if not store.batch_transitions:
         return
     moves: dict[int, list[tuple[str, str, int]]] = {}
-    for (number, before, after), jobs in store.batch_moves.items():
-        moves.setdefault(number, []).append((before, after, jobs))
-    store.batch_moves = {}
-    for number in sorted(moves):
-        batch = _find(store, BY_ID, number)
+    for (batch_id, before, after), jobs in store.batch_transitions.items():
+        moves.setdefault(batch_id, []).append((before, after, jobs))
+    store.batch_transitions = {}
+    for batch_id in sorted(moves):
+        batch = _query_batch(store, SELECT_BATCH_BY_ID, batch_id)
         if batch is None:
             continue
         counts: dict[str, Any] = batch.counts
         kept = batch.kept
-        for before, after, jobs in moves[number]:
-            if after == NOWHERE:
+        for before, after, jobs in moves[batch_id]:
+            if after == NONEXISTENT:
                 kept -= jobs  # the job's final state stays counted
                 continue
             counts[after] += jobs
-            if before == NOWHERE:
+            if before == NONEXISTENT:
                 kept += jobs
             else:
                 counts[before] -= jobs
-        _counted(store, batch, batch._replace(kept=kept, **counts))
+        _write_counts(store, batch, batch._replace(kept=kept, **counts))
 
 
-def bring_back(store: Store, number: int, brings_back: bool) -> None:
+def set_retry_dependents(store: Store, batch_id: int, retry_dependents: bool) -> None:
     """Record whether the dependents that a batch cancelled are retried once it has no dead or cancelled jobs."""
-    batch = _find(store, BY_ID, number)
-    if batch is not None and batch.linked and bool(batch.brings_back) != brings_back:
-        store.write("batch brings back", [(int(brings_back), number)])
+    batch = _query_batch(store, SELECT_BATCH_BY_ID, batch_id)
+    if batch is not None and batch.linked and bool(batch.brings_back) != retry_dependents:
+        store.write("batch brings back", [(int(retry_dependents), batch_id)])
 
 
 def prune(store: Store, batch: Batch, *, is_needed: bool) -> None:
     """Delete a finished batch that has no jobs or unfinished dependents, once its retention period has expired."""
     if batch.finished_ms is None or batch.kept or is_needed:
         return
-    if store.now_ms < batch.finished_ms + RETENTION_MS:
-        store.cascade(batch.id, batch.finished_ms + RETENTION_MS)
+    if store.now_ms < batch.finished_ms + BATCH_RETENTION_MS:
+        store.schedule_cascade(batch.id, batch.finished_ms + BATCH_RETENTION_MS)
         return
-    _forget(store, batch.id, batch.name)
+    _delete_batch(store, batch.id, batch.name)
 
 
-def _forget_one(store: Store) -> bool:
+def _evict_oldest_batch(store: Store) -> bool:
     """Delete the oldest finished batch without jobs or unfinished dependents. Return False if there is none."""
-    row = store.read(NEEDLESS).fetchone()
+    row = store.read(SELECT_OLDEST_EVICTABLE).fetchone()
     if row is None:
         return False
-    _forget(store, *row)
+    _delete_batch(store, *row)
     return True
 
 
-def _forget(store: Store, number: int, name: str) -> None:
-    store.write("batch gone", [(number,)])
-    store.batches -= 1
-    _tell(store, PRUNED, name)
+def _delete_batch(store: Store, batch_id: int, name: str) -> None:
+    store.write("batch gone", [(batch_id,)])
+    store.batch_count -= 1
+    _emit_event(store, EVENT_PRUNED, name)
 
 
-def _counted(store: Store, was: Batch, now: Batch) -> Batch:
+def _write_counts(store: Store, old: Batch, new: Batch) -> Batch:
     """Write a batch's new counts and return the batch. Schedule a cascade step if dependents or pruning need one."""
-    finished_ms = was.finished_ms
-    if not now.is_over:
+    finished_ms = old.finished_ms
+    if not new.is_finished:
         finished_ms = None
     elif finished_ms is None:
         finished_ms = store.now_ms
-        _tell(store, FINISHED, now.name, jobs=sum(now.counts.values()), bad=now.bad)
-    now = now._replace(finished_ms=finished_ms)
-    store.write("batch counted", [(finished_ms, now.kept, *now.counts.values(), now.id)])
-    has_news = now.is_over > was.is_over or bool(now.bad) != bool(was.bad)
-    if (now.linked and has_news) or (now.is_over and not now.kept):
-        store.cascade(now.id)
-    return now
+        _emit_event(
+            store, EVENT_FINISHED, new.name, jobs=sum(new.counts.values()), bad=new.unsuccessful_count
+        )
+    new = new._replace(finished_ms=finished_ms)
+    store.write("batch counted", [(finished_ms, new.kept, *new.counts.values(), new.id)])
+    affects_dependents = new.is_finished > old.is_finished or bool(new.unsuccessful_count) != bool(
+        old.unsuccessful_count
+    )
+    if (new.linked and affects_dependents) or (new.is_finished and not new.kept):
+        store.schedule_cascade(new.id)
+    return new
 
 
-def _find(store: Store, query: str, what: int | str) -> Batch | None:
-    row = store.read(query, (what,)).fetchone()
+def _query_batch(store: Store, query: str, key: int | str) -> Batch | None:
+    row = store.read(query, (key,)).fetchone()
     return None if row is None else Batch._make(row)
 
 
-def _tell(store: Store, what: str, name: str, **counts: int) -> None:
-    store.events.append(("batch", {"batch": name, "what": what, **counts}))
+def _emit_event(store: Store, event: str, name: str, **counts: int) -> None:
+    store.events.append(("batch", {"batch": name, "what": event, **counts}))
 
 
-def _closed(name: str) -> Rejection:
+def _reject_closed(name: str) -> Rejection:
     message = f"batch {name!r} is closed, so no job can come into it: open one with another name"
     return Rejection("batch_closed", message, {"batch": name})
 
 
-def _not_found(name: str) -> Rejection:
+def _reject_not_found(name: str) -> Rejection:
     return Rejection("not_found", f"there is no batch {name!r}: open it first", {"batch": name})

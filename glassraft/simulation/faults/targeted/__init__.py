@@ -10,7 +10,7 @@ from typing import Final
 from glassraft.simulation.faults.targeted import elections, leases, membership, reads, replication, snapshots
 from glassraft.simulation.faults.targeted.base import FaultScript, TargetedFault
 
-STORIES: Final[Mapping[str, Callable[[TargetedFault], FaultScript]]] = {
+FAULT_SCRIPTS: Final[Mapping[str, Callable[[TargetedFault], FaultScript]]] = {
     story.__name__: story
     for story in (
         elections.late_votes,

@@ -6,12 +6,12 @@ Each script disconnects the leader at a critical time and then keeps sending it 
 from typing import Final
 
 from glassraft.simulation.faults.targeted.base import FaultScript, TargetedFault
-from glassraft.simulation.faults.targeted.reads import read_on
+from glassraft.simulation.faults.targeted.reads import send_repeated_reads
 
-DOWN_S: Final = 0.001
+RESTART_DELAY_S: Final = 0.001
 """Downtime in seconds of a node that is restarted immediately."""
 
-CUT_S: Final = 1.5
+ISOLATION_S: Final = 1.5
 """Seconds for which the old leader stays disconnected."""
 
 
@@ -22,38 +22,38 @@ def forgetful_voters(fault: TargetedFault) -> FaultScript:
     """
     world, leader = fault.world, fault.leader
     rival, *voters = fault.others
-    world.clients_cut_until = world.time.now + 4 * fault.shortest_s
-    fault.cut([(leader.id, rival.id), (rival.id, leader.id)])
-    yield fault.shortest_s
-    until = world.time.now + 2 * fault.shortest_s
+    world.clients_isolated_until = world.time.now + 4 * fault.min_election_timeout_s
+    fault.cut_links([(leader.id, rival.id), (rival.id, leader.id)])
+    yield fault.min_election_timeout_s
+    until = world.time.now + 2 * fault.min_election_timeout_s
     heartbeat_s = world.settings.raft.heartbeat_s
     while (
         rival.server.election_deadline - rival.clock.monotonic() > heartbeat_s / 4 and world.time.now < until
     ):
         yield heartbeat_s / 8
-    fault.only(fault.others)
+    fault.partition_network(fault.others)
     for node in voters:
-        fault.crash(node, DOWN_S)
-    read_on(world, leader)
-    yield CUT_S
+        fault.crash(node, RESTART_DELAY_S)
+    send_repeated_reads(world, leader)
+    yield ISOLATION_S
 
 
 def hand_over_unheard(fault: TargetedFault) -> FaultScript:
     """Start a leadership transfer, then cut the old leader's incoming links so that it misses the outcome."""
     world, leader = fault.world, fault.leader
-    world.operator.transfer(0)
+    world.membership_admin.transfer_leadership(0)
     yield world.client_delay_s() + 0.004
-    fault.cut((other, leader.id) for other in world.members if other != leader.id)
-    read_on(world, leader)
-    yield CUT_S
+    fault.cut_links((other, leader.id) for other in world.host_ids if other != leader.id)
+    send_repeated_reads(world, leader)
+    yield ISOLATION_S
 
 
 def late_answers(fault: TargetedFault) -> FaultScript:
     """Delay the followers' replies to the leader, then cut the leader's outgoing links."""
     world, leader = fault.world, fault.leader
-    world.network.lagging[leader.id] = world.time.now + 2 * fault.shortest_s
-    yield fault.shortest_s / 2
-    fault.cut((leader.id, other) for other in world.members if other != leader.id)
-    yield fault.shortest_s
-    read_on(world, leader)
-    yield CUT_S
+    world.network.lagging_until[leader.id] = world.time.now + 2 * fault.min_election_timeout_s
+    yield fault.min_election_timeout_s / 2
+    fault.cut_links((leader.id, other) for other in world.host_ids if other != leader.id)
+    yield fault.min_election_timeout_s
+    send_repeated_reads(world, leader)
+    yield ISOLATION_S

@@ -4,17 +4,17 @@ from functools import partial
 from typing import TYPE_CHECKING, Final
 
 from glassraft.raft.messages import AppendEntries, AppendEntriesReply, Message
-from glassraft.replica.inputs import Confirmed, ReadArrived, Result
-from glassraft.simulation.faults.targeted.base import FaultScript, TargetedFault, has_begun
+from glassraft.replica.inputs import ReadConfirmed, ReadRequest, Result
+from glassraft.simulation.faults.targeted.base import FaultScript, TargetedFault, has_committed_in_term
 
 if TYPE_CHECKING:
     from glassraft.simulation.world.node import Node
     from glassraft.simulation.world.world import World
 
-READS: Final = 12
+PROBE_READ_COUNT: Final = 12
 
 
-class _Read:
+class _ProbeRead:
     """The completion of a probe read, which has no client and only triggers the check for stale reads."""
 
     def __init__(self, world: "World", node: "Node") -> None:
@@ -24,48 +24,51 @@ class _Read:
 
     def resolve(self, result: Result) -> None:
         """Check a confirmed read for staleness. This is called during the node's Ready loop iteration."""
-        if isinstance(result, Confirmed):
-            self._world.read_answered(self._node, self._committed_before)
+        if isinstance(result, ReadConfirmed):
+            self._world.on_read_served(self._node, self._committed_before)
 
 
-def read(world: "World", leader: "Node") -> None:
+def send_read(world: "World", leader: "Node") -> None:
     if leader.replica is not None:
-        leader.arrive(ReadArrived(_Read(world, leader)))
+        leader.deliver(ReadRequest(_ProbeRead(world, leader)))
 
 
-def read_on(world: "World", leader: "Node") -> None:
+def send_repeated_reads(world: "World", leader: "Node") -> None:
     """Schedule reads to a leader at regular intervals, for as long as its read lease could last."""
-    for number in range(READS):
-        world.after(number * world.settings.raft.election_shortest_s / READS, partial(read, world, leader))
+    for number in range(PROBE_READ_COUNT):
+        world.call_later(
+            number * world.settings.raft.election_shortest_s / PROBE_READ_COUNT,
+            partial(send_read, world, leader),
+        )
 
 
 def earlier_rounds_answered(fault: TargetedFault) -> FaultScript:
     """Send a read to a deposed leader, then deliver replies to its earlier heartbeats (diss. §6.4)."""
     leader, checks = fault.leader, fault.world.checks
 
-    def confirms(message: Message) -> bool:
+    def is_acknowledgement(message: Message) -> bool:
         return isinstance(message, AppendEntriesReply) and message.success and message.receiver == leader.id
 
-    answers = fault.hold(confirms)
-    yield lambda: len({message.sender for message in answers.messages}) >= fault.majority - 1
-    fault.only(fault.others)
-    successor = yield from fault.next_leader(fault.others, leader.server.current_term)
-    yield lambda: has_begun(successor) and checks.commit_index > leader.machine.applied_index
-    read(fault.world, leader)
-    answers.release()
-    yield fault.shortest_s
+    replies = fault.hold_messages(is_acknowledgement)
+    yield lambda: len({message.sender for message in replies.messages}) >= fault.majority - 1
+    fault.partition_network(fault.others)
+    successor = yield from fault.wait_for_leader(fault.others, leader.server.current_term)
+    yield lambda: has_committed_in_term(successor) and checks.commit_index > leader.machine.applied_index
+    send_read(fault.world, leader)
+    replies.release()
+    yield fault.min_election_timeout_s
 
 
 def read_before_the_first_commit(fault: TargetedFault) -> FaultScript:
     """Send a read to a new leader before it has learned what its predecessor committed (§8)."""
     leader, others = fault.leader, fault.others
 
-    def grows(message: Message) -> bool:
+    def is_append_from_successor(message: Message) -> bool:
         return isinstance(message, AppendEntries) and bool(message.entries) and message.sender != leader.id
 
     yield lambda: leader.server.commit_index > max(node.server.commit_index for node in others)
-    fault.only(others)
-    fault.hold(grows)
-    successor = yield from fault.next_leader(others, leader.server.current_term)
-    read(fault.world, successor)
-    yield fault.shortest_s
+    fault.partition_network(others)
+    fault.hold_messages(is_append_from_successor)
+    successor = yield from fault.wait_for_leader(others, leader.server.current_term)
+    send_read(fault.world, successor)
+    yield fault.min_election_timeout_s

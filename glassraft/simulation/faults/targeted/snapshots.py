@@ -6,45 +6,47 @@ from typing import Final
 
 from glassraft.raft.messages import AppendEntriesReply, Message
 from glassraft.simulation.faults.targeted.base import FaultScript, TargetedFault
-from glassraft.simulation.world.node import ArmedCut, Node
+from glassraft.simulation.world.node import CrashPoint, Node
 
-AWAY_S: Final = 3.5
+MAX_DOWNTIME_S: Final = 3.5
 """Maximum number of seconds for which the lagging node stays down: the length of one fault phase."""
 
-MOST_KEPT: Final = 100
+MAX_KEPT_ENTRIES: Final = 100
 """Largest `kept_entries` setting for which a node can fall far enough behind to need a snapshot."""
 
-DOWN_S: Final = 0.001
+RESTART_DELAY_S: Final = 0.001
 """Downtime in seconds of a node that is restarted immediately."""
 
-CUTS: Final = ("chunk", "chunk", "place", "install", "installed", "installed")
+RECEIVER_CRASH_POINTS: Final = ("chunk", "chunk", "place", "install", "installed", "installed")
 """The effects before which a snapshot's receiver can be crashed. Repeated ones are more likely."""
 
-LATE: Final = 0.6
+DELAYED_REPLIES_PROBABILITY: Final = 0.6
 """Probability that `overtaken_snapshot` delays replies to the new leader to keep it from committing."""
 
 
 def cut_at_a_snapshot(fault: TargetedFault) -> FaultScript:
     """Make a lagging node vote and receive a snapshot in the same term, and crash it during the transfer."""
-    if fault.world.settings.raft.kept_entries > MOST_KEPT:
+    if fault.world.settings.raft.kept_entries > MAX_KEPT_ENTRIES:
         return
     returning, *rest = fault.others
     voters = [fault.leader, *rest]
-    fault.crash(returning, AWAY_S)
-    yield lambda: all(_is_out_of_reach(node, returning) for node in voters)
+    fault.crash(returning, MAX_DOWNTIME_S)
+    yield lambda: all(_must_send_snapshot(node, returning) for node in voters)
     fault.world.restart(returning)
-    returning.armed.append(receiver_cut(fault.random))
+    returning.crash_points.append(draw_receiver_crash(fault.random))
     for node in voters:
         if node.server.role == "leader":
-            fault.crash(node, DOWN_S)
+            fault.crash(node, RESTART_DELAY_S)
     yield lambda: returning.replica is None
 
 
-def receiver_cut(random: Random) -> ArmedCut:
+def draw_receiver_crash(random: Random) -> CrashPoint:
     """Draw a crash point between the first chunk of a snapshot and the step after its installation."""
-    effect = random.choice(CUTS)
-    left = random.choice((0, 0, 2)) if effect == "chunk" else 0
-    return ArmedCut(effect, left, round(random.uniform(0.05, 0.5), 3), power=random.random() < 0.5)
+    effect = random.choice(RECEIVER_CRASH_POINTS)
+    effects_left = random.choice((0, 0, 2)) if effect == "chunk" else 0
+    return CrashPoint(
+        effect, effects_left, round(random.uniform(0.05, 0.5), 3), is_power_failure=random.random() < 0.5
+    )
 
 
 def overtaken_snapshot(fault: TargetedFault) -> FaultScript:
@@ -55,45 +57,45 @@ def overtaken_snapshot(fault: TargetedFault) -> FaultScript:
     leader are delayed so that it commits nothing. The snapshot is then ahead of lastApplied, and the log extends
     beyond it.
     """
-    if fault.world.settings.raft.kept_entries > MOST_KEPT:
+    if fault.world.settings.raft.kept_entries > MAX_KEPT_ENTRIES:
         return
     leader, (returning, *rest) = fault.leader, fault.others
-    fault.let_queues_stand([returning, *rest])
-    fault.crash(returning, AWAY_S)
-    yield lambda: _is_out_of_reach(leader, returning) and _know_less(rest, leader)
-    fault.only([leader, returning])
+    fault.stall_queue_io([returning, *rest])
+    fault.crash(returning, MAX_DOWNTIME_S)
+    yield lambda: _must_send_snapshot(leader, returning) and _followers_lag_in_commit(rest, leader)
+    fault.partition_network([leader, returning])
     fault.restart(returning)
-    yield lambda: _has_all_of_a_snapshot(returning)
+    yield lambda: _is_verifying_snapshot(returning)
     incoming = returning.server.snapshots.incoming
     assert incoming is not None
     last_index = incoming.snapshot.last.index
-    fault.only([returning, *rest])
-    successor = yield from fault.next_leader(rest, leader.server.current_term)
-    if fault.random.random() < LATE:
-        fault.hold(lambda message: _lets_commit(message, successor, returning, last_index))
+    fault.partition_network([returning, *rest])
+    successor = yield from fault.wait_for_leader(rest, leader.server.current_term)
+    if fault.random.random() < DELAYED_REPLIES_PROBABILITY:
+        fault.hold_messages(lambda message: _could_advance_commit(message, successor, returning, last_index))
         yield lambda: returning.server.log.last_index > last_index
     else:
         yield lambda: returning.server.last_applied >= last_index
-    returning.queue_stands = False
+    returning.is_queue_disk_stalled = False
     yield lambda: returning.server.snapshots.incoming is None
 
 
-def _is_out_of_reach(node: Node, returning: Node) -> bool:
+def _must_send_snapshot(node: Node, returning: Node) -> bool:
     """Return True if `node` has compacted entries that the stopped node `returning` still needs."""
     return node.server.log.base.index > returning.disk.last_index
 
 
-def _know_less(followers: Sequence[Node], leader: Node) -> bool:
+def _followers_lag_in_commit(followers: Sequence[Node], leader: Node) -> bool:
     """Return True if the leader has applied an entry that no follower knows to be committed."""
     return all(node.server.commit_index < leader.server.last_applied for node in followers)
 
 
-def _has_all_of_a_snapshot(node: Node) -> bool:
+def _is_verifying_snapshot(node: Node) -> bool:
     incoming = node.server.snapshots.incoming
     return incoming is not None and incoming.is_verifying
 
 
-def _lets_commit(message: Message, leader: Node, returning: Node, last_index: int) -> bool:
+def _could_advance_commit(message: Message, leader: Node, returning: Node, last_index: int) -> bool:
     """Return True if a reply could advance the commit index and is not needed to catch `returning` up."""
     if not isinstance(message, AppendEntriesReply) or message.receiver != leader.id:
         return False

@@ -6,61 +6,71 @@ A job is identified by its task name. If several jobs have that name, the newest
 from typing import TYPE_CHECKING, Any, Final
 
 from glassraft.jobqueue.commands import commands, schedule_options
-from glassraft.simulation.actors.workers import QUEUE
-from glassraft.simulation.scenario.commands.clients import act, job_id
-from glassraft.simulation.scenario.syntax import ScenarioError, count, options, positive, switch, whole, word
+from glassraft.simulation.actors.workers import DEFAULT_QUEUE
+from glassraft.simulation.scenario.commands.clients import find_job_id, send_without_session
+from glassraft.simulation.scenario.syntax import (
+    ScenarioError,
+    check_arg_count,
+    parse_on_off,
+    parse_options,
+    parse_positive_float,
+    parse_positive_int,
+    scenario_command,
+)
 
 if TYPE_CHECKING:
     from glassraft.simulation.scenario.interpreter import Scenario
 
-A_MINUTE_MS: Final = 60_000
+MINUTE_MS: Final = 60_000
 
 
-@word("cancel n1 a")
-def cancel(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("cancel n1 a")
+def cancel_job(scenario: "Scenario", args: list[str]) -> None:
     """ask node n1 to cancel job a"""
-    count(words, 2, 2)
-    act(scenario, words[0], "Cancel", commands.check_cancel([job_id(scenario, words[1])]))
+    check_arg_count(args, 2, 2)
+    send_without_session(scenario, args[0], "Cancel", commands.check_cancel([find_job_id(scenario, args[1])]))
 
 
-@word("retry n1 a")
-def retry(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("retry n1 a")
+def retry_job(scenario: "Scenario", args: list[str]) -> None:
     """ask node n1 to retry job a, which has finished"""
-    count(words, 2, 2)
-    act(scenario, words[0], "Retry", commands.check_retry([job_id(scenario, words[1])]))
+    check_arg_count(args, 2, 2)
+    send_without_session(scenario, args[0], "Retry", commands.check_retry([find_job_id(scenario, args[1])]))
 
 
-@word("purge n1 a")
-def purge(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("purge n1 a")
+def purge_job(scenario: "Scenario", args: list[str]) -> None:
     """ask node n1 to delete job a, which has finished"""
-    count(words, 2, 2)
-    act(scenario, words[0], "Purge", commands.check_purge([job_id(scenario, words[1])]))
+    check_arg_count(args, 2, 2)
+    send_without_session(scenario, args[0], "Purge", commands.check_purge([find_job_id(scenario, args[1])]))
 
 
-@word("limit n1 running=1 [rate=60]")
-def limit(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("limit n1 running=1 [rate=60]")
+def set_queue_limits(scenario: "Scenario", args: list[str]) -> None:
     """limit the queue's running jobs or starts per minute; also paused=on, fair=on, partition_running=1"""
-    count(words, 2)
+    check_arg_count(args, 2)
     settings: dict[str, Any] = {}
-    for key, value in options(words[1:]).items():
+    for key, value in parse_options(args[1:]).items():
         if key in ("paused", "fair"):
-            settings[key] = switch(value, key)
+            settings[key] = parse_on_off(value, key)
         elif key == "rate":
-            settings[key] = [whole(value, key), A_MINUTE_MS]
+            settings[key] = [parse_positive_int(value, key), MINUTE_MS]
         elif key in ("running", "partition_running"):
-            settings[key.replace("running", "max_running")] = whole(value, key)
+            settings[key.replace("running", "max_running")] = parse_positive_int(value, key)
         else:
             raise ScenarioError(
                 f"{key!r} is no limit; known are paused, running, rate, fair, partition_running"
             )
-    act(scenario, words[0], "SetQueue", commands.check_set_queue(QUEUE, settings))
+    send_without_session(scenario, args[0], "SetQueue", commands.check_set_queue(DEFAULT_QUEUE, settings))
 
 
-@word("plan n1 a every=2")
-def plan(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("plan n1 a every=2")
+def schedule_job(scenario: "Scenario", args: list[str]) -> None:
     """ask node n1 to submit job a periodically, here every 2 seconds"""
-    count(words, 3, 3)
-    more = options(words[2:])
-    every_s = positive(more.get("every", ""), "every")
-    schedule = {"every_ms": int(every_s * 1_000), "job": {"task": words[1]}}
-    act(scenario, words[0], "SetSchedule", schedule_options.check_set_schedule(words[1], schedule))
+    check_arg_count(args, 3, 3)
+    job_options = parse_options(args[2:])
+    every_s = parse_positive_float(job_options.get("every", ""), "every")
+    schedule = {"every_ms": int(every_s * 1_000), "job": {"task": args[1]}}
+    send_without_session(
+        scenario, args[0], "SetSchedule", schedule_options.check_set_schedule(args[1], schedule)
+    )

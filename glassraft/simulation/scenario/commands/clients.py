@@ -14,16 +14,24 @@ from glassraft.jobqueue import ids
 from glassraft.jobqueue.commands import commands
 from glassraft.replica.inputs import (
     Applied,
-    ChangeArrived,
-    CommandArrived,
+    CommandRequest,
     Input,
-    ReadArrived,
+    MembershipChangeRequest,
+    ReadRequest,
     Result,
-    TakeArrived,
-    TransferArrived,
+    TakeRequest,
+    TransferRequest,
 )
-from glassraft.simulation.actors.workers import QUEUE
-from glassraft.simulation.scenario.syntax import ScenarioError, count, node_id, options, positive, whole, word
+from glassraft.simulation.actors.workers import DEFAULT_QUEUE
+from glassraft.simulation.scenario.syntax import (
+    ScenarioError,
+    check_arg_count,
+    parse_node_id,
+    parse_options,
+    parse_positive_float,
+    parse_positive_int,
+    scenario_command,
+)
 
 if TYPE_CHECKING:
     from glassraft.simulation.scenario.interpreter import Scenario
@@ -32,131 +40,141 @@ if TYPE_CHECKING:
 JOB_OPTIONS: Final = ("attempts", "after", "within", "key", "on_conflict", "partition")
 """Names of the options that a scenario can set when it submits a job."""
 
-MOST_JOBS: Final = 1_000
+MAX_LISTED_JOBS: Final = 1_000
 
-AT_ONCE: Final = {"base_ms": 0, "factor": 1_000, "cap_ms": 0}
+NO_BACKOFF: Final = {"base_ms": 0, "factor": 1_000, "cap_ms": 0}
 """Backoff policy under which a failed job is ready again immediately."""
 
 
 @dataclass(slots=True)
-class Person:
+class ScriptedActor:
     """The state of a scripted client or worker: its session, last request and claimed job."""
 
     name: str
-    number: int = 0
-    asked: tuple[str, str, str] = ("", "", "")
+    sequence_number: int = 0
+    last_request: tuple[str, str, str] = ("", "", "")
     """Operation, encoded arguments and transcript label of the client's latest submission."""
-    held: tuple[str, int] | None = None
+    claimed_job: tuple[str, int] | None = None
     """ID and fencing token of the job that the worker claimed last."""
-    slow: tuple[str, str, str, int] | None = None
+    delayed_request: tuple[str, str, str, int] | None = None
     """Operation, arguments, label and sequence number of a submission that is delayed in the network."""
-    sessions: int = 1
-    has_begun: bool = False
+    session_count: int = 1
+    is_session_logged: bool = False
     """Whether the cluster knows the worker's session. A Take request that claims nothing is not logged."""
 
     @property
     def session(self) -> str:
         """The session ID: 32 hex digits derived from the actor's name and its number of sessions."""
-        return sha256(" ".join([self.name] * self.sessions).encode()).hexdigest()[:32]
+        return sha256(" ".join([self.name] * self.session_count).encode()).hexdigest()[:32]
 
-    def next_take(self) -> None:
+    def prepare_take_request(self) -> None:
         """Advance the sequence number for a Take request. Like the real client, replace a session that was never
         logged.
         """
-        if self.number and not self.has_begun:
-            self.sessions, self.number = self.sessions + 1, 0
-        self.number += 1
+        if self.sequence_number and not self.is_session_logged:
+            self.session_count, self.sequence_number = self.session_count + 1, 0
+        self.sequence_number += 1
 
 
-class Asked:
+class TranscriptCompletion:
     """A completion that reports a response to the transcript, and stores a claimed job in `actor` if given."""
 
-    def __init__(self, scenario: "Scenario", node: "Node", what: str, person: Person | None = None) -> None:
+    def __init__(
+        self, scenario: "Scenario", node: "Node", label: str, actor: ScriptedActor | None = None
+    ) -> None:
         self._world = scenario.world
         self._node = node
-        self._what = what
-        self._person = person
+        self._label = label
+        self._actor = actor
         self._committed_before = scenario.world.checks.commit_index
 
     def resolve(self, result: Result) -> None:
         """Report the result of the request. The node calls this once, from its Ready loop."""
-        self._world.answer(self._node, self._what, result, self._committed_before)
-        if self._person is not None and isinstance(result, Applied) and result.outcome.answer:
-            for job, token in result.outcome.answer["jobs"]:
-                self._person.held, self._person.has_begun = (job, token), True
+        self._world.report_response(self._node, self._label, result, self._committed_before)
+        if self._actor is not None and isinstance(result, Applied) and result.outcome.response:
+            for job, token in result.outcome.response["jobs"]:
+                self._actor.claimed_job, self._actor.is_session_logged = (job, token), True
 
 
 # Clients
 
 
-@word("propose n1 a b")
-def propose(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("propose n1 a b")
+def propose_jobs(scenario: "Scenario", args: list[str]) -> None:
     """submit jobs a and b to node n1 at the same time, without a client session"""
-    count(words, 2)
-    [node] = scenario.running(words[:1])
-    jobs = [(name, _submit([name], {})) for name in words[1:]]
-    scenario.world.act(
-        node, [CommandArrived("Submit", arguments, Asked(scenario, node, name)) for name, arguments in jobs]
+    check_arg_count(args, 2)
+    [node] = scenario.running(args[:1])
+    jobs = [(name, _encode_submit_arguments([name], {})) for name in args[1:]]
+    scenario.world.process_inputs(
+        node,
+        [
+            CommandRequest("Submit", arguments, TranscriptCompletion(scenario, node, name))
+            for name, arguments in jobs
+        ],
     )
 
 
-@word("submit c1 n1 a [OPTION=VALUE ...]")
-def submit(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("submit c1 n1 a [OPTION=VALUE ...]")
+def submit_job(scenario: "Scenario", args: list[str]) -> None:
     """submit job a to node n1 in the session of client c1"""
-    count(words, 3)
-    client = _submission(scenario, words[0], words[2:])
-    _ask_for(scenario, client, words[1])
+    check_arg_count(args, 3)
+    client = _prepare_submission(scenario, args[0], args[2:])
+    _send_last_request(scenario, client, args[1])
 
 
-@word("post c1 a")
-def post(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("post c1 a")
+def submit_delayed(scenario: "Scenario", args: list[str]) -> None:
     """submit job a as client c1, which gives up because the request is delayed"""
-    count(words, 2)
-    client = _submission(scenario, words[0], words[1:])
-    client.slow = (*client.asked, client.number)
+    check_arg_count(args, 2)
+    client = _prepare_submission(scenario, args[0], args[1:])
+    client.delayed_request = (*client.last_request, client.sequence_number)
 
 
-@word("late c1 n1")
-def late(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("late c1 n1")
+def deliver_delayed_submission(scenario: "Scenario", args: list[str]) -> None:
     """deliver the delayed request of client c1 to node n1"""
-    count(words, 2, 2)
-    client = scenario.person(words[0])
-    if client.slow is None:
+    check_arg_count(args, 2, 2)
+    client = scenario.person(args[0])
+    if client.delayed_request is None:
         raise ScenarioError(f"{client.name} has posted nothing")
-    op, arguments, told, number = client.slow
-    _command(scenario, words[1], client, op, arguments, told, number)
+    op, arguments, label, sequence_number = client.delayed_request
+    _send_in_session(scenario, args[1], client, op, arguments, label, sequence_number)
 
 
-def _submission(scenario: "Scenario", name: str, words: list[str]) -> Person:
+def _prepare_submission(scenario: "Scenario", name: str, args: list[str]) -> ScriptedActor:
     """Build a Submit request from `args`, store it as the named client's latest, and return that client."""
     client = scenario.person(name)
-    client.number += 1
-    names = [each for each in words if "=" not in each]
-    more = options(each for each in words if "=" in each)
-    client.asked = ("Submit", _submit(names, _job_options(scenario, more)), "+".join(names))
+    client.sequence_number += 1
+    names = [each for each in args if "=" not in each]
+    settings = parse_options(each for each in args if "=" in each)
+    client.last_request = (
+        "Submit",
+        _encode_submit_arguments(names, _parse_job_options(scenario, settings)),
+        "+".join(names),
+    )
     return client
 
 
-@word("again c1 n2")
-def again(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("again c1 n2")
+def resend_submission(scenario: "Scenario", args: list[str]) -> None:
     """resend client c1's last submission to node n2, with the same sequence number"""
-    count(words, 2, 2)
-    client = scenario.person(words[0])
-    if not client.number:
+    check_arg_count(args, 2, 2)
+    client = scenario.person(args[0])
+    if not client.sequence_number:
         raise ScenarioError(f"{client.name} has submitted nothing yet")
-    _ask_for(scenario, client, words[1])
+    _send_last_request(scenario, client, args[1])
 
 
-def _job_options(scenario: "Scenario", more: dict[str, str]) -> dict[str, Any]:
+def _parse_job_options(scenario: "Scenario", settings: dict[str, str]) -> dict[str, Any]:
     """Convert a script's job options, which have short names and use seconds, to Submit arguments."""
     job: dict[str, Any] = {}
-    for key, value in more.items():
+    for key, value in settings.items():
         if key == "attempts":
-            job["max_attempts"] = whole(value, key)
+            job["max_attempts"] = parse_positive_int(value, key)
         elif key == "after":
-            job[key] = [job_id(scenario, name) for name in value.split(",")]
+            job[key] = [find_job_id(scenario, name) for name in value.split(",")]
         elif key == "within":
-            job["start_within_ms"] = int(positive(value, key) * 1_000)
+            job["start_within_ms"] = int(parse_positive_float(value, key) * 1_000)
         elif key in ("key", "partition", "on_conflict"):
             job[key] = value
         else:
@@ -164,145 +182,178 @@ def _job_options(scenario: "Scenario", more: dict[str, str]) -> dict[str, Any]:
     return job
 
 
-def job_id(scenario: "Scenario", name: str) -> str:
+def find_job_id(scenario: "Scenario", name: str) -> str:
     """Return the ID of the newest job with task `name` on any running node."""
-    found: list[str] = []
+    job_ids: list[str] = []
     for node in scenario.world.nodes.values():
         if node.replica is not None:
-            scenario.world.look(node)
-            found += [job["id"] for job in node.reader.list(limit=MOST_JOBS)["jobs"] if job["task"] == name]
-    if not found:
+            scenario.world.commit_queue(node)
+            job_ids += [
+                job["id"] for job in node.reader.list(limit=MAX_LISTED_JOBS)["jobs"] if job["task"] == name
+            ]
+    if not job_ids:
         raise ScenarioError(f"there is no job {name}")
-    return max(found, key=ids.from_text)
+    return max(job_ids, key=ids.from_text)
 
 
-def _submit(names: list[str], more: dict[str, Any]) -> str:
-    job: dict[str, Any] = {"backoff": AT_ONCE, **more}
+def _encode_submit_arguments(names: list[str], settings: dict[str, Any]) -> str:
+    job: dict[str, Any] = {"backoff": NO_BACKOFF, **settings}
     try:
         return commands.check_submit([{"task": name, **job} for name in names])
     except BadArgument as error:
         raise ScenarioError(str(error)) from None
 
 
-def _ask_for(scenario: "Scenario", client: Person, at: str) -> None:
-    _command(scenario, at, client, *client.asked, client.number)
+def _send_last_request(scenario: "Scenario", client: ScriptedActor, node_name: str) -> None:
+    _send_in_session(scenario, node_name, client, *client.last_request, client.sequence_number)
 
 
-def _command(
-    scenario: "Scenario", at: str, client: Person, op: str, arguments: str, told: str, number: int
+def _send_in_session(
+    scenario: "Scenario",
+    node_name: str,
+    client: ScriptedActor,
+    op: str,
+    arguments: str,
+    label: str,
+    sequence_number: int,
 ) -> None:
     """Send a request in the client's session, declaring that all lower sequence numbers are finished."""
     session = client.session
-    _ask(scenario, at, told, lambda asked: CommandArrived(op, arguments, asked, session, number, number))
+    _send_request(
+        scenario,
+        node_name,
+        label,
+        lambda completion: CommandRequest(
+            op, arguments, completion, session, sequence_number, sequence_number
+        ),
+    )
 
 
-def act(scenario: "Scenario", at: str, op: str, arguments: str) -> None:
+def send_without_session(scenario: "Scenario", node_name: str, op: str, arguments: str) -> None:
     """Send a queue command to a node without a client session, labelled with its operation name."""
-    _ask(scenario, at, f"the {op}", lambda asked: CommandArrived(op, arguments, asked))
+    _send_request(
+        scenario, node_name, f"the {op}", lambda completion: CommandRequest(op, arguments, completion)
+    )
 
 
-@word("read n1 r")
-def read(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("read n1 r")
+def request_read(scenario: "Scenario", args: list[str]) -> None:
     """request a linearizable read from node n1, labelled r in the transcript"""
-    count(words, 2, 2)
-    _ask(scenario, words[0], words[1], ReadArrived)
+    check_arg_count(args, 2, 2)
+    _send_request(scenario, args[0], args[1], ReadRequest)
 
 
 # Workers
 
 
-@word("take w1 n1 [lease=2] [jobs=2]")
-def take(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("take w1 n1 [lease=2] [jobs=2]")
+def claim_jobs(scenario: "Scenario", args: list[str]) -> None:
     """claim jobs (default 1) for worker w1 from node n1, with a lease in seconds (default 2)"""
-    count(words, 2, 4)
-    worker = scenario.person(words[0])
-    worker.next_take()
-    more = options(words[2:])
-    lease_s = positive(more.pop("lease", "2"), "a lease")
-    jobs = whole(more.pop("jobs", "1"), "jobs")
-    if more:
-        raise ScenarioError(f"{next(iter(more))!r} is no option of a Take; known are lease, jobs")
-    arguments = commands.check_take(worker.name, [QUEUE], jobs, int(lease_s * 1000))
-    [node] = scenario.running(words[1:2])
-    asked, number = Asked(scenario, node, f"{worker.name}'s Take", worker), worker.number
-    command = CommandArrived("Take", arguments, asked, worker.session, number, number)
-    scenario.world.act(node, [TakeArrived(command, (QUEUE,), jobs, node.clock.monotonic())])
+    check_arg_count(args, 2, 4)
+    worker = scenario.person(args[0])
+    worker.prepare_take_request()
+    settings = parse_options(args[2:])
+    lease_s = parse_positive_float(settings.pop("lease", "2"), "a lease")
+    jobs = parse_positive_int(settings.pop("jobs", "1"), "jobs")
+    if settings:
+        raise ScenarioError(f"{next(iter(settings))!r} is no option of a Take; known are lease, jobs")
+    arguments = commands.check_take(worker.name, [DEFAULT_QUEUE], jobs, int(lease_s * 1000))
+    [node] = scenario.running(args[1:2])
+    completion, sequence_number = (
+        TranscriptCompletion(scenario, node, f"{worker.name}'s Take", worker),
+        worker.sequence_number,
+    )
+    command = CommandRequest("Take", arguments, completion, worker.session, sequence_number, sequence_number)
+    scenario.world.process_inputs(
+        node, [TakeRequest(command, (DEFAULT_QUEUE,), jobs, node.clock.monotonic())]
+    )
 
 
-@word("extend w1 n1")
-def extend(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("extend w1 n1")
+def extend_job_lease(scenario: "Scenario", args: list[str]) -> None:
     """ask node n1 to extend the lease on worker w1's job for two more seconds"""
-    worker, job, token = _holder(scenario, words)
-    _report(scenario, words, "Extend", commands.check_extend(worker.name, [[job, token]], 2_000))
+    worker, job, token = _get_worker_and_job(scenario, args)
+    _send_worker_request(scenario, args, "Extend", commands.check_extend(worker.name, [[job, token]], 2_000))
 
 
-@word("complete w1 n1")
-def complete(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("complete w1 n1")
+def complete_job(scenario: "Scenario", args: list[str]) -> None:
     """report to node n1 that worker w1 has completed its job"""
-    worker, job, token = _holder(scenario, words)
-    _report(scenario, words, "Complete", commands.check_complete([[job, token, worker.name]]))
+    worker, job, token = _get_worker_and_job(scenario, args)
+    _send_worker_request(scenario, args, "Complete", commands.check_complete([[job, token, worker.name]]))
 
 
-@word("fail w1 n1")
-def fail(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("fail w1 n1")
+def fail_job(scenario: "Scenario", args: list[str]) -> None:
     """report to node n1 that worker w1's job has failed"""
-    _, job, token = _holder(scenario, words)
-    _report(scenario, words, "Fail", commands.check_fail([[job, token, "it went wrong", "", True]]))
+    _, job, token = _get_worker_and_job(scenario, args)
+    _send_worker_request(
+        scenario, args, "Fail", commands.check_fail([[job, token, "it went wrong", "", True]])
+    )
 
 
-@word("return w1 n1")
-def give_back(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("return w1 n1")
+def release_job(scenario: "Scenario", args: list[str]) -> None:
     """ask node n1 to release worker w1's job, so that another worker can claim it"""
-    _, job, token = _holder(scenario, words)
-    _report(scenario, words, "Release", commands.check_release([[job, token, 0]]))
+    _, job, token = _get_worker_and_job(scenario, args)
+    _send_worker_request(scenario, args, "Release", commands.check_release([[job, token, 0]]))
 
 
-def _holder(scenario: "Scenario", words: list[str]) -> tuple[Person, str, int]:
-    count(words, 2, 2)
-    worker = scenario.person(words[0])
-    if worker.held is None:
+def _get_worker_and_job(scenario: "Scenario", args: list[str]) -> tuple[ScriptedActor, str, int]:
+    check_arg_count(args, 2, 2)
+    worker = scenario.person(args[0])
+    if worker.claimed_job is None:
         raise ScenarioError(f"{worker.name} was given no job")
-    return worker, *worker.held
+    return worker, *worker.claimed_job
 
 
-def _report(scenario: "Scenario", words: list[str], op: str, arguments: str) -> None:
+def _send_worker_request(scenario: "Scenario", args: list[str], op: str, arguments: str) -> None:
     """Send a worker's request about its job. The fencing token makes it idempotent without a session."""
-    told = f"{words[0]}'s {op}"
-    _ask(scenario, words[1], told, lambda asked: CommandArrived(op, arguments, asked))
+    label = f"{args[0]}'s {op}"
+    _send_request(scenario, args[1], label, lambda completion: CommandRequest(op, arguments, completion))
 
 
 # Operators
 
 
-@word("add n1 n4")
-def add(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("add n1 n4")
+def add_member(scenario: "Scenario", args: list[str]) -> None:
     """ask node n1 to add n4 to the cluster"""
-    _change(scenario, words, "add")
+    _request_membership_change(scenario, args, "add")
 
 
-@word("remove n1 n4")
-def remove(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("remove n1 n4")
+def remove_member(scenario: "Scenario", args: list[str]) -> None:
     """ask node n1 to remove n4 from the cluster"""
-    _change(scenario, words, "remove")
+    _request_membership_change(scenario, args, "remove")
 
 
-def _change(scenario: "Scenario", words: list[str], change: Literal["add", "remove"]) -> None:
-    count(words, 2, 2)
-    [server] = scenario.nodes(words[1:])
+def _request_membership_change(
+    scenario: "Scenario", args: list[str], change: Literal["add", "remove"]
+) -> None:
+    check_arg_count(args, 2, 2)
+    [server] = scenario.nodes(args[1:])
     address = scenario.world.addresses[server.id] if change == "add" else None
-    told = f"{change} {words[1]}"
-    _ask(scenario, words[0], told, lambda asked: ChangeArrived(change, server.id, asked, address))
+    label = f"{change} {args[1]}"
+    _send_request(
+        scenario,
+        args[0],
+        label,
+        lambda completion: MembershipChangeRequest(change, server.id, completion, address),
+    )
 
 
-@word("transfer n1 [n3]")
-def transfer(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("transfer n1 [n3]")
+def transfer_leadership(scenario: "Scenario", args: list[str]) -> None:
     """ask node n1 to transfer leadership to n3, or to a node of its choice"""
-    count(words, 1, 2)
-    target = node_id(words[1]) if len(words) == 2 else None
-    _ask(scenario, words[0], "the transfer", lambda asked: TransferArrived(asked, target))
+    check_arg_count(args, 1, 2)
+    target = parse_node_id(args[1]) if len(args) == 2 else None
+    _send_request(scenario, args[0], "the transfer", lambda completion: TransferRequest(completion, target))
 
 
-def _ask(scenario: "Scenario", at: str, told: str, item: Callable[[Asked], Input]) -> None:
+def _send_request(
+    scenario: "Scenario", node_name: str, label: str, make_input: Callable[[TranscriptCompletion], Input]
+) -> None:
     """Send the request that `make_input` builds to a node. `label` identifies its response in the transcript."""
-    [node] = scenario.running([at])
-    scenario.world.act(node, [item(Asked(scenario, node, told))])
+    [node] = scenario.running([node_name])
+    scenario.world.process_inputs(node, [make_input(TranscriptCompletion(scenario, node, label))])

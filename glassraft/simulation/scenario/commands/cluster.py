@@ -11,36 +11,36 @@ from glassraft.raft.messages import LogPosition
 from glassraft.raft.rules import Rules
 from glassraft.raft.server import Server
 from glassraft.raft.settings import Settings
-from glassraft.simulation.mutants.raft import ZOO
+from glassraft.simulation.mutants.raft import MUTANTS
 from glassraft.simulation.scenario.syntax import (
     ScenarioError,
-    count,
-    node_id,
-    one_of,
-    options,
-    switch,
-    whole,
-    word,
+    check_arg_count,
+    parse_choice,
+    parse_node_id,
+    parse_on_off,
+    parse_options,
+    parse_positive_int,
+    scenario_command,
 )
 from glassraft.simulation.scenario.world import ScenarioWorld
-from glassraft.simulation.world.components import REAL, Components
+from glassraft.simulation.world.components import REAL_COMPONENTS, Components
 from glassraft.simulation.world.tunable_table import TUNABLES
 
 if TYPE_CHECKING:
     from glassraft.simulation.scenario.interpreter import Scenario
 
-AS_PRINTED: Final = Settings(pre_vote=False, check_quorum=False)
+BASIC_RAFT_SETTINGS: Final = Settings(pre_vote=False, check_quorum=False)
 """Raft settings for the basic algorithm of the paper: pre-vote and check-quorum are disabled."""
 
 
-class NoEmptyEntries(Server):
+class ServerWithoutNoop(Server):
     """A server that appends no no-op entry when it is elected, as in the figures of the Raft paper."""
 
     def append_noop(self) -> None:
         """Do nothing, so that the first entry of the term is a client's command."""
 
 
-class BacksUpOneByOne(Rules):
+class LinearBacktrackingRules(Rules):
     """Rules under which the leader decrements nextIndex by one per rejection, as in Figure 2 (§5.3)."""
 
     def conflict(self, log: Log, prev_log: LogPosition) -> LogPosition:
@@ -48,72 +48,87 @@ class BacksUpOneByOne(Rules):
         return LogPosition(0, prev_log.index)
 
 
-FIELDS: Final[dict[str, tuple[str, Callable[[str, str], Any]]]] = {
-    "batch": ("batch_entries", whole),
-    "chunk": ("chunk_bytes", whole),
-    "kept": ("kept_entries", whole),
-    "compact": ("compact_entries", whole),
-    "pre_vote": ("pre_vote", switch),
-    "check_quorum": ("check_quorum", switch),
-    "leases": ("lease_reads", switch),
+RAFT_SETTING_OPTIONS: Final[dict[str, tuple[str, Callable[[str, str], Any]]]] = {
+    "batch": ("batch_entries", parse_positive_int),
+    "chunk": ("chunk_bytes", parse_positive_int),
+    "kept": ("kept_entries", parse_positive_int),
+    "compact": ("compact_entries", parse_positive_int),
+    "pre_vote": ("pre_vote", parse_on_off),
+    "check_quorum": ("check_quorum", parse_on_off),
+    "leases": ("lease_reads", parse_on_off),
 }
 """Cluster options that map to Raft settings: the name of the setting and the parser for its value."""
 
-OTHERS: Final = ("leader", "spare", "seed", "broken", "empty_entries", "back_up")
+OTHER_CLUSTER_OPTIONS: Final = ("leader", "spare", "seed", "broken", "empty_entries", "back_up")
 
 
-@word("cluster 3 [OPTION=VALUE ...]")
-def cluster(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("cluster 3 [OPTION=VALUE ...]")
+def create_cluster(scenario: "Scenario", args: list[str]) -> None:
     """create a cluster of nodes n1 to n3, all of them followers in term 0"""
-    count(words, 1)
-    given = {current_path(key) if "." in key else key: value for key, value in options(words[1:]).items()}
-    for key in given:
+    check_arg_count(args, 1)
+    cluster_options = {
+        current_path(key) if "." in key else key: value for key, value in parse_options(args[1:]).items()
+    }
+    for key in cluster_options:
         if key not in TUNABLES:
-            one_of(key, (*OTHERS, *FIELDS), "option of a cluster")
+            parse_choice(key, (*OTHER_CLUSTER_OPTIONS, *RAFT_SETTING_OPTIONS), "option of a cluster")
     scenario.take_up(
         partial(
             ScenarioWorld,
-            whole(words[0], "a cluster's size"),
-            _settings(given),
-            _parts(given),
+            parse_positive_int(args[0], "a cluster's size"),
+            _build_raft_settings(cluster_options),
+            _build_components(cluster_options),
             scenario,
-            spares=whole(given["spare"], "spare") if "spare" in given else 0,
-            seed=given.get("seed", 0),
-            record=scenario.record,
+            spares=parse_positive_int(cluster_options["spare"], "spare") if "spare" in cluster_options else 0,
+            seed=cluster_options.get("seed", 0),
+            record_dir=scenario.record,
         ),
-        {key: whole(value, key) for key, value in given.items() if key in TUNABLES},
+        {key: parse_positive_int(value, key) for key, value in cluster_options.items() if key in TUNABLES},
     )
-    if "leader" in given:
+    if "leader" in cluster_options:
         with scenario.silence():
-            _elect(scenario, given["leader"])
+            _elect_leader(scenario, cluster_options["leader"])
 
 
-def _settings(given: dict[str, str]) -> Settings:
-    changes = {field: parse(given[key], key) for key, (field, parse) in FIELDS.items() if key in given}
+def _build_raft_settings(cluster_options: dict[str, str]) -> Settings:
+    changes = {
+        field: parse(cluster_options[key], key)
+        for key, (field, parse) in RAFT_SETTING_OPTIONS.items()
+        if key in cluster_options
+    }
     try:
-        return replace(AS_PRINTED, **changes)
+        return replace(BASIC_RAFT_SETTINGS, **changes)
     except ValueError as error:
         raise ScenarioError(str(error)) from None
 
 
-def _parts(given: dict[str, str]) -> Components:
+def _build_components(cluster_options: dict[str, str]) -> Components:
     """Return the real or mutant components, modified by the `empty_entries` and `back_up` options."""
-    parts = ZOO[one_of(given["broken"], ZOO, "broken rule")].parts if "broken" in given else REAL
-    if not switch(given.get("empty_entries", "on"), "empty_entries"):
-        parts = replace(parts, server=type("Server", (NoEmptyEntries, parts.server), {}))
-    if one_of(given.get("back_up", "by_term"), ("by_term", "one_by_one"), "way to back up") == "one_by_one":
-        parts = replace(parts, rules=type("Rules", (BacksUpOneByOne, type(parts.rules)), {})())
-    return parts
+    components = (
+        MUTANTS[parse_choice(cluster_options["broken"], MUTANTS, "broken rule")].components
+        if "broken" in cluster_options
+        else REAL_COMPONENTS
+    )
+    if not parse_on_off(cluster_options.get("empty_entries", "on"), "empty_entries"):
+        components = replace(components, server=type("Server", (ServerWithoutNoop, components.server), {}))
+    if (
+        parse_choice(cluster_options.get("back_up", "by_term"), ("by_term", "one_by_one"), "way to back up")
+        == "one_by_one"
+    ):
+        components = replace(
+            components, rules=type("Rules", (LinearBacktrackingRules, type(components.rules)), {})()
+        )
+    return components
 
 
-def _elect(scenario: "Scenario", name: str) -> None:
+def _elect_leader(scenario: "Scenario", name: str) -> None:
     """Make the named node the leader by firing its election timer and then its heartbeat timer."""
     [node] = scenario.running([name])
     # A node that has just started denies all votes (diss. §6.4.1).
     if scenario.world.settings.raft.lease_reads:
-        scenario.world.stand_still(scenario.world.settings.raft.election_shortest_s)
+        scenario.world.skip_time(scenario.world.settings.raft.election_shortest_s)
     for _ in range(2):
         scenario.world.fire_timer(node)
-        scenario.world.resolve()
+        scenario.world.deliver_all()
     if node.server.role != "leader":
-        raise ScenarioError(f"n{node_id(name)} was not elected")
+        raise ScenarioError(f"n{parse_node_id(name)} was not elected")

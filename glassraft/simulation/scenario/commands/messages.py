@@ -4,46 +4,52 @@ import itertools
 from typing import TYPE_CHECKING
 
 from glassraft.raft.messages import Message
-from glassraft.simulation.scenario.network import Pick, every
-from glassraft.simulation.scenario.syntax import ScenarioError, count, one_of, whole, word
-from glassraft.simulation.trace_text import TEXTS
+from glassraft.simulation.scenario.network import MessageFilter, match_all
+from glassraft.simulation.scenario.syntax import (
+    ScenarioError,
+    check_arg_count,
+    parse_choice,
+    parse_positive_int,
+    scenario_command,
+)
+from glassraft.simulation.trace_text import MESSAGE_FORMATTERS
 
 if TYPE_CHECKING:
     from glassraft.simulation.scenario.interpreter import Scenario
 
-ANY = "*"
+ANY_NODE = "*"
 
 
-@word("cut n1", "cut n1 n2 | n3 n4 n5", "cut n1 -> n3")
-def cut(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("cut n1", "cut n1 n2 | n3 n4 n5", "cut n1 -> n3")
+def cut_links(scenario: "Scenario", args: list[str]) -> None:
     """isolate a node, partition the network into groups, or cut one direction of a link"""
-    count(words, 1)
+    check_arg_count(args, 1)
     network = scenario.world.network
-    if "->" in words:
-        sender, receiver = _ends(scenario, words)
+    if "->" in args:
+        sender, receiver = _parse_sender_and_receiver(scenario, args)
         if sender is None or receiver is None:
             raise ScenarioError("a cut is between nodes with names, not *")
         network.cut([(sender, receiver)])
-        return scenario.world.tell_links()
-    network.cut(_links_between(scenario, words))
-    scenario.world.tell_links()
+        return scenario.world.record_cut_links()
+    network.cut(_links_between(scenario, args))
+    scenario.world.record_cut_links()
 
 
-@word("heal [n1 n2 | n3]")
-def heal(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("heal [n1 n2 | n3]")
+def heal_links(scenario: "Scenario", args: list[str]) -> None:
     """restore all network links, or only those between the given groups"""
     network = scenario.world.network
-    if words:
-        for link in _links_between(scenario, words):
+    if args:
+        for link in _links_between(scenario, args):
             network.cut_links.pop(link, None)
     else:
         network.heal()
-    scenario.world.tell_links()
+    scenario.world.record_cut_links()
 
 
-def _links_between(scenario: "Scenario", words: list[str]) -> list[tuple[int, int]]:
+def _links_between(scenario: "Scenario", args: list[str]) -> list[tuple[int, int]]:
     """Return both directions of every link between the groups. A single group is paired with all other nodes."""
-    groups = [_ids(scenario, group.split()) for group in " ".join(words).split("|")]
+    groups = [_lookup_node_ids(scenario, group.split()) for group in " ".join(args).split("|")]
     if not all(groups):
         raise ScenarioError("there is a node missing beside |")
     if len(groups) == 1:
@@ -52,94 +58,96 @@ def _links_between(scenario: "Scenario", words: list[str]) -> list[tuple[int, in
     return [link for a, b in pairs for link in ((a, b), (b, a))]
 
 
-@word("hold n1 -> n3 [Kind]")
-def hold(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("hold n1 -> n3 [Kind]")
+def hold_messages(scenario: "Scenario", args: list[str]) -> None:
     """hold back matching messages from now on; * matches any node"""
-    count(words, 1)
-    scenario.world.network.keep_back(" ".join(words), pick(scenario, words))
+    check_arg_count(args, 1)
+    scenario.world.network.add_hold_filter(" ".join(args), parse_message_filter(scenario, args))
 
 
-@word("release [n1 -> n3 [Kind [2]]]")
-def release(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("release [n1 -> n3 [Kind [2]]]")
+def release_messages(scenario: "Scenario", args: list[str]) -> None:
     """deliver held messages and stop holding such messages; 2 selects only the second match"""
     network = scenario.world.network
-    chosen = _held(scenario, words)
-    for name in [" ".join(words)] if words else list(network.holding):
-        network.let_go(name)
-    network.release(chosen)
+    matches = _parse_held_filter(scenario, args)
+    for name in [" ".join(args)] if args else list(network.hold_filters):
+        network.remove_hold_filter(name)
+    network.release(matches)
 
 
-@word("drop [n1 -> n3 [Kind [2]]]")
-def drop(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("drop [n1 -> n3 [Kind [2]]]")
+def drop_messages(scenario: "Scenario", args: list[str]) -> None:
     """drop the matching held messages"""
     with scenario.silence():
-        scenario.world.network.drop(_held(scenario, words))
+        scenario.world.network.drop(_parse_held_filter(scenario, args))
 
 
-@word("duplicate [n1 -> n3 [Kind [2]]]")
-def duplicate(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("duplicate [n1 -> n3 [Kind [2]]]")
+def duplicate_messages(scenario: "Scenario", args: list[str]) -> None:
     """duplicate the matching held messages"""
-    scenario.world.network.duplicate(_held(scenario, words))
+    scenario.world.network.duplicate(_parse_held_filter(scenario, args))
 
 
-@word("aside n1 -> n3 [Kind [2]]")
-def aside(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("aside n1 -> n3 [Kind [2]]")
+def set_messages_aside(scenario: "Scenario", args: list[str]) -> None:
     """set held messages aside, so that `flow` does not deliver them"""
-    count(words, 1)
-    scenario.world.network.put_aside(_held(scenario, words))
+    check_arg_count(args, 1)
+    scenario.world.network.set_aside(_parse_held_filter(scenario, args))
 
 
-@word("flow")
-def flow(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("flow")
+def deliver_held_messages(scenario: "Scenario", args: list[str]) -> None:
     """deliver all held messages and those that they cause, except for messages set aside"""
-    count(words, 0, 0)
-    scenario.world.network.flow()
+    check_arg_count(args, 0, 0)
+    scenario.world.network.deliver_held()
 
 
-@word("reorder [n1 -> n3 [Kind]]")
-def reorder(scenario: "Scenario", words: list[str]) -> None:
+@scenario_command("reorder [n1 -> n3 [Kind]]")
+def reverse_held_messages(scenario: "Scenario", args: list[str]) -> None:
     """reverse the order of the matching held messages"""
-    scenario.world.network.reorder(pick(scenario, words))
+    scenario.world.network.reorder(parse_message_filter(scenario, args))
 
 
-def pick(scenario: "Scenario", words: list[str]) -> Pick:
+def parse_message_filter(scenario: "Scenario", args: list[str]) -> MessageFilter:
     """Parse `n1 -> n3 Kind` into a message filter. `*` matches any node, and omitted parts match everything."""
-    if not words:
-        return every
-    sender, receiver = _ends(scenario, words)
-    kinds = {kind.__name__ for kind in TEXTS}
-    kind = one_of(words[3], sorted(kinds), "kind of message") if len(words) == 4 else None
+    if not args:
+        return match_all
+    sender, receiver = _parse_sender_and_receiver(scenario, args)
+    kinds = {kind.__name__ for kind in MESSAGE_FORMATTERS}
+    kind = parse_choice(args[3], sorted(kinds), "kind of message") if len(args) == 4 else None
 
-    def chosen(message: Message) -> bool:
+    def matches(message: Message) -> bool:
         return (
             sender in (None, message.sender)
             and receiver in (None, message.receiver)
             and kind in (None, type(message).__name__)
         )
 
-    return chosen
+    return matches
 
 
-def _held(scenario: "Scenario", words: list[str]) -> Pick:
+def _parse_held_filter(scenario: "Scenario", args: list[str]) -> MessageFilter:
     """Parse a filter for held messages, in which a number N after the kind selects only the Nth match."""
-    if len(words) != 5:
-        return pick(scenario, words)
-    alike, which = pick(scenario, words[:4]), whole(words[4], "which of them")
-    there = sum(alike(carried.message) for carried in scenario.world.network.held)
-    if there < which:
-        raise ScenarioError(f"only {there} such messages wait")
-    places = itertools.count(1)
-    return lambda message: alike(message) and next(places) == which
+    if len(args) != 5:
+        return parse_message_filter(scenario, args)
+    matches, ordinal = parse_message_filter(scenario, args[:4]), parse_positive_int(args[4], "which of them")
+    match_count = sum(matches(in_flight.message) for in_flight in scenario.world.network.held)
+    if match_count < ordinal:
+        raise ScenarioError(f"only {match_count} such messages wait")
+    counter = itertools.count(1)
+    return lambda message: matches(message) and next(counter) == ordinal
 
 
-def _ends(scenario: "Scenario", words: list[str]) -> tuple[int | None, int | None]:
-    if len(words) not in (3, 4) or words[1] != "->":
+def _parse_sender_and_receiver(scenario: "Scenario", args: list[str]) -> tuple[int | None, int | None]:
+    if len(args) not in (3, 4) or args[1] != "->":
         raise ScenarioError(
-            f"{' '.join(words)!r} chooses no messages; write n1 -> n3, * -> n3 or n1 -> n3 Kind"
+            f"{' '.join(args)!r} chooses no messages; write n1 -> n3, * -> n3 or n1 -> n3 Kind"
         )
-    sender, receiver = (None if end == ANY else _ids(scenario, [end])[0] for end in (words[0], words[2]))
+    sender, receiver = (
+        None if end == ANY_NODE else _lookup_node_ids(scenario, [end])[0] for end in (args[0], args[2])
+    )
     return sender, receiver
 
 
-def _ids(scenario: "Scenario", names: list[str]) -> list[int]:
+def _lookup_node_ids(scenario: "Scenario", names: list[str]) -> list[int]:
     return [node.id for node in scenario.nodes(names)]
